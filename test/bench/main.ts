@@ -18,6 +18,7 @@ import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
+import { importing } from './figures/import.ts';
 import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
 import { outlines } from './figures/outlines.ts';
@@ -47,6 +48,7 @@ const figures: readonly Figure[] = [
     open,
     size,
     writes,
+    importing,
     effects,
     plan,
     auditFile,

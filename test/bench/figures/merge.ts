@@ -143,7 +143,10 @@ function rowsAtMany(store: BenchStore, { ours, floor }: Found): Row[] {
   const row = { unit: '/s', better: 'higher', floorIs: FLOOR_IS, floor: floor.perSecond } as const;
   const what = `merge, ${store}, at ${MANY}`;
   return [
-    against({ ...row, what, ours: ours.perSecond, reason: MANY_REASON }, { atLeast: 0.6 }),
+    against(
+      { ...row, what, ours: ours.perSecond, reason: MANY_REASON },
+      { atLeast: store === 'mongo' ? 0.65 : 0.6 },
+    ),
     {
       what: `merge, ${store}, p99 at ${MANY}`,
       unit: 'ms',

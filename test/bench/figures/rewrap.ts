@@ -1,19 +1,22 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
+import { openEstateStore, parsePlace } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
+import { waitFor } from '../../support/wait-for.ts';
 import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
-import { drive, spreadOf } from '../measure.ts';
+import { drive, interleave, spreadOf } from '../measure.ts';
 import {
   BENCH_MINION,
   type BenchStack,
   type BenchStore,
   fillBenchEstate,
+  importRecords,
   startBenchStack,
 } from '../parts/bench-stack.ts';
 
 const VALUES = 100_000;
-/** Three members on one machine write each value six times. */
-const MONGO_VALUES = 20_000;
+/** Each round rewraps all of them, on both stores. */
+const RATE_VALUES = 20_000;
 /** On MongoDB an import is one transaction, whose size is limited. */
 const IMPORTED_AT_ONCE = 2500;
 const CONCURRENCY = 8;
@@ -24,32 +27,53 @@ type Progress = { state: string; left: number; run: { rewrapped: number } | null
 /** Keys followed by others while minions ask. */
 export const rewrap: Figure = {
   name: 'rewrap',
-  about: '100,000 stored values brought under another key: how fast, and what merges wait meanwhile',
+  about: 'stored values brought under another key: how fast, and what merges wait meanwhile',
   async measure(options) {
-    return [await rate('sqlite', options), await rate('mongo', options), ...(await besideMerges(options))];
+    return [...(await rates(options)), ...(await besideMerges(options))];
   },
 };
 
 /** As fast as it goes, and nothing else to do. */
-async function rate(store: BenchStore, { report }: BenchOptions): Promise<Row> {
-  await using bench = await startBenchStack(store, 1, { ...KEY_ENV, REWRAP_PER_SECOND: '1000000' });
-  const values = store === 'mongo' ? MONGO_VALUES : VALUES;
-  await bench.addMaster('m0');
-  await fillSecrets(bench.api, values);
-  await rotate(bench.api);
-  const startedMs = performance.now();
-  await bench.api.call('POST', '/keys/pillars/rewrap');
-  const done = await waitUntil(bench.api, ({ state }) => state === 'idle');
-  const seconds = (performance.now() - startedMs) / 1000;
-  report(`${done.run?.rewrapped} values in ${seconds.toFixed(1)} s`);
-  const kind = store === 'mongo' ? 'MongoDB' : 'SQLite';
-  return {
-    what: `rewrap of ${values.toLocaleString('en')} values, no throttle`,
+async function rates({ repeats, report }: BenchOptions): Promise<Row[]> {
+  await using sqlite = await startUnthrottled('sqlite');
+  await using mongo = await startUnthrottled('mongo');
+  const found = await interleave(repeats, {
+    sqlite: () => rewrapOnce(sqlite, (text) => report(`SQLite: ${text}`)),
+    mongo: () => rewrapOnce(mongo, (text) => report(`MongoDB: ${text}`)),
+  });
+  const row = (store: BenchStore): Row => ({
+    what: `rewrap of ${RATE_VALUES.toLocaleString('en')} values, ${store}, no throttle`,
     unit: 'values/s',
     better: 'higher',
-    ours: spreadOf([(done.run?.rewrapped ?? 0) / seconds]),
-    note: `each in a pillar and in its version; ${kind}`,
+    ours: found[store].perSecond,
+    note: 'each in a pillar and in its version',
+  });
+  const floor = { floor: found.sqlite.perSecond, floorIs: 'the same on SQLite' };
+  return [row('sqlite'), against({ ...row('mongo'), ...floor }, { atLeast: 0.5 })];
+}
+
+async function startUnthrottled(store: BenchStore): Promise<BenchStack> {
+  await using started = new AsyncDisposableStack();
+  const bench = started.use(await startBenchStack(store, 1, { ...KEY_ENV, REWRAP_PER_SECOND: '1000000' }));
+  await fillSecrets(bench.api, RATE_VALUES);
+  started.move();
+  return bench;
+}
+
+/** The progress is read from the store, because each answer of the API counts all values that are left. */
+async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['report']) {
+  await using store = await openEstateStore(parsePlace(place));
+  await rotate(api);
+  await api.call('POST', '/keys/pillars/rewrap');
+  const readEnded = async () => {
+    const run = await store.readRewrap();
+    return run?.finishedAtMs === undefined ? undefined : run;
   };
+  const run = await waitFor('the rewrap to end', readEnded, { limitMs: 600_000, everyMs: 250 });
+  if (run.rewrapped !== RATE_VALUES) throw new Error(`${run.rewrapped} values were rewrapped`);
+  const seconds = (run.updatedAtMs - run.startedAtMs) / 1000;
+  report(`${run.rewrapped} values in ${seconds.toFixed(1)} s`);
+  return { perSecond: run.rewrapped / seconds };
 }
 
 /** With the throttle as it is shipped. */
@@ -98,16 +122,13 @@ async function mergeOnce(bridge: BridgeClient): Promise<void> {
 /** The secrets belong to a target that is never merged, so they do not change the merges. */
 async function fillSecrets(api: ApiClient, values: number): Promise<void> {
   await api.call('POST', '/collections', fromPlain({ id: 'vault', name: 'vault' }));
-  const lines: string[] = [];
-  for (let i = 0; i < values; i++)
-    lines.push(
-      `{"kind":"pillar","tgt_type":"collection","collection_id":"vault","name":"s${i}","value":"secret ${i}","is_secret":true}`,
-    );
-  const headers = { 'content-type': 'application/x-ndjson' };
-  while (lines.length > 0) {
-    const body = new Blob([lines.splice(0, IMPORTED_AT_ONCE).join('\n')]).stream();
-    await (await api.stream('POST', '/import', { body, headers })).text();
-  }
+  const place = { kind: 'pillar', tgt_type: 'collection', collection_id: 'vault', is_secret: true };
+  const records = Array.from({ length: values }, (_, i) => ({
+    ...place,
+    name: `s${i}`,
+    value: `secret ${i}`,
+  }));
+  while (records.length > 0) await importRecords(api, records.splice(0, IMPORTED_AT_ONCE));
 }
 
 async function rotate(api: ApiClient): Promise<void> {

@@ -60,6 +60,7 @@ async function storms(
     (await Promise.all(bench.stack.mergers.map(({ pid }) => residentMiB(pid)))).reduce((a, b) => a + b, 0);
   const [times, floorTimes, memory]: number[][] = [[], [], []];
   const costs: Row[] = [];
+  let cold = { tookS: 0, floorS: 0 };
   for (let round = 0; round <= repeats; round++) {
     const finish =
       mergers === 1 && isDefault && round < 2
@@ -73,7 +74,10 @@ async function storms(
     report(
       `${mergers} merger(s): ${tookS.toFixed(1)} s, floor ${floorS.toFixed(1)} s, ${memory?.at(-1)?.toFixed(0)} MiB after`,
     );
-    if (round === 0) continue;
+    if (round === 0) {
+      cold = { tookS, floorS };
+      continue;
+    }
     times?.push(tookS);
     floorTimes?.push(floorS);
   }
@@ -83,20 +87,25 @@ async function storms(
   const after = spreadOf(counted);
   const setting = isDefault ? '' : `, MERGER_CONCURRENCY=${concurrency}`;
   const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}${setting}`;
+  const row = {
+    unit: 's',
+    better: 'lower',
+    floor: spreadOf(floorTimes ?? []),
+    floorIs: 'as many requests to the two processes of `merge`, 250 at once',
+    reason: REASON,
+  } as const;
+  const coldRow = {
+    ...row,
+    what: `${what}, empty caches`,
+    ours: spreadOf([cold.tookS]),
+    note: `the first storm after the start; the floor's first took ${cold.floorS.toFixed(1)} s`,
+  };
   return [
     against(
-      {
-        what,
-        unit: 's',
-        better: 'lower',
-        ours: spreadOf(times ?? []),
-        floor: spreadOf(floorTimes ?? []),
-        floorIs: 'as many requests to the two processes of `merge`, 250 at once',
-        note: 'every minion got its own pillar',
-        reason: REASON,
-      },
+      { ...row, what, ours: spreadOf(times ?? []), note: 'every minion got its own pillar' },
       { atMost: 1.67 },
     ),
+    ...(mergers === 1 && isDefault ? [against(coldRow, { atMost: 2 })] : []),
     {
       what: `${what}: memory afterwards`,
       unit: 'MiB',

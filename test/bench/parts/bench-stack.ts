@@ -83,6 +83,13 @@ export async function startBenchStack(
   }
 }
 
+/** One import over HTTP. @throws when it is refused */
+export async function importRecords(api: ApiClient, records: readonly object[]): Promise<void> {
+  const body = new Blob([records.map((record) => JSON.stringify(record)).join('\n')]).stream();
+  const headers = { 'content-type': 'application/x-ndjson' };
+  await (await api.stream('POST', '/import', { body, headers })).text();
+}
+
 export const BENCH_MINION = 'web-1.example';
 
 /** One merge over the bridge. @throws when it is refused: a figure of refusals is none */
