@@ -8,6 +8,8 @@ const ENVIRONMENTS = {
   kubectl: ['kubernetes-client=1.34.3'],
   kubernetes: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
   mongodb: ['mongodb=8.3.7'],
+  // conda-forge's builds of MongoDB 8 take ten times as long for a write, which would hide our part of a figure.
+  mongodbForFigures: ['mongodb=7.0.34'],
 } as const;
 
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';

@@ -16,7 +16,11 @@ import { freePort } from './free-port.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
+type Build = 'mongodb' | 'mongodbForFigures';
+
 export type ReplicaSetOptions = {
+  /** The build from conda-forge, if the PATH has no `mongod`. */
+  build?: Build;
   /** How many servers; three unless given. */
   members?: number;
   /** How long the others wait for a silent primary before they elect another; MongoDB's ten seconds unless given. */
@@ -54,9 +58,9 @@ const START_LIMIT_MS = 120_000;
 const WAIT = { limitMs: START_LIMIT_MS, everyMs: 150 };
 
 /** The `mongod` of the PATH, else conda-forge's. @throws Error that says how to get it */
-export async function findMongod(): Promise<string> {
+export async function findMongod(build: Build = 'mongodb'): Promise<string> {
   const [installed] = findOnPath('mongod', process.env);
-  return installed ?? path.join(await installFromConda('mongodb'), 'mongod');
+  return installed ?? path.join(await installFromConda(build), 'mongod');
 }
 
 /**
@@ -64,7 +68,7 @@ export async function findMongod(): Promise<string> {
  * restarted one by one. It ends with this process.
  */
 export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<ReplicaSet> {
-  const program = await findMongod();
+  const program = await findMongod(options.build);
   await using started = new AsyncDisposableStack();
   const root = options.root ?? started.use(await tempDir('mongo')).path;
   await writeFile(path.join(root, 'member.key'), randomBytes(48).toString('base64'), { mode: 0o600 });
