@@ -167,6 +167,15 @@ test('without changes a merge costs one read that fetches nothing', async () => 
   );
 });
 
+test("a minion's first merge needs one read, if its collections are cached", async () => {
+  await write(minion('web-1', []), minion('web-2', []));
+  const { cache, queries } = await openCache();
+  await mergedOf(cache, 'web-1');
+  queries.length = 0;
+  await mergedOf(cache, 'web-2');
+  assert.equal(queries.length, 1);
+});
+
 test('a wave of merges shares a read, and one that comes during a read waits for the next', async () => {
   const { cache, queries } = await openCache();
   await Promise.all(MINIONS.map((id) => mergedOf(cache, id)));

@@ -1,3 +1,4 @@
+import { minionEnv } from '@colonnade/contracts';
 import type {
   ChangeKey,
   Clock,
@@ -76,6 +77,8 @@ function viewOf(take: (key: ChangeKey) => Piece | undefined): EstateView {
     },
     minion: (master, id) => {
       const piece = take(minionKey(master, id));
+      // Its own pillars are asked for next. Fetched together, a minion's first merge needs one read of the store.
+      if (piece === undefined) take(scopeKey(minionEnv(id, master)));
       return piece?.kind === 'minion' ? piece.record : undefined;
     },
     task: (id) => {
