@@ -1,5 +1,4 @@
 import { splitOrder } from '@colonnade/contracts';
-import { canonicalText } from '@colonnade/value';
 import type { Collection, Document } from 'mongodb';
 import { Long } from 'mongodb';
 import { type KeyWrites, type RewrapProgress, SEALED_BYTES, type SealedRow } from '../port-keys.ts';
@@ -9,7 +8,7 @@ import { openSealedCursor, writeSealedCursor } from '../rules/sealed-cursor.ts';
 import type { ClockDocument, RewrapDocument, Tables } from './connection.ts';
 import { toPillar } from './documents.ts';
 import { fillInKids, INDEX, NO_KID } from './schema.ts';
-import { packStoredValue, readStoredValue } from './stored-value.ts';
+import { packStoredValue } from './stored-value.ts';
 import { flush, type Group } from './transaction.ts';
 
 type Within = object;
@@ -95,7 +94,7 @@ export async function listSealed(
 
 /**
  * Each document is swapped only if it still has the old value. A transaction beside it that writes the same document is
- * tried again by its owner. A bulk write has no count for each of its parts, so the values are counted first.
+ * tried again by its owner. One statement swaps all values of a table and counts only documents, so they are found first.
  */
 export async function swapSealed(
   tables: Tables,
@@ -103,22 +102,25 @@ export async function swapSealed(
   swaps: Parameters<KeyWrites['swapSealed']>[0],
 ): Promise<number> {
   if (swaps.length === 0) return 0;
-  const updates = swaps.map(({ pid, from, to }) => {
-    const { value, kid = NO_KID } = packStoredValue(from) as { value: unknown; kid?: string };
-    const filter = { pid, is_secret: true, kid, value: { $eq: value } };
-    return { filter, update: { $set: packStoredValue(to) } };
+  const before = swaps.map(({ pid, from }) => {
+    const { value = null, value_json = null }: Document = packStoredValue(from);
+    return [pid, value, value_json];
   });
-  const which = { pid: { $in: swaps.map(({ pid }) => pid) }, $or: updates.map(({ filter }) => filter) };
-  const found = new Set<string>();
+  // In an array, a missing field is null.
+  const swapIndex = { $indexOfArray: [{ $literal: before }, ['$pid', '$value', '$value_json']] };
+  const pid = { $in: swaps.map((swap) => swap.pid) };
+  const which = { pid, is_secret: true, $expr: { $gte: [swapIndex, 0] } };
+  const after = { $arrayElemAt: [{ $literal: swaps.map(({ to }) => packStoredValue(to)) }, swapIndex] };
+  const found = new Set<number>();
   for (const [table, hint] of [
     [tables.pillars, INDEX.pillarPid],
     [tables.versions, INDEX.version],
   ] as const) {
     const collection = table as unknown as Collection<Document>;
-    for await (const document of collection.find(which, { ...within, hint }))
-      found.add(canonicalText([document.pid, splitOrder(readStoredValue(document as Document)).value]));
-    const writes = updates.map((one) => ({ updateMany: { ...one, hint } }));
-    await collection.bulkWrite(writes, within);
+    const options = { ...within, hint };
+    for await (const one of collection.find(which, { ...options, projection: { swapIndex } }))
+      found.add(Number(one.swapIndex));
+    await collection.updateMany(which, [{ $replaceWith: { $mergeObjects: ['$$ROOT', after] } }], options);
   }
   return found.size;
 }

@@ -134,6 +134,24 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
+  test('each version gets the swap of its own value, also one that BSON cannot hold', async () => {
+    await h.withStore(create, async (store) => {
+      const odd = (wrap: string): Value => Object.assign(sealed('k1', wrap) as object, { $ref: wrap });
+      const values = [sealed('k1', 'a'), odd('b'), odd('c'), sealed('k1', 'd')] as const;
+      await h.writeTick(store, secret('p1', values[0]), secret('p2', values[0]));
+      for (const value of values.slice(1)) await h.writeTick(store, reseal('p1', value));
+      const swaps = [
+        { pid: 'p1', from: values[1], to: odd('b+') },
+        { pid: 'p1', from: values[0], to: sealed('k2', 'a+') },
+        { pid: 'p2', from: values[3], to: sealed('k2', 'd+') },
+      ];
+      assert.equal(await store.swapSealed(swaps), 2);
+      const valuesOf = async (pid: string) => (await store.listVersions(pid)).map(({ value }) => value);
+      assert.deepEqual(await valuesOf('p1'), [sealed('k2', 'a+'), odd('b+'), values[2], values[3]]);
+      assert.deepEqual(await valuesOf('p2'), [values[0]]);
+    });
+  });
+
   test('a key is closed only when nothing uses it, and from then on nothing can', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, secret('p1', sealed('k1', 'a')), secret('p2', sealed('k2', 'b')));
