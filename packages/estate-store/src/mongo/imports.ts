@@ -1,9 +1,11 @@
+import type { ResolvedTarget } from '@colonnade/contracts';
 import { type Document, Long, ObjectId } from 'mongodb';
 import { estateChanged, type ImportChange, packChanges, type Staged } from '../mutations/import.ts';
 import type { PackedMutation } from '../mutations/mutations.ts';
 import { checkTarget } from '../mutations/pillars.ts';
 import type { PillarDraft, Tx } from '../mutations/tx.ts';
-import { checkPidUnused } from '../rules/pillar-target.ts';
+import { minionCursor } from '../rules/page.ts';
+import { checkMinionTarget, checkPidUnused, neededTarget } from '../rules/pillar-target.ts';
 import type { Connection } from './connection.ts';
 import { fromPillar, type ImportDocument, toNumber } from './documents.ts';
 import { brokenKey } from './errors.ts';
@@ -112,12 +114,8 @@ async function createPillars(
   const { by, atMs, tick } = tx;
   const pids = records.map(({ pid }) => pid);
   checkPidUnused((await tables.versions.findOne({ pid: { $in: pids } }, within)) !== null);
-  for (const { tgtType, tgtId, pillarenv } of records) {
-    const key = `${tgtType}:${tgtId}:${pillarenv}`;
-    if (!targets.has(key)) await checkTarget(tx, { tgtType, tgtId, pillarenv }, { newSince: tick });
-    targets.add(key);
-    tx.change(`scope:${pillarenv}`);
-  }
+  await checkTargets(tx, records, targets);
+  for (const { pillarenv } of records) tx.change(`scope:${pillarenv}`);
   const written = { createdBy: by, updatedBy: by, createdAtMs: atMs, updatedAtMs: atMs, tick };
   const documents = records.map((record) => fromPillar({ ...record, ...written }, restored(record.value)));
   try {
@@ -128,6 +126,22 @@ async function createPillars(
   for (const { _id, ...rest } of documents) {
     appended.versions.push({ ...rest, op: 'create', purged: false } as never);
   }
+}
+
+/** Minions are many, so one query finds them all. @param checked the other targets that earlier steps have found */
+async function checkTargets(tx: Tx, targets: readonly ResolvedTarget[], checked: Set<string>): Promise<void> {
+  const minions = new Set<string>();
+  for (const target of targets) {
+    const needed = neededTarget(target);
+    const key = `${target.tgtType}:${target.tgtId}:${target.pillarenv}`;
+    if (needed?.kind === 'minion') minions.add(minionCursor(needed));
+    else if (!checked.has(key)) {
+      await checkTarget(tx, target, { newSince: tx.tick });
+      checked.add(key);
+    }
+  }
+  for (const minion of (await tx.rows.getAll('minions', [...minions])).values())
+    checkMinionTarget(minion !== undefined);
 }
 
 async function updatePillars(

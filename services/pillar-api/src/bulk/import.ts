@@ -18,7 +18,8 @@ import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { Events } from '../telemetry.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
 import { createLookup, type Planned, type Step } from './planned.ts';
-import { createWholeness, readRecords } from './read-records.ts';
+import { readAhead } from './read-ahead.ts';
+import { createWholeness, readRecordGroups } from './read-records.ts';
 import { checkConfirmed, createReporting, type Reporting } from './report.ts';
 import { createStaging, forEachBatch } from './staging.ts';
 import { findTypeChanges, warningsOf } from './warnings.ts';
@@ -52,7 +53,7 @@ type EstateStorePart = Pick<
   EstateStore,
   | ('findPillar' | 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate')
   | ('getInventory' | 'getService' | 'getSchema' | 'hasReviews' | 'listCollections' | 'snapshot')
-  | ('stageImport' | 'applyImport' | 'dropImport')
+  | ('pickPillars' | 'pickMinions' | 'stageImport' | 'applyImport' | 'dropImport')
 >;
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
@@ -122,8 +123,16 @@ async function* plan(
     if (!dryRun) throw atLine(line, thrown);
     refuse(line, thrown);
   };
+  async function* readAll() {
+    for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
+      const records = group.flatMap((read) => ('record' in read ? [read.record] : []));
+      const ahead = await readAhead(store, lookup, records, principal.sub);
+      const planning = { principal, store: ahead, lookup, ...checks, replaceSecrets };
+      for (const read of group) yield { read, planning };
+    }
+  }
   let line = 1;
-  for await (const read of readRecords(stream, format, zBulkRecord)) {
+  for await (const { read, planning } of readAll()) {
     ({ line } = read);
     try {
       const record = 'fault' in read ? read.fault : read.record;
@@ -135,7 +144,7 @@ async function* plan(
       if (record instanceof ColonnadeError) throw record;
       if (record.kind === 'schema' && !(await store.hasReviews()))
         throw new ColonnadeError('conflict', 'a schema needs reviews; run "colonnade review enable" first');
-      const planned = await planRecord({ principal, store, lookup, ...checks, replaceSecrets }, record);
+      const planned = await planRecord(planning, record);
       const identity = identityOf(planned);
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);

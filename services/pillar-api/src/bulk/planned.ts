@@ -99,7 +99,14 @@ type Store = Pick<
 >;
 
 /** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
-export type Lookup = Store & { note(change: ImportChange): void };
+export type Lookup = Store & {
+  note(change: ImportChange): void;
+  /** Reads those of these minions that it does not know yet, all at once. */
+  readMinions(
+    some: readonly { master: string; id: string }[],
+    pick: EstateStore['pickMinions'],
+  ): Promise<void>;
+};
 
 /** Tick of what is not in the estate yet. */
 export const PLANNED = -1;
@@ -122,6 +129,10 @@ export function createLookup(store: Store): Lookup {
     getInventory: (master, id) => store.getInventory(master, id),
     getService: (id) => store.getService(id),
     getSchema: (id) => store.getSchema(id),
+    async readMinions(some, pick) {
+      const keys = new Set(some.map(({ master, id }) => `${master}/${id}`)).difference(minions);
+      for (const [key, minion] of await pick([...keys])) minions.set(key, minion);
+    },
     note(change) {
       if (change.kind === 'master.put') masters.set(change.record.id, { ...change.record, tick: PLANNED });
       if (change.kind === 'minion.put') {

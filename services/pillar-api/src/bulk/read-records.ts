@@ -47,18 +47,38 @@ export async function* readRecords<R>(
   format: BulkFormat,
   schema: z.ZodType<R>,
 ): AsyncGenerator<ReadRecord<R>> {
+  for await (const group of readRecordGroups(stream, format, schema)) yield* group;
+}
+
+/** Like `readRecords`, in groups: as many as are staged at a time, or fewer large ones. */
+export async function* readRecordGroups<R>(
+  stream: AsyncIterable<Uint8Array>,
+  format: BulkFormat,
+  schema: z.ZodType<R>,
+): AsyncGenerator<ReadRecord<R>[]> {
+  const group: ReadRecord<R>[] = [];
   let turnStartMs = performance.now();
   let count = 0;
-  for await (const { text, line } of format === 'yaml' ? documentsOf(linesOf(stream)) : linesOf(stream)) {
-    if (text.trim() === '') continue;
-    for (const read of readText(text, line, format, schema)) {
-      count += 1;
-      if (count > LIMITS.importRecords) throw tooLarge(`it has more than ${LIMITS.importRecords} records`);
-      yield read;
+  let chars = 0;
+  try {
+    for await (const { text, line } of format === 'yaml' ? documentsOf(linesOf(stream)) : linesOf(stream)) {
+      if (text.trim() === '') continue;
+      chars += text.length;
+      for (const read of readText(text, line, format, schema)) {
+        count += 1;
+        if (count > LIMITS.importRecords) throw tooLarge(`it has more than ${LIMITS.importRecords} records`);
+        group.push(read);
+        if (group.length < LIMITS.importStageRows && chars <= LIMITS.importRecordBytes) continue;
+        yield group.splice(0);
+        chars = 0;
+      }
+      if (performance.now() - turnStartMs < TURN_MS) continue;
+      await setImmediate();
+      turnStartMs = performance.now();
     }
-    if (performance.now() - turnStartMs < TURN_MS) continue;
-    await setImmediate();
-    turnStartMs = performance.now();
+  } finally {
+    // What was read before a failure counts first.
+    if (group.length > 0) yield group;
   }
 }
 

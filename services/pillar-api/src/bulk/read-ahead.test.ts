@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { minionTarget, type ResolvedTarget, rootTarget, zBulkRecord } from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { createLookup } from './planned.ts';
+import { readAhead } from './read-ahead.ts';
+
+const IDS = ['web-1', 'web-2', 'web-3'];
+
+function createPillar(target: ResolvedTarget, name: string): Mutation {
+  const record = { ...target, pid: `${target.tgtId}-${name}`, name, value: null, isSecret: false };
+  return { kind: 'pillar.create', record };
+}
+
+test('what was read ahead needs no query, and anything else is still found', async (t) => {
+  await using dir = await tempDir('read-ahead');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const master = { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'refuse' } as const;
+  const mutations: Mutation[] = [
+    { kind: 'master.put', expect: 'absent', record: master },
+    ...IDS.map((id): Mutation => {
+      const record = { master: 'm1', id, collections: [], registeredBy: 'ann' };
+      return { kind: 'minion.put', expect: 'absent', record };
+    }),
+    createPillar(minionTarget('web-1', 'm1'), 'port'),
+    createPillar(minionTarget('web-1', 'm1'), 'unnamed'),
+    createPillar(rootTarget, 'port'),
+  ];
+  await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
+  const singles = [t.mock.method(store, 'findPillar'), t.mock.method(store, 'getMinion')];
+  const picks = t.mock.method(store, 'pickPillars');
+  const places = [
+    ...IDS.map((minion_id) => ({ tgt_type: 'minion', master: 'm1', minion_id })),
+    { tgt_type: 'root' },
+    { tgt_type: 'collection', collection_id: 'missing' },
+  ];
+  const records = places.map((place) =>
+    zBulkRecord.parse({ kind: 'pillar', ...place, name: 'port', value: 'x' }),
+  );
+  const lookup = createLookup(store);
+
+  const ahead = await readAhead(store, lookup, records, 'ann');
+  const pidOf = async ({ tgtType, tgtId, pillarenv }: ResolvedTarget, name: string) =>
+    (await ahead.findPillar(tgtType, tgtId, name, pillarenv))?.pid;
+  assert.equal(await pidOf(minionTarget('web-1', 'm1'), 'port'), 'web-1-port');
+  assert.equal(await pidOf(minionTarget('web-2', 'm1'), 'port'), undefined);
+  assert.equal(await pidOf(rootTarget, 'port'), 'root-port');
+  assert.equal((await lookup.getMinion('m1', 'web-3'))?.id, 'web-3');
+  assert.deepEqual(
+    [...singles, picks].map(({ mock }) => mock.callCount()),
+    [0, 0, 1],
+  );
+  assert.equal(await pidOf(minionTarget('web-1', 'm1'), 'unnamed'), 'web-1-unnamed');
+});
