@@ -1,47 +1,107 @@
 import { randomUUID } from 'node:crypto';
 import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { fromPlain } from '@colonnade/value';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { natsForTests } from '../../support/servers.ts';
 import { tempDir } from '../../support/temp.ts';
-import type { Figure, Row } from '../figure.ts';
-import { drive, interleave } from '../measure.ts';
-import { startBenchStack } from '../parts/bench-stack.ts';
+import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
+import { drive, interleave, type Spread } from '../measure.ts';
+import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
+import { startOpenBao } from '../parts/openbao.ts';
+import { withProcessorTime } from '../parts/processor.ts';
 
 const FLOOR_IS = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream publish, synced';
+const BAO_IS = "OpenBao's KV version 2, with Raft and a file audit";
+const VALUE = 'x'.repeat(200);
+const MANY = 64;
+const GOALS = [
+  { concurrency: 1, atLeast: 0.6 },
+  { concurrency: MANY, atLeast: 1.2 },
+];
+/** Services run for weeks, and V8 compiles them during the first thousands of writes. */
+const WARM_UP_MS = 10_000;
+/** One token writes for all. */
+const NO_RATE_LIMIT = { REQUESTS_PER_MINUTE: '100000000' };
 
 /** Writes over HTTP, each with its version, outbox row, event and audit records, until all of it is acknowledged. */
 export const writes: Figure = {
   name: 'writes',
-  about: 'pillars created over HTTP, beside a bare transaction and a bare publish',
-  async measure({ repeats, trialMs }) {
-    await using bench = await startBenchStack('sqlite');
-    await using floor = await startWriteFloor();
-    const create = () =>
-      bench.api.call('POST', '/pillars', {
-        ...(fromPlain({ tgt_type: 'root', name: `p_${randomUUID()}` }) as Record<string, string>),
-        value: 'x'.repeat(200),
-      });
-    const rows: Row[] = [];
-    for (const concurrency of [1, 64]) {
-      const found = await interleave(repeats, {
-        ours: () => drive({ concurrency, ms: trialMs }, create),
-        floor: () => drive({ concurrency, ms: trialMs }, floor.write),
-      });
-      rows.push({
-        what: `writes over HTTP, ${concurrency} at once`,
-        unit: '/s',
-        better: 'higher',
-        ours: found.ours.perSecond,
-        floor: found.floor.perSecond,
-        floorIs: FLOOR_IS,
-      });
-    }
-    return rows;
+  about: 'pillars created over HTTP, beside a bare transaction and a bare publish; secrets, beside OpenBao',
+  async measure(options) {
+    await using bench = await startBenchStack('sqlite', 1, NO_RATE_LIMIT);
+    const secrets = await measureSecrets(bench, options);
+    return [...(await measurePlain(bench, options)), ...secrets];
   },
 };
+
+function createPillar({ api }: BenchStack, isSecret: boolean): Promise<unknown> {
+  const name = `p_${randomUUID()}`;
+  return api.call('POST', '/pillars', { tgt_type: 'root', name, value: VALUE, is_secret: isSecret });
+}
+
+async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
+  await using floor = await startWriteFloor();
+  const rows: Row[] = [];
+  for (const { concurrency } of GOALS) {
+    const load = { concurrency, ms: trialMs };
+    const found = await interleave(repeats, {
+      ours: () => withProcessorTime(pidsOf(bench), () => drive(load, () => createPillar(bench, false))),
+      floor: () => withProcessorTime({}, () => drive(load, floor.write)),
+    });
+    rows.push({
+      what: `writes over HTTP, ${concurrency} at once`,
+      unit: '/s',
+      better: 'higher',
+      ours: found.ours.perSecond as Spread,
+      floor: found.floor.perSecond,
+      floorIs: FLOOR_IS,
+    });
+  }
+  return rows;
+}
+
+async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
+  await using bao = await startOpenBao('raft');
+  const pids = pidsOf(bench);
+  const baoPids: Record<string, number> = { OpenBao: bao.pid, client: process.pid };
+  const writeOurs = () => createPillar(bench, true);
+  const writeTheirs = () => bao.call(`secret/data/p_${randomUUID()}`, { data: { value: VALUE } });
+  await drive({ concurrency: MANY, ms: WARM_UP_MS }, writeOurs);
+  const rows: Row[] = [];
+  for (const { concurrency, atLeast } of GOALS) {
+    const load = { concurrency, ms: trialMs };
+    const { ours, theirs } = await interleave(repeats, {
+      ours: () => withProcessorTime(pids, () => drive(load, writeOurs)),
+      theirs: () => withProcessorTime(baoPids, () => drive(load, writeTheirs)),
+    });
+    const what = `secrets written over HTTP, ${concurrency} at once`;
+    const rates = { ours: ours.perSecond as Spread, floor: theirs.perSecond as Spread, floorIs: BAO_IS };
+    rows.push(against({ what, unit: '/s', better: 'higher', ...rates }, { atLeast }), {
+      what: `${what}, processor time`,
+      unit: 'µs',
+      better: 'lower',
+      ours: ours.all as Spread,
+      floor: theirs.all,
+      floorIs: BAO_IS,
+      note: Object.keys(pids)
+        .map((name) => `${name} ${ours[name]?.median.toFixed(0)}`)
+        .join(', '),
+    });
+  }
+  return rows;
+}
+
+function pidsOf({ stack }: BenchStack): Record<string, number> {
+  return {
+    'pillar-api': stack.api.pid,
+    'crypto-kms': stack.kms.pid,
+    'hook-runner': stack.hooks.pid,
+    'audit-sink': stack.sink.pid,
+    NATS: stack.nats.pid,
+    client: process.pid,
+  };
+}
 
 async function startWriteFloor() {
   const started = new AsyncDisposableStack();
@@ -57,12 +117,11 @@ async function startWriteFloor() {
   );
   const insert = database.prepare('INSERT INTO t VALUES (?, ?)');
   const stream = jetstream(connection);
-  const value = 'x'.repeat(200);
   return {
     async write(): Promise<void> {
       const id = randomUUID();
-      insert.run(id, value);
-      await stream.publish('floor', value, { msgID: id });
+      insert.run(id, VALUE);
+      await stream.publish('floor', VALUE, { msgID: id });
     },
     [Symbol.asyncDispose]: () => started.disposeAsync(),
   };
