@@ -215,3 +215,36 @@ test('a record whose acknowledgement is lost is sent again, and is there once', 
   const stages = (await readRecords(bus)).slice(before).map(({ stage }) => stage);
   assert.deepEqual(stages.sort(), ['RequestReceived', 'ResponseComplete']);
 });
+
+test('requests that lose the acknowledgements of shared messages have each record once', async () => {
+  const counts: number[] = [];
+  const deaf: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+    isConnected: () => true,
+    async publishDurable(message, call) {
+      const ack = await api.publishDurable(message, call);
+      if (ack.duplicate) return ack;
+      counts.push(decodeAuditMessage(message.payload).length);
+      throw new ColonnadeError('bus_unavailable', 'the acknowledgement is lost');
+    },
+  };
+  const before = (await readRecords(bus)).length;
+  const ids = Array.from({ length: 20 }, (_, i) => `shared-${i}`);
+  const all = Promise.withResolvers<void>();
+  let arrived = 0;
+  const endTogether = async () => {
+    if (++arrived === ids.length) all.resolve();
+    await all.promise;
+    return 'the answer';
+  };
+  {
+    const routes = (app: FastifyInstance) => void app.post('/pillars', endTogether);
+    await using app = await started({ bus: deaf, mode: 'blocking', addRoutes: routes });
+    await Promise.all(ids.map((id) => send(app, 'POST', '/pillars', { 'audit-id': id })));
+  }
+  assert.ok(Math.max(...counts) > 1, 'no message was shared');
+  const records = (await readRecords(bus)).slice(before);
+  for (const id of ids) {
+    const stages = records.filter(({ auditID }) => auditID === id).map(({ stage }) => stage);
+    assert.deepEqual(stages, ['RequestReceived', 'ResponseComplete']);
+  }
+});

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { DurableMessage } from '@colonnade/bus';
 import { ColonnadeError, decode, decodeAuditMessage, zAuditEvent } from '@colonnade/contracts';
 import type { PolicyEvaluator } from '../policy/evaluate.ts';
@@ -81,6 +82,41 @@ describe('an audit record', () => {
   test('that is not stored is an error for whoever acts', async () => {
     const { auditor } = recorder(true);
     await assert.rejects(auditor.begin(request).complete({ code: 200 }), { code: 'bus_unavailable' });
+  });
+});
+
+describe('the records of requests that wait together', () => {
+  const stagesOf = ({ payload }: DurableMessage) => decodeAuditMessage(payload).map(({ stage }) => stage);
+
+  test('share a message for their beginnings, and another for their ends', async () => {
+    const { sent, auditor } = recorder();
+    const stages = [1, 2].flatMap(() => [
+      auditor.begin(request).received(),
+      auditor.begin(request).complete({ code: 200 }),
+    ]);
+    await Promise.all(stages);
+    assert.deepEqual(sent.map(stagesOf), [
+      ['RequestReceived', 'RequestReceived'],
+      ['ResponseComplete', 'ResponseComplete'],
+    ]);
+  });
+
+  test('do not wait until a message without an acknowledgement is given up', async () => {
+    const acks = [new Promise<never>(() => {}), { seq: 1, duplicate: false }];
+    const publishDurable = async () => await (acks.shift() ?? assert.fail());
+    const auditor = createAuditor({ bus: { publishDurable }, service: 'pillar-api' });
+    void auditor.begin(request).received();
+    await nextTurn();
+    await auditor.begin(request).received();
+  });
+
+  test('all fail with their message, and name it for the retry', async () => {
+    const { auditor } = recorder(true);
+    const spans = [1, 2].map(() => auditor.begin(request));
+    await Promise.all(spans.map((span) => assert.rejects(span.complete({ code: 200 }))));
+    const [first, second] = spans.map((span) => span.triedIn('ResponseComplete'));
+    assert.equal(first?.count, 2);
+    assert.equal(first, second);
   });
 });
 

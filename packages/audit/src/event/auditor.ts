@@ -26,8 +26,7 @@ export type AuditSpan = {
   /** @throws ColonnadeError `bus_unavailable`: the record is not stored, so no result may be given */
   complete(outcome: AuditOutcome): Promise<void>;
   /**
-   * As complete, for what happens thousands of times a second: stored together with the records of other acts, with one
-   * acknowledgement for all of them.
+   * As complete, for what happens thousands of times a second. Its messages are larger, and are counted as batches.
    * @throws ColonnadeError `bus_unavailable`: the record is not stored, so no result may be given
    */
   completeBatched(outcome: AuditOutcome): Promise<void>;
@@ -52,10 +51,10 @@ export type RequestSpan = AuditSpan & {
   /** The bytes of one stage's record, to be sent by other means; undefined when the policy wants none. */
   encode(stage: AuditStage, outcome?: AuditOutcome): Uint8Array | undefined;
   /**
-   * The message id under which a stage's record was sent without an acknowledgement. The record may be stored all the
-   * same, so a retry must use this id. Undefined when it was never sent.
+   * The message in which a stage's record was sent without an acknowledgement. The record may be stored all the same,
+   * so a retry must repeat this message. Undefined when it was never sent.
    */
-  triedAs(stage: AuditStage): string | undefined;
+  triedIn(stage: AuditStage): Batch | undefined;
 };
 
 export type AuditRecorder = {
@@ -78,6 +77,10 @@ export type AuditorOptions = {
  * for the refusal to reach a caller who waits five seconds.
  */
 const PUBLISH_BUDGET_MS = 3000;
+/** Behind a message without an acknowledgement, a request must still be refused within its time. */
+const STAGE_WAIT_MS = 100;
+/** A larger record travels alone, so that a stream without room for it can still take the others. */
+const STAGE_BYTES = 128 * 1024;
 const UNTIL_STORED_LINGER_MS = 25;
 /** As many as crypto-kms' record queue has in flight, so that no record waits for the timer. */
 const UNTIL_STORED_ENOUGH = 32;
@@ -120,9 +123,25 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     lingerMs: UNTIL_STORED_LINGER_MS,
     enough: UNTIL_STORED_ENOUGH,
   });
+  const sentIn = new WeakMap<Uint8Array, Batch>();
+  const createStageBatcher = (): Batcher =>
+    createBatcher({
+      send: (batch, events) =>
+        publish(batch.msgId, batch.payload, {
+          onSend() {
+            for (const event of events) sentIn.set(event, batch);
+          },
+        }),
+      maxInFlight: 1,
+      maxWaitMs: STAGE_WAIT_MS,
+      maxBytes: STAGE_BYTES,
+      gathers: true,
+    });
+  // They travel apart, because a failed message of answers is repeated, and a refused request has no beginning.
+  const [beginnings, answers] = [createStageBatcher(), createStageBatcher()];
+  const ways = { beginnings, answers, sentIn, batcher, untilStored, watch };
   return {
-    begin: (request) =>
-      createSpan(withTraceId(request), decide(policy, request), { publish, batcher, untilStored, watch }),
+    begin: (request) => createSpan(withTraceId(request), decide(policy, request), ways),
     publishBatch,
   };
 }
@@ -139,20 +158,21 @@ function inAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>)
 }
 
 type Ways = {
-  publish: (msgId: string, payload: Uint8Array, options: { onSend: () => void }) => Promise<void>;
+  beginnings: Batcher;
+  answers: Batcher;
+  /** The message of each record that was sent by these two. */
+  sentIn: WeakMap<Uint8Array, Batch>;
   batcher: Batcher;
   untilStored: Batcher;
   watch: AuditWatch;
 };
 
 function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways): RequestSpan {
-  const { publish, batcher, untilStored, watch } = ways;
-  // Server-made: a client that repeats its Audit-ID must not make the stream drop a record as a duplicate.
-  const recordId = randomUUID();
-  const auditID = request.auditID ?? recordId;
+  const { beginnings, answers, sentIn, batcher, untilStored, watch } = ways;
+  const auditID = request.auditID ?? randomUUID();
   const receivedAt = microTime(request.receivedAtMs);
   const { level } = decision;
-  const tried = new Map<AuditStage, string>();
+  const tried = new Map<AuditStage, Batch | undefined>();
   const build = (stage: AuditStage, outcome: AuditOutcome | undefined): AuditEvent | undefined => {
     if (level === 'None' || decision.omitStages.includes(stage)) return undefined;
     return buildEvent(request, { level, auditID, stage, receivedAt, outcome });
@@ -161,11 +181,14 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways):
     const event = build(stage, outcome);
     if (event === undefined) return;
     const startMs = performance.now();
-    const msgId = `${recordId}:${stage}`;
+    let bytes: Uint8Array | undefined;
     try {
-      const onSend = () => void tried.set(stage, msgId);
-      await inAuditSpan(event, () => publish(msgId, encodeEvent(event), { onSend }));
+      await inAuditSpan(event, () => {
+        bytes = encodeEvent(event);
+        return (stage === 'RequestReceived' ? beginnings : answers).add(bytes);
+      });
     } catch (error) {
+      tried.set(stage, bytes && sentIn.get(bytes));
       watch.failed({ stage, error });
       throw error;
     }
@@ -188,7 +211,7 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways):
       const event = build(stage, outcome);
       return event === undefined ? undefined : encodeEvent(event);
     },
-    triedAs: (stage) => tried.get(stage),
+    triedIn: (stage) => tried.get(stage),
   };
 }
 

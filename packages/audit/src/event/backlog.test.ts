@@ -32,19 +32,22 @@ test('records are tried until they are stored, a later try under the same messag
   assert.equal(countOf(told), 0);
 });
 
-test('what was sent before goes alone, under the id it was sent with', async () => {
+test('a message that was sent before is repeated as it was, once for all its records', async () => {
   const sent: { msgId: string; count: number; isRetry: boolean }[] = [];
   const publishBatch = async ({ msgId, count }: Batch, options = { isRetry: false }) => {
     sent.push({ msgId, count, ...options });
   };
   const { watch } = tellingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch });
-  for (const id of ['a', 'b', 'c']) backlog.add(event(1), id);
+  const shared: Batch = { msgId: 'a', payload: Buffer.from('both'), count: 2 };
+  backlog.add(event(1), shared);
+  backlog.add(event(2), { msgId: 'b', payload: event(2), count: 1 });
+  backlog.add(event(3), shared);
   await backlog[Symbol.asyncDispose]();
-  assert.deepEqual(
-    sent,
-    ['a', 'b', 'c'].map((msgId) => ({ msgId, count: 1, isRetry: true })),
-  );
+  assert.deepEqual(sent, [
+    { msgId: 'a', count: 2, isRetry: true },
+    { msgId: 'b', count: 1, isRetry: true },
+  ]);
 });
 
 test('what has no room is given up and counted, and so is what is left at the end', async () => {

@@ -9,10 +9,10 @@ import type { AuditWatch } from './watch.ts';
 export type Backlog = AsyncDisposable & {
   /**
    * Takes a record over; one for which there is no room is given up, and counted.
-   * @param triedAs the message id under which it was sent before: then it goes alone and under that id, since the stream
-   *   may have it
+   * @param triedIn the message in which it was sent before. The stream may have it, so that message is repeated, once for
+   *   all its records.
    */
-  add(event: Uint8Array, triedAs?: string): void;
+  add(event: Uint8Array, triedIn?: Batch): void;
 };
 
 export type BacklogOptions = {
@@ -30,6 +30,12 @@ export function createBacklog(options: BacklogOptions): Backlog {
   const { auditor, watch, maxRecords = 10_000, maxBytes = 64 * 1024 * 1024, flushMs = 4000 } = options;
   const stopped = new AbortController();
   const batcher = createBatcher({ send: (batch) => sendUntilStored(auditor, batch, stopped.signal) });
+  const repeated = new WeakMap<Batch, Promise<void>>();
+  const repeat = (batch: Batch): Promise<void> => {
+    const sending = repeated.get(batch) ?? sendUntilStored(auditor, batch, stopped.signal, 1);
+    repeated.set(batch, sending);
+    return sending;
+  };
   let records = 0;
   let bytes = 0;
   const left = (event: Uint8Array) => {
@@ -38,7 +44,7 @@ export function createBacklog(options: BacklogOptions): Backlog {
     watch.waiting({ count: records });
   };
   return {
-    add(event, triedAs) {
+    add(event, triedIn) {
       if (stopped.signal.aborted || records >= maxRecords || bytes + event.length > maxBytes) {
         watch.dropped({ count: 1 });
         return;
@@ -46,9 +52,7 @@ export function createBacklog(options: BacklogOptions): Backlog {
       records += 1;
       bytes += event.length;
       watch.waiting({ count: records });
-      const alone = (msgId: string) =>
-        sendUntilStored(auditor, { msgId, payload: event, count: 1 }, stopped.signal, 1);
-      void (triedAs === undefined ? batcher.add(event) : alone(triedAs))
+      void (triedIn === undefined ? batcher.add(event) : repeat(triedIn))
         .catch(() => watch.dropped({ count: 1 }))
         .finally(() => left(event));
     },

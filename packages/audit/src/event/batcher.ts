@@ -13,11 +13,13 @@ export type Batch = { msgId: string; payload: Uint8Array; count: number };
 export type BatchPublisher = { publishBatch(batch: Batch, options?: { isRetry: boolean }): Promise<void> };
 
 export type BatcherOptions = {
-  send: (batch: Batch) => Promise<void>;
+  send: (batch: Batch, events: readonly Uint8Array[]) => Promise<void>;
   maxRecords?: number;
   maxBytes?: number;
   /** Batches on their way at once. */
   maxInFlight?: number;
+  /** After so many milliseconds, records no longer wait for the batches in flight. Default: no limit. */
+  maxWaitMs?: number;
   /** When nothing is in flight, a record still waits for those that the same synchronous code adds. */
   gathers?: boolean;
   /**
@@ -41,18 +43,23 @@ const COMMA = Buffer.from(',');
  */
 export function createBatcher(options: BatcherOptions): Batcher {
   const { send, maxRecords = 500, maxBytes = LIMITS.natsPayloadBytes, maxInFlight = 2 } = options;
-  const { lingerMs = 0, enough = maxRecords } = options;
+  const { lingerMs = 0, enough = maxRecords, maxWaitMs } = options;
   let queue: Waiting[] = [];
   let inFlight = 0;
   let timer: NodeJS.Timeout | undefined;
+  let overdue: NodeJS.Timeout | undefined;
 
   const dispatch = async () => {
     const batch = takeBatch(queue, maxRecords, maxBytes - HEAD.length - TAIL.length);
     queue = queue.slice(batch.length);
+    if (queue.length === 0) {
+      clearTimeout(overdue);
+      overdue = undefined;
+    }
     inFlight += 1;
     try {
-      const payload = joinEvents(batch.map(({ event }) => event));
-      await send({ msgId: randomUUID(), payload, count: batch.length });
+      const events = batch.map(({ event }) => event);
+      await send({ msgId: randomUUID(), payload: joinEvents(events), count: batch.length }, events);
       for (const { resolve } of batch) resolve();
     } catch (thrown) {
       for (const { reject } of batch) reject(thrown);
@@ -61,8 +68,15 @@ export function createBatcher(options: BatcherOptions): Batcher {
       leave();
     }
   };
+  const dispatchAll = (): void => {
+    while (queue.length > 0) void dispatch();
+  };
   const leave = (): void => {
-    if (queue.length === 0 || inFlight >= maxInFlight) return;
+    if (queue.length === 0) return;
+    if (inFlight >= maxInFlight) {
+      if (maxWaitMs !== undefined) overdue ??= setTimeout(dispatchAll, maxWaitMs);
+      return;
+    }
     if (lingerMs > 0 && queue.length < enough) {
       timer ??= setTimeout(() => {
         timer = undefined;
