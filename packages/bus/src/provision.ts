@@ -17,6 +17,7 @@ import {
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from './not-found.ts';
+import { takesBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
 import {
   type PresentStreams,
@@ -69,7 +70,7 @@ export async function planStreams(
 ): Promise<ProvisioningPlan> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const present = await readStreams(manager);
-  const streams = wantedStreams(settings, present);
+  const streams = wantedStreams(settings, present, takesBatches(connection));
   const steps = streams.map((wanted) => stepForStream(wanted, present));
   for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
     const there = present.has(consumer.stream) ? await infoOf(manager, consumer) : undefined;

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import type { Bus } from '@colonnade/bus';
-import { ColonnadeError, decode, EVENTS_STREAM, zCloudEvent } from '@colonnade/contracts';
+import { ColonnadeError, decode, EVENTS_STREAM, startCall, zCloudEvent } from '@colonnade/contracts';
 import type { ServiceProcess } from '@colonnade/embedded';
 import { type EstateStore, openSqliteStore } from '@colonnade/estate-store';
 import { startJob } from '@colonnade/service-kit/jobs';
@@ -12,9 +12,11 @@ import { fromPlain } from '@colonnade/value';
 import { type RealBus, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
-import { createRelay } from '../src/estate/outbox-relay.ts';
+import { createRelay, ROUNDS } from '../src/estate/outbox-relay.ts';
 import { type JobParts, leasesOf, pillarApiJobs } from '../src/jobs.ts';
 import { type ApiWorld, plain, readStream, sendPlain, startWorld } from './support.ts';
+
+type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
 
 const RELAY_LEASE = 'outbox-relay';
 
@@ -62,9 +64,9 @@ describe('the relay', () => {
     return { told, events };
   };
 
-  async function relay(through?: Pick<Bus, 'publishDurable' | 'isConnected'>, holder = randomUUID()) {
+  async function relay(through?: Partial<RelayBus>, holder = randomUUID()) {
     const { told, events } = log();
-    const api = through ?? (await bus.as('pillar-api'));
+    const api = { ...(await bus.as('pillar-api')), ...through };
     const config = { relayPollMs: 20, relayLeaseMs: 10_000 };
     const lease = { ...leasesOf(store, config).relay, holder };
     const parts = {
@@ -79,13 +81,17 @@ describe('the relay', () => {
   }
 
   /** One write with so many events. */
-  async function write(count: number): Promise<void> {
+  function writeOf(count: number) {
     const events = Array.from({ length: count }, (_, i) => ({
       type: 'pillar.updated',
       subject: `/pillars/${i}`,
       data: fromPlain({ i }),
     }));
-    await store.write({ mutations: [], events, by: 'test', atMs: Date.now() });
+    return { mutations: [], events, by: 'test', atMs: Date.now() };
+  }
+
+  async function write(count: number): Promise<void> {
+    await store.write(writeOf(count));
     expected += count;
   }
 
@@ -164,6 +170,95 @@ describe('the relay', () => {
     assert.deepEqual([told.duplicates, told.failures.length], [3, 3]);
   });
 
+  test('a long run of writes shares rounds', async () => {
+    const startedMs = performance.now();
+    let rounds = 0;
+    // Each round finds one more event.
+    const { started } = await relay({
+      async publishTogether() {
+        rounds += 1;
+        if (rounds < ROUNDS.burst + 20) await store.write(writeOf(1));
+        return true;
+      },
+    });
+    await store.write(writeOf(1));
+    started.wake();
+    await waitFor('all rounds', () => rounds === ROUNDS.burst + 20);
+    const allowed = ROUNDS.burst + 1 + (ROUNDS.perSecond * (performance.now() - startedMs)) / 1000;
+    assert.ok(rounds <= allowed, `${rounds} rounds`);
+  });
+
+  test('many events go as one batch', async () => {
+    const from = expected;
+    await write(40);
+    const { told } = await relay({ publishDurable: () => assert.fail('published singly') });
+    await arrived();
+    assertInOrder(await own(from));
+    assert.deepEqual([told.relayed, told.failures], [40, []]);
+  });
+
+  test('after a batch whose acknowledgement is lost, the stream drops its events', async () => {
+    const api = await bus.as('pillar-api');
+    await write(20);
+    const { told } = await relay({
+      publishTogether: (messages, timeoutMs) => api.publishTogether(messages, timeoutMs).then(() => false),
+    });
+    await arrived();
+    assert.equal(told.duplicates, 20);
+  });
+
+  test('a batch that begins with events which the stream has goes singly', async () => {
+    const from = expected;
+    const api = await bus.as('pillar-api');
+    await write(20);
+    const { told } = await relay({
+      async publishTogether(messages, timeoutMs) {
+        for (const message of messages.slice(0, 3)) await api.publishDurable(message, startCall(30_000));
+        return await api.publishTogether(messages, timeoutMs);
+      },
+    });
+    await arrived();
+    assertInOrder(await own(from));
+    assert.equal(told.duplicates, 3);
+  });
+
+  /** Changes EVENTS until the test ends, or until the returned function is called. */
+  async function changeStream(change: object): Promise<() => Promise<unknown>> {
+    const witness = await bus.witness();
+    const { config } = (await witness.request(`$JS.API.STREAM.INFO.${EVENTS_STREAM}`)).json<{
+      config: object;
+    }>();
+    const update = async (next: object) => {
+      const answer = await witness.request(`$JS.API.STREAM.UPDATE.${EVENTS_STREAM}`, JSON.stringify(next));
+      assert.equal(answer.json<{ error?: unknown }>().error, undefined);
+    };
+    await update({ ...config, ...change });
+    scope.defer(() => update(config));
+    return () => update(config);
+  }
+
+  test('a stream that an earlier release provisioned takes the events singly', async () => {
+    const from = expected;
+    await changeStream({ allow_atomic: false });
+    await write(20);
+    const { told } = await relay();
+    await arrived();
+    assertInOrder(await own(from));
+    assert.deepEqual([told.duplicates, told.failures], [0, []]);
+  });
+
+  test('a stream without room for a batch takes its first events, and the rest when it has room', async () => {
+    const from = expected;
+    const restore = await changeStream({ max_msgs: from + 5 });
+    await write(30);
+    const { told } = await relay();
+    await waitFor('a failure', () => told.failures.length > 0);
+    assert.equal((await store.readOutbox(100)).length, 25);
+    await restore();
+    await arrived();
+    assertInOrder(await own(from));
+  });
+
   test('an event that cannot be stored holds up those behind it, and none is passed over', async () => {
     const from = expected;
     const api = await bus.as('pillar-api');
@@ -185,7 +280,7 @@ describe('the relay', () => {
     const api = await bus.as('pillar-api');
     const [holder, usurper] = [randomUUID(), randomUUID()];
     let usurped = false;
-    const through: Pick<Bus, 'publishDurable' | 'isConnected'> = {
+    const through: Partial<RelayBus> = {
       isConnected: () => true,
       async publishDurable(message, call) {
         const ack = await api.publishDurable(message, call);

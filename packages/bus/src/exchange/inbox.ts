@@ -2,8 +2,9 @@ import { LIMITS } from '@colonnade/contracts';
 import { AckPolicy, type JetStreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
+import { takesBatches } from '../publish-batch.ts';
 import { INBOX_PREFIX, subjectsOfService } from './config.ts';
-import { type Identified, publishAll, takesBatches } from './publish-all.ts';
+import { type Identified, publishAll } from './publish-all.ts';
 
 export type InboxSettings = {
   /** Copies of each inbox. */

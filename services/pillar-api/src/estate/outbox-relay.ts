@@ -1,4 +1,4 @@
-import type { Bus } from '@colonnade/bus';
+import type { Bus, DurableMessage } from '@colonnade/bus';
 import {
   type CloudEvent,
   ColonnadeError,
@@ -7,19 +7,22 @@ import {
   encode,
   eventMsgId,
   eventSubject,
+  HEADER_TRACEPARENT,
   isEventType,
   startCall,
   zCloudEvent,
 } from '@colonnade/contracts';
 import type { EstateStore, Lease, OutboxRow } from '@colonnade/estate-store';
+import { pause } from '@colonnade/service-kit';
 import { createLease, type LeaseTerms, type NextRound } from '@colonnade/service-kit/jobs';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { Events } from '../telemetry.ts';
 import { splitTrace } from './outbox-trace.ts';
 
 type RelayOptions = {
   store: Pick<EstateStore, 'readOutbox' | 'dropOutbox' | 'snapshot'>;
-  bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
+  bus: Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
   events: Pick<Events, 'relayed' | 'relayLeads'>;
   lease: LeaseTerms<Lease>;
   /** How long `finish` goes on publishing, milliseconds. */
@@ -39,17 +42,25 @@ const DRAIN_MS = 2000;
 /** The pause between two tries to take the lease from another process. Each try is a write on the store. */
 const ASK_AGAIN_MS = 1000;
 const PUBLISH_BUDGET_MS = 5000;
+const TOGETHER_BUDGET_MS = 2000;
+/** Each round costs a synced write on the store. So a long run of writes shares rounds, and a few writes do not wait. */
+export const ROUNDS = { perSecond: 20, burst: 100 };
 const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 /**
- * Publishes the outbox to the stream EVENTS: in clock order, one event after the other, each dropped only after its
- * acknowledgement. Only the process with the lease publishes. A relay that dies between
+ * Publishes the outbox to the stream EVENTS: in clock order, as one atomic batch or one event after the other, each
+ * dropped only after its acknowledgement. Only the process with the lease publishes. A relay that dies between
  * acknowledgement and drop leaves a row that is published again, under the same id: the stream drops the duplicate
  * inside its window, and consumers go by the clock.
  */
 export function createRelay(options: RelayOptions): Relay {
   const { store } = options;
   const lead = createLead(options);
+  const rounds = createRateLimiter(ROUNDS);
+  const waitForTurn = async (signal: AbortSignal): Promise<void> => {
+    for (let turn = rounds.take('round'); !turn.allowed && !signal.aborted; turn = rounds.take('round'))
+      await pause(turn.resetMs, signal);
+  };
 
   const publishBatch = async (signal: AbortSignal): Promise<NextRound> => {
     if ((await store.readOutbox(1)).length === 0) return;
@@ -60,8 +71,12 @@ export function createRelay(options: RelayOptions): Relay {
     const { clock } = await store.snapshot(NOTHING);
     let last: OutboxRow | undefined;
     try {
-      for (const { row, traceparent } of rows.map(splitTrace)) {
-        if (signal.aborted || !lead.hasTimeToPublish()) break;
+      const traced = rows.map(splitTrace);
+      const mayPublish = () => !signal.aborted && lead.hasTimeToPublish();
+      const isStored = mayPublish() && (await publishTogether(options, traced, clock.incarnation));
+      if (isStored) last = rows.at(-1);
+      for (const { row, traceparent } of isStored ? [] : traced) {
+        if (!mayPublish()) break;
         await inSpan(`publish ${row.type}`, { kind: 'producer', traceparent }, () =>
           publishRow(options, row, clock.incarnation),
         );
@@ -70,6 +85,7 @@ export function createRelay(options: RelayOptions): Relay {
     } finally {
       if (last !== undefined) await store.dropOutbox({ tick: last.tick, index: last.index }, fence);
     }
+    if (rows.length < BATCH_ROWS) await waitForTurn(signal);
     return rows.length > 0 ? 'more' : undefined;
   };
 
@@ -131,20 +147,35 @@ export async function measureOutbox(
   events.outboxSeen({ rows: waiting.length, oldestAgeMs });
 }
 
+/** @returns false if the rows must be published singly. Then those before a faulty row are published too. */
+async function publishTogether(
+  { bus, events }: RelayOptions,
+  rows: readonly ReturnType<typeof splitTrace>[],
+  incarnation: string,
+): Promise<boolean> {
+  if (!bus.isConnected() || !rows.every(({ row }) => isEventType(row.type))) return false;
+  const messages = rows.map(({ row, traceparent }) => ({
+    ...toMessage(row, incarnation),
+    ...(traceparent === undefined ? {} : { headers: { [HEADER_TRACEPARENT]: traceparent } }),
+  }));
+  if (!(await bus.publishTogether(messages, TOGETHER_BUDGET_MS))) return false;
+  for (const _ of rows) events.relayed({ duplicate: false });
+  return true;
+}
+
 async function publishRow(options: RelayOptions, row: OutboxRow, incarnation: string): Promise<void> {
   // The client would keep the message and send it after a reconnect, when another may have gone on long since.
   if (!options.bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
-  const { subject, event } = toCloudEvent(row, incarnation);
   const { duplicate } = await options.bus.publishDurable(
     // The acknowledgement of an earlier try may have been lost, with the process that waited for it.
-    { subject, msgId: eventMsgId(event), payload: encode(zCloudEvent, event), allowDuplicate: true },
+    { ...toMessage(row, incarnation), allowDuplicate: true },
     startCall(PUBLISH_BUDGET_MS),
   );
   options.events.relayed({ duplicate });
 }
 
 /** The CloudEvent of an outbox row: the same, to the byte, every time it is made. */
-function toCloudEvent(row: OutboxRow, incarnation: string): { subject: string; event: CloudEvent } {
+function toMessage(row: OutboxRow, incarnation: string): DurableMessage {
   if (!isEventType(row.type))
     throw new ColonnadeError('internal', 'the outbox holds an event of an unknown type');
   const event: CloudEvent = {
@@ -159,5 +190,5 @@ function toCloudEvent(row: OutboxRow, incarnation: string): { subject: string; e
     incarnation,
     data: row.data,
   };
-  return { subject: eventSubject(row.type), event };
+  return { subject: eventSubject(row.type), msgId: eventMsgId(event), payload: encode(zCloudEvent, event) };
 }
