@@ -75,7 +75,7 @@ export function pillarApiJobs(parts: JobParts) {
       countFailure: (error) => events.countRelayFailure(toColonnadeError(error)),
       logFailure: (error, { retryInMs }) => events.relayFailed({ error: toColonnadeError(error), retryInMs }),
     },
-    // Woken by each write.
+    // Woken by each write of a task.
     publishTaskStates: {
       everyMs: 1000,
       run: () => taskStates.publish(),

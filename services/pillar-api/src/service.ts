@@ -184,7 +184,8 @@ export async function createPillarApi(
     generator.notice(mutations);
     jobs.generateValues.wake();
     jobs.relayOutbox.wake();
-    jobs.publishTaskStates.wake();
+    // Each round ends with a synced beat.
+    if (mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.publishTaskStates.wake();
     jobs.streamChanges.wake();
   });
   settleAll(estate, SERVICE.name).then(events.membershipsSettled, events.membershipsFailed);

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { EVENTS_STREAM } from '@colonnade/contracts';
+import { EVENTS_STREAM, TASK_STATES_STREAM } from '@colonnade/contracts';
 import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
+import { readStreamInfo } from '../../../test/faults/checks/streams.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
@@ -63,6 +64,18 @@ describe('templates and tasks over HTTP', () => {
     assert.equal(answer.status, status, JSON.stringify(plain(answer)));
     return plain(answer);
   };
+
+  test('writes that change no task add no beats to the one of each second', async () => {
+    const witness = await world.bus.witness();
+    const readLast = async () => (await readStreamInfo(witness, TASK_STATES_STREAM)).state.last_seq;
+    const startedMs = performance.now();
+    const first = await readLast();
+    for (let i = 0; i < 10; i += 1)
+      await sendPlain(world.admin, 'POST', '/collections', { id: `quiet-${i}`, name: `quiet-${i}` });
+    const beats = (await readLast()) - first;
+    await witness.close();
+    assert.ok(beats <= 2 + (performance.now() - startedMs) / 1000, `${beats} beats`);
+  });
 
   test('a template is made, read, changed under its ETag, and refused when its schema is none', async () => {
     const made = await template('edit', { type: 'object' });
