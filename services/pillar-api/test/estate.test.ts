@@ -3,7 +3,7 @@ import { after, before, describe, test } from 'node:test';
 import { route } from '@colonnade/bus';
 import { ColonnadeError, eventSubject, mergerExplain } from '@colonnade/contracts';
 import { openSqliteReader } from '@colonnade/estate-store';
-import { canonicalText, parseValue } from '@colonnade/value';
+import { canonicalText, orderedText, parseValue } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   type ApiWorld,
@@ -91,6 +91,24 @@ describe('the estate over HTTP', () => {
       value: never;
     };
     assert.equal(canonicalText(shown.value), canonicalText(parseValue(value)));
+  });
+
+  test('the answer to a create is the pillar as it is read afterwards', async () => {
+    const contents = [
+      '"value":{"b":1.0,"2":[{"z":1,"a":2}],"a":null}',
+      '"value":"hush","is_secret":true',
+      '"value":{"b":1,"a":2},"hidden":true',
+      '"outline":{"b":1,"a":2}',
+    ];
+    for (const [i, content] of contents.entries()) {
+      const body = parseValue(`{"tgt_type":"root","name":"as read ${i}",${content}}`);
+      const made = await world.admin.call('POST', '/pillars', body);
+      const read = await world.admin.call('GET', `/pillars/${plain(made).pid}`);
+      assert.equal(orderedText(made.value ?? null), orderedText(read.value ?? null));
+      await world.admin.call('DELETE', `/pillars/${plain(made).pid}`, undefined, {
+        'if-match': etagOfAnswer(made),
+      });
+    }
   });
 
   test('a secret is sealed before it is stored, masked wherever it is shown, revealed on request', async () => {

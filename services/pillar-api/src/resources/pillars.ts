@@ -7,9 +7,10 @@ import {
   hasOutline,
   isSaltControlName,
   type PillarCreate,
+  type PillarView,
   readOutline,
 } from '@colonnade/contracts';
-import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
+import type { Clock, PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { claimsToDefine } from '@colonnade/policies';
 import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
 import { GENERATED_PREFIX, outlineOf } from '@colonnade/value/outline';
@@ -41,6 +42,7 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
       const { principal, body, conditions } = input;
       checkCreatedBy(body, principal);
       requireNewName(principal, body.name);
+      let made: PillarView | undefined;
       const { replayed, view } = await idempotency.once(
         input,
         'POST /pillars',
@@ -54,9 +56,10 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
             .catch(async (thrown) => {
               throw asFailedCreate(await asNamedTwin(estate, record, thrown), conditions);
             });
+          if (!result.replayed) made = viewNew(record, principal.sub, result);
           return { result, kept };
         },
-        async (kept, tick) => ({ view: await viewCreated(estate, principal, kept, tick) }),
+        async (kept, tick) => ({ view: made ?? (await viewCreated(estate, principal, kept, tick)) }),
       );
       return { body: view, location: `/pillars/${view.pid}`, replayed };
     }),
@@ -175,6 +178,16 @@ export async function asNamedTwin(estate: Estate, place: PillarPlace, thrown: un
   const twin = await estate.store.findPillar(tgtType, tgtId, name, pillarenv);
   if (twin === undefined) return thrown;
   return new ColonnadeError('already_exists', `${thrown.message}: /pillars/${twin.pid}`, { cause: thrown });
+}
+
+/** The pillar as the write has stored it, without reading it again. */
+function viewNew(
+  record: Awaited<ReturnType<typeof newPillar>>,
+  by: string,
+  { clock, atMs }: { clock: Clock; atMs: number },
+): PillarView {
+  const written = { createdBy: by, updatedBy: by, createdAtMs: atMs, updatedAtMs: atMs, tick: clock.tick };
+  return viewPillar({ ...record, ...written }, clock.incarnation);
 }
 
 /** From the history, so that a repeated request gets the pillar as it was made, whatever became of it since. */
