@@ -63,12 +63,20 @@ export async function findEffects(
   return await compareAll(view, change, [await references(), added], options, held);
 }
 
-/** All references that are broken now. @throws ColonnadeError as `findEffects` */
-export async function findAllBroken(store: Store, references: ReferenceCache): Promise<Effects> {
+/**
+ * All references that are broken now.
+ * @param among scopes of minions. Other minions are then left out
+ * @throws ColonnadeError as `findEffects`
+ */
+export async function findAllBroken(
+  store: Store,
+  references: ReferenceCache,
+  among?: readonly string[],
+): Promise<Effects> {
   await using view = await store.openView();
   const graph = await references();
   const change = { ...(await readChange(view, [])), names: [...graph.targets.keys()] };
-  return await compareAll(view, change, [graph], { fromNothing: true });
+  return await compareAll(view, change, [graph], { fromNothing: true, among });
 }
 
 /** All that breaks the wanted schemas now. @throws ColonnadeError as `findEffects` */
@@ -90,10 +98,10 @@ async function compareAll(
   view: EstateView,
   change: EstateChange,
   graphs: readonly Graph[],
-  options: Options & { fromNothing?: boolean },
+  options: Options & { fromNothing?: boolean; among?: readonly string[] | undefined },
   held: SchemaChange = NO_SCHEMAS,
 ): Promise<Effects> {
-  const { firstBroken = false, fromNothing = false, onlyMisfits = false, signal } = options;
+  const { firstBroken = false, fromNothing = false, onlyMisfits = false, among, signal } = options;
   const tally = createTally();
   const pause = createPause(signal);
   const judge = createJudge(options.schemas, tally, pause);
@@ -141,7 +149,8 @@ async function compareAll(
   const hasRunaway = runaways.some(({ broken }) => broken.length > 0);
 
   const isWide = fromNothing || change.movesScopes || !changed.isDisjointFrom(shared);
-  for await (const page of isWide ? allMinions(view, change) : namedMinions(view, change, changed)) {
+  const pages = isWide && !among ? allMinions(view, change) : namedMinions(view, change, among ?? changed);
+  for await (const page of pages) {
     const reached = page.flatMap(({ minion, collections }) => {
       const scope = minionEnv(minion.id, minion.master);
       const groups = comparer.groupsOf(collections, minion.master);

@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { everyRow } from '../estate/estate.ts';
+import { readChanges } from '../estate/read-changes.ts';
 import { addPillar, createGraph, type Graph } from './graph.ts';
 import { inPieces } from './pieces.ts';
 
@@ -50,11 +51,6 @@ async function readAll(store: Store): Promise<Known> {
   const readPage: Store['listOutlines'] = (page) => setImmediate().then(() => store.listOutlines(page));
   for await (const pillar of everyRow(readPage)) addPillar(graph, pillar);
   return { clock, graph };
-}
-
-/** The present clock, and the keys of what has changed since an earlier one. */
-export function readChanges(store: Pick<Store, 'snapshot'>, since: Clock | undefined) {
-  return store.snapshot({ since, scopes: [], collections: false, masters: [], minions: [] });
 }
 
 /** One look into an index. */

@@ -1,24 +1,31 @@
-import { clipText, quantity } from '@colonnade/contracts';
-import type { Clock, EstateStore } from '@colonnade/estate-store';
+import { clipText, minionEnv, parseEnv, quantity } from '@colonnade/contracts';
+import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { describeBroken } from '../effects/describe.ts';
 import { findAllBroken } from '../effects/effects.ts';
-import { hasOutlines, type ReferenceCache, readChanges } from '../effects/reference-cache.ts';
+import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
+import { readChanges } from '../estate/read-changes.ts';
 import type { Finding } from './finding.ts';
 
 const DETAIL_CHARS = 1500;
 
 /**
  * Finds the minions whose references are broken. It resolves them again only after the estate has changed, and callers
- * at the same time share that work.
+ * at the same time share that work. While nothing is broken, a change of single minions costs only these minions.
  */
 export function watchReferences(store: EstateStore, references: ReferenceCache): () => Promise<Finding[]> {
   let last: { clock: Clock; findings: Finding[] } | undefined;
   let running: Promise<Finding[]> | undefined;
+  const stillHold = async (findings: readonly Finding[], changed: readonly ChangeKey[]): Promise<boolean> => {
+    const scopes = changed.filter((key) => !/^(?:scope:)?task(?:_tpl)?:/u.test(key)).map(scopeOf);
+    if (scopes.length === 0) return true;
+    if (findings.length > 0 || scopes.some((scope) => parseEnv(scope).kind !== 'minion')) return false;
+    return (await findAllBroken(store, references, scopes)).broken.length === 0;
+  };
   const examine = async () => {
     if (!(await hasOutlines(store))) return [];
     const { clock, changed } = await readChanges(store, last?.clock);
-    const isSame = changed !== 'all' && changed.every((key) => /^(?:scope:)?task(?:_tpl)?:/u.test(key));
-    last = { clock, findings: isSame && last !== undefined ? last.findings : await judge(store, references) };
+    const kept = last && changed !== 'all' && (await stillHold(last.findings, changed)) ? last : undefined;
+    last = { clock, findings: kept?.findings ?? (await judge(store, references)) };
     return last.findings;
   };
   return () => {
@@ -27,6 +34,12 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
     });
     return running;
   };
+}
+
+/** The scope of a changed pillar or minion. Other keys stay as they are, and none of them is a minion's scope. */
+function scopeOf(key: ChangeKey): string {
+  const [, master, id] = /^minion:([^/]+)\/(.+)$/su.exec(key) ?? [];
+  return master !== undefined && id !== undefined ? minionEnv(id, master) : key.replace(/^scope:/u, '');
 }
 
 async function judge(store: EstateStore, references: ReferenceCache): Promise<Finding[]> {

@@ -1,0 +1,74 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  collectionTarget,
+  joinOutline,
+  minionTarget,
+  type ResolvedTarget,
+  rootTarget,
+} from '@colonnade/contracts';
+import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { createReferenceCache } from '../effects/reference-cache.ts';
+import { watchReferences } from './broken-references.ts';
+
+function refer(target: ResolvedTarget, pid: string, to: string): Mutation {
+  const value = joinOutline({ $enc: null }, { value: { '!ref': to }, hidden: false });
+  return { kind: 'pillar.create', record: { pid, ...target, name: pid, value, isSecret: true } };
+}
+
+function join(id: string, collections: readonly string[], expect?: 'absent'): Mutation {
+  return { kind: 'minion.put', expect, record: { master: 'm', id, collections, registeredBy: 'ann' } };
+}
+
+const remove = (pid: string): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined });
+
+test('a change of one minion is checked without reading the others, and each break is still found', async (t) => {
+  await using dir = await tempDir('references');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const { openView } = store;
+  let readsOfAll = 0;
+  t.mock.method(store, 'openView', async () => {
+    const view = await openView.call(store);
+    const pages: typeof view.pages = (table) => {
+      if (table === 'minions') readsOfAll += 1;
+      return view.pages(table);
+    };
+    return { ...view, pages };
+  });
+  const examine = watchReferences(store, createReferenceCache(store));
+  const titleAfter = async (...mutations: Mutation[]) => {
+    await store.write({ mutations, events: [], by: 'ann', atMs: 0 });
+    return (await examine())[0]?.problem?.title;
+  };
+  const healthy = await titleAfter(
+    {
+      kind: 'master.put',
+      expect: 'absent',
+      record: { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
+    },
+    {
+      kind: 'collection.put',
+      expect: 'absent',
+      record: { id: 'idle', name: 'idle', parentId: undefined, owner: 'ann' },
+    },
+    join('a', [], 'absent'),
+    join('b', [], 'absent'),
+    { kind: 'pillar.create', record: { pid: 'db', ...rootTarget, name: 'db', value: 'x', isSecret: false } },
+    refer(rootTarget, 'app', 'db'),
+    refer(collectionTarget('idle', 'ann'), 'unused', 'gone'),
+  );
+  assert.deepEqual([healthy, readsOfAll], [undefined, 1]);
+  assert.equal(await titleAfter(refer(minionTarget('a', 'm'), 'own', 'db'), join('b', [])), undefined);
+  assert.equal(readsOfAll, 1);
+
+  assert.equal(
+    await titleAfter(refer(minionTarget('a', 'm'), 'bad', 'gone')),
+    'References are broken for 1 minion',
+  );
+  assert.equal(await titleAfter(join('b', [])), 'References are broken for 1 minion');
+  assert.equal(await titleAfter(remove('bad')), undefined);
+  assert.equal(await titleAfter(join('b', ['idle'])), 'References are broken for 1 minion');
+  assert.equal(await titleAfter(join('b', [])), undefined);
+  assert.equal(await titleAfter(remove('db')), 'References are broken for 2 minions');
+});
