@@ -10,9 +10,19 @@ import {
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { measureImpact } from './counts.ts';
+import { createMinionCounter, measureImpact } from './counts.ts';
 
 const WEB = collectionTarget('web', 'ann');
+const PUT_MASTER: Mutation = {
+  kind: 'master.put',
+  expect: 'absent',
+  record: { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
+};
+const PUT_WEB: Mutation = {
+  kind: 'collection.put',
+  expect: 'absent',
+  record: { id: 'web', name: 'Web', parentId: undefined, owner: 'ann' },
+};
 
 function putMinion(id: string, collections: string[]): Mutation {
   return {
@@ -31,16 +41,8 @@ test('a later scope overrides a pillar unless it is merged, and a policy definit
   await using dir = await tempDir('impact');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const mutations: Mutation[] = [
-    {
-      kind: 'master.put',
-      expect: 'absent',
-      record: { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'refuse' },
-    },
-    {
-      kind: 'collection.put',
-      expect: 'absent',
-      record: { id: 'web', name: 'Web', parentId: undefined, owner: 'ann' },
-    },
+    PUT_MASTER,
+    PUT_WEB,
     putMinion('db-1', []),
     putMinion('web-1', ['web']),
     putMinion('web-2', ['web']),
@@ -62,4 +64,23 @@ test('a later scope overrides a pillar unless it is merged, and a policy definit
   assert.deepEqual(await overriddenFor('motd'), ['web-1', 'web-2']);
   assert.deepEqual(await overriddenFor('nginx'), ['web-2']);
   assert.deepEqual(await overriddenFor('directive/ntp'), ['web-1', 'web-2']);
+});
+
+test('minions are counted again only after a minion, a master or a collection has changed', async (t) => {
+  await using dir = await tempDir('counts');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const listMinions = t.mock.method(store, 'listMinions');
+  const count = createMinionCounter(store);
+  const countAfter = async (mutation: Mutation) => {
+    await store.write({ mutations: [mutation], events: [], by: 'ann', atMs: Date.now() });
+    const { minions, masters, collections } = await count();
+    return [minions, masters.length, collections.length];
+  };
+  assert.equal((await count()).minions, 0);
+  assert.deepEqual(await countAfter(PUT_MASTER), [0, 1, 0]);
+  assert.deepEqual(await countAfter(PUT_WEB), [0, 1, 1]);
+  assert.deepEqual(await countAfter(putMinion('web-1', ['web'])), [1, 1, 1]);
+  listMinions.mock.resetCalls();
+  assert.deepEqual(await countAfter(createPillar(WEB, 'motd')), [1, 1, 1]);
+  assert.equal(listMinions.mock.callCount(), 0);
 });

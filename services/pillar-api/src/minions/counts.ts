@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { LIMITS, MERGE_OPTIONS, MERGE_STRATEGIES, minionEnv } from '@colonnade/contracts';
-import type { MinionRecord, PillarRecord } from '@colonnade/estate-store';
+import type { Clock, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
   type CollectionTree,
@@ -10,11 +10,27 @@ import {
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
+import { readChanges } from '../estate/read-changes.ts';
 import type { Filled } from '../http/pages.ts';
 import { readerOfReach } from './reach.ts';
 
+type Counts = Awaited<ReturnType<typeof countMinions>>;
+
+/** Gives a function that counts the minions. It counts again only after a minion, a master or a collection has changed. */
+export function createMinionCounter(store: Estate['store']): () => Promise<Counts> {
+  let last: { clock: Clock; counts: Counts } | undefined;
+  return async () => {
+    const known = last;
+    const { clock, changed } = await readChanges(store, known?.clock);
+    const isSame = changed !== 'all' && changed.every((key) => /^(?:scope|task):/u.test(key));
+    const counts = isSame && known !== undefined ? known.counts : await countMinions(store);
+    last = { clock, counts };
+    return counts;
+  };
+}
+
 /** Counts all minions, those of each master, and those in or below each collection. It reads every minion once. */
-export async function countMinions(store: Estate['store']) {
+async function countMinions(store: Estate['store']) {
   const all = await store.listCollections();
   const tree = createCollectionTree(all);
   const masters = new Map((await store.listMasters()).map(({ id }) => [id, 0]));

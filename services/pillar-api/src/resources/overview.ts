@@ -5,13 +5,14 @@ import { reportHealth } from '../health/report.ts';
 import { listRecentChanges } from '../history/recent-changes.ts';
 import { pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { countMinions, measureImpact } from '../minions/counts.ts';
+import { createMinionCounter, measureImpact } from '../minions/counts.ts';
 import type { Parts } from './parts.ts';
 import { pillarsOf } from './pillars.ts';
 import { viewVersion } from './versions.ts';
 
 /** What sums up the estate and the installation: the audit log, health, counts, and a minion's recent changes. */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
+  const countMinions = createMinionCounter(estate.store);
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
@@ -27,7 +28,7 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
     implement('GET /health', async ({ principal, call }) => ({
       body: reportHealth(await examine(call), principal),
     })),
-    implement('GET /counts', async () => ({ body: await countMinions(estate.store) })),
+    implement('GET /counts', async () => ({ body: await countMinions() })),
     implement('GET /pillars/:pid/impact', async (input) => {
       const pillar = await pillarsOf(estate).find(input);
       const page = { after: undefined, limit: LIMITS.pageRows };
