@@ -83,7 +83,7 @@ export interface BulkReads extends PickReads {
   openView(): Promise<EstateView>;
   /**
    * Looks at the next SEARCH_SLICE pillars in the order of their pids and gives those that fit: maybe none, though there
-   * is a next slice. `next` goes into the following call.
+   * is a next slice. `next` goes into the following call. A search in scopes, and for no value, reads only these scopes.
    */
   searchPillars(
     search: PillarSearch,

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
+import { minionTarget } from '@colonnade/contracts';
 import { apiRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { Long, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
+import * as h from './adapter-suite/harness.ts';
 import { leavesOf, recordQueries } from './mongo-queries.ts';
 
 const WRITER = new URL('./suite-writer-mongo.ts', import.meta.url).pathname;
@@ -76,6 +78,22 @@ async function emptyEstate(connection: MongoClient, database: string): Promise<b
 }
 
 runAdapterSuite('MongoDB', createHarness, { skip });
+
+test('a list of root pillars reads no pillar of a minion', { skip }, async () => {
+  mongo ??= await mongoForTests();
+  const { url, user, password, freshDatabase } = mongo;
+  const own = recordQueries();
+  const patience = { selectTimeoutMs: PATIENCE_MS, writeTimeoutMs: PATIENCE_MS };
+  const place = { url, user, password, database: freshDatabase(), ...patience };
+  await using store = await openMongoStore({ ...place, onCommand: own.record });
+  const ofMinion = ['a', 'b', 'c'].map((pid) => h.createPillar(pid, minionTarget('web', 'm')));
+  await store.write(h.batch([h.putMaster('m'), h.putMinion('m', 'web'), ...ofMinion, h.createPillar('r')]));
+  await store.listPillars({ tgtTypes: ['root'] }, { after: undefined, limit: 10 });
+  const { find } = own.all().findLast((one) => one.find.find === 'pillars') ?? {};
+  await using client = connect(mongo);
+  const plan = await client.db(place.database).command({ explain: find, verbosity: 'executionStats' });
+  assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
+});
 
 test('of all the queries above, none reads a whole collection', { skip }, async () => {
   assert.ok(mongo !== undefined);

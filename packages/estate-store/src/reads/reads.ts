@@ -82,7 +82,9 @@ export function createReads(
 
 /** Pillars that another program wrote and nobody adopted have no pid, and are not listed. */
 function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageAsk) {
-  const where = { ...rest, ofMaster: master, tgtType: tgtTypes };
+  // Minions have nearly all pillars. With a condition on the target, MongoDB takes the index that skips them.
+  const tgtId = rest.tgtId ?? (tgtTypes.includes('minion') ? undefined : { from: '' });
+  const where = { ...rest, tgtId, ofMaster: master, tgtType: tgtTypes };
   return readPage(rows, 'pillars', where, { ...page, after: page.after ?? '' });
 }
 
@@ -92,7 +94,7 @@ async function listOutlines(rows: Rows, page: PageAsk) {
   return { ...found, rows: found.rows.filter(({ value }) => hasOutline(value)) };
 }
 
-/** Only the next slice is looked at, so that the time it takes has a bound. */
+/** Only the named scopes or the next slice are looked at, so that the time does not grow with the estate. */
 async function searchPillars(
   rows: Rows,
   search: PillarSearch,
@@ -110,6 +112,9 @@ async function searchPillars(
     value: { contains: value },
     ...(value === undefined ? {} : { isSecret: false }),
   };
+  // Scopes have an index. MongoDB cannot compare values, so a search for one goes by slices.
+  if (pillarenvs !== undefined && value === undefined)
+    return await readPage(rows, 'pillars', where, { after, limit });
   const found = await rows.search(where, { after, limit, among: SEARCH_SLICE });
   const outlines = value === undefined ? [] : await searchOutlines(rows, where, value, after);
   const first = [...found.rows, ...outlines].sort((a, b) => (a.pid < b.pid ? -1 : 1)).slice(0, limit);

@@ -288,6 +288,11 @@ export function testImports(create: h.CreateHarness): void {
       assert.deepEqual(await find({ value: '8007,"host"' }), []);
       assert.deepEqual(await find({ value: 'h50.example' }), [], 'a secret is never found by its value');
       assert.deepEqual(await find({ pillarenvs: ['collection:c;user:ada', 'x'] }), ['q']);
+      const inScope = { ...all, pillarenvs: ['collection:c;user:ada'] };
+      const { rows, next } = await store.searchPillars(inScope, { after: undefined, limit: 50 });
+      assert.deepEqual([rows.length, next], [1, undefined], 'a scope is found without the slices before it');
+      assert.equal((await find({ pillarenvs: ['base'], namePrefix: 'n44' }, 3)).length, 11);
+      assert.deepEqual(await find({ pillarenvs: ['base'], value: '"port":8449' }), ['p449']);
       assert.deepEqual(await find({ tgtTypes: ['collection'] }), ['q']);
       assert.deepEqual([await find({ createdBy: 'eve' }), await find({ updatedBy: 'nobody' })], [['q'], []]);
       assert.deepEqual(await find({ sinceMs: h.NOW_MS + 5000 }), ['q']);
