@@ -18,12 +18,14 @@ import { events } from './figures/events.ts';
 import { generations } from './figures/generations.ts';
 import { hooks } from './figures/hooks.ts';
 import { identity } from './figures/identity.ts';
+import { largeEstate } from './figures/large-estate.ts';
 import { merge } from './figures/merge.ts';
 import { open } from './figures/open.ts';
 import { outlines } from './figures/outlines.ts';
 import { peers } from './figures/peers.ts';
 import { plan } from './figures/plan.ts';
 import { policies } from './figures/policies.ts';
+import { realShape } from './figures/real-shape.ts';
 import { rewrap } from './figures/rewrap.ts';
 import { saltExport } from './figures/salt-export.ts';
 import { size } from './figures/size.ts';
@@ -42,10 +44,12 @@ const figures: readonly Figure[] = [
     policies,
     outlines,
     storm,
+    realShape,
     peers,
     saltExport,
     open,
     size,
+    largeEstate,
     writes,
     effects,
     plan,

@@ -4,19 +4,12 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import type { MasterCredentials } from '@colonnade/embedded';
 import { ensureVenv, readRequirements } from '../../support/python.ts';
 import { tempDir } from '../../support/temp.ts';
 import type { Figure, Row } from '../figure.ts';
 import { startMergeFloor } from '../floor/merge-floor.ts';
 import { spreadOf } from '../measure.ts';
-import {
-  askForPillar,
-  BENCH_MINION,
-  type BenchStack,
-  fillBenchEstate,
-  startBenchStack,
-} from '../parts/bench-stack.ts';
+import { BENCH_MINION, fillBenchEstate, startBenchStack, warmMerges } from '../parts/bench-stack.ts';
 import { type Peer, type Peers, startPeers } from '../parts/peer-modules.ts';
 
 const run = promisify(execFile);
@@ -31,9 +24,7 @@ const GOAL_MS = 4;
 /** Within a tenth, as in `open`. */
 const LEVEL = 1.1;
 const FLOOR_REPLY_BYTES = 3000;
-/** Services run for months: what they do is compiled by then. */
 const WARMING_MERGES = 20_000;
-const WARMING_AT_ONCE = 32;
 /** As long as the modules of the others have their turns, milliseconds. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
@@ -49,7 +40,7 @@ export const peers: Figure = {
     const credentials = await bench.addMaster('m1');
     const { redisPassword, redisUser, token } = credentials;
     await fillBenchEstate(bench.api, 'm1');
-    await warm(bench, credentials);
+    await warmMerges(bench.connectSealed(credentials), WARMING_MERGES);
     await using folder = await tempDir('peers');
     const dir = folder.path;
     const python = await prepareSalt(dir, report);
@@ -87,15 +78,6 @@ export const peers: Figure = {
 
 /** Milliseconds for each round: every module in a row, and ours after a pause. */
 type Found = { inRow: Map<string, number[]>; first: number[] };
-
-async function warm(bench: BenchStack, credentials: MasterCredentials): Promise<void> {
-  const bridge = bench.connectSealed(credentials);
-  let left = WARMING_MERGES;
-  const askAll = async () => {
-    while (left-- > 0) await askForPillar(bridge);
-  };
-  await Promise.all(Array.from({ length: WARMING_AT_ONCE }, askAll));
-}
 
 function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
   const ours = spreadOf(inRow.get('colonnade') ?? []);

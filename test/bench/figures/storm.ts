@@ -1,12 +1,11 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { BridgeClient } from '@colonnade/embedded';
 import { openEstateStore, parsePlace } from '@colonnade/estate-store';
-import type { Value } from '@colonnade/value';
 import { measureCosts, STORM } from '../capacity/costs.ts';
 import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
 import { type MergeFloor, startMergeFloor } from '../floor/merge-floor.ts';
 import { spreadOf } from '../measure.ts';
-import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
+import { type AskingMaster, askAll } from '../parts/ask-all.ts';
+import { fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
 import { residentMiB } from '../parts/memory.ts';
 
 const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
@@ -17,8 +16,6 @@ const SETTLE_MS = 3000;
 const ROOM_FOR_ALL = '256';
 const REASON =
   'a merger takes only 64 of the 250 waiting requests, which bounds its memory but makes groups small. A second merger needs a core of its own';
-
-type Master = { id: string; bridges: readonly BridgeClient[]; minions: readonly string[] };
 
 /** Every minion of an estate asks at once, as after a power cut. */
 export const storm: Figure = {
@@ -45,7 +42,7 @@ async function storms(
     mergers,
     isDefault ? {} : { MERGER_CONCURRENCY: concurrency },
   );
-  const masters: Master[] = [];
+  const masters: AskingMaster[] = [];
   for (let m = 0; m < MASTERS; m++) {
     const id = `m${m}`;
     const credentials = await bench.addMaster(id);
@@ -111,7 +108,7 @@ async function storms(
 }
 
 /** Past HTTP: registering is not what is measured. Each minion has its own pillar, by which a wrong answer shows. */
-async function putMinions(place: string, masters: readonly Master[]): Promise<void> {
+async function putMinions(place: string, masters: readonly AskingMaster[]): Promise<void> {
   await using store = await openEstateStore(parsePlace(place));
   const write = (mutations: Parameters<typeof store.write>[0]['mutations']) =>
     store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
@@ -141,24 +138,6 @@ async function putMinions(place: string, masters: readonly Master[]): Promise<vo
       );
     }
   }
-}
-
-/** @returns seconds until the last minion has its pillar @throws when one is not answered, or wrongly */
-async function askAll(masters: readonly Master[]): Promise<number> {
-  const startedMs = performance.now();
-  await Promise.all(
-    masters.flatMap(({ bridges, minions }) => {
-      const left = [...minions];
-      return bridges.map(async (bridge) => {
-        for (let id = left.pop(); id !== undefined; id = left.pop()) {
-          const { pillar } = await askForPillar(bridge, id);
-          const { own } = pillar as Record<string, Value>;
-          if (own !== id) throw new Error(`${id} was given the pillar of ${String(own)}`);
-        }
-      });
-    }),
-  );
-  return (performance.now() - startedMs) / 1000;
 }
 
 async function floorStorm(floor: MergeFloor): Promise<number> {

@@ -26,6 +26,8 @@ export type BenchStack = AsyncDisposable & {
   /** The store, as `openEstateStore` names it, and the folder it fills. */
   place: string;
   storeDir: string;
+  /** The processes of MongoDB. */
+  storePids: readonly number[];
   stack: Stack;
   api: ApiClient;
   addMaster(id: string): Promise<MasterCredentials>;
@@ -40,12 +42,15 @@ export async function startBenchStack(
   store: BenchStore,
   mergers = 1,
   more: Readonly<Record<string, string>> = {},
+  members = 3,
 ): Promise<BenchStack> {
   const started = new AsyncDisposableStack();
   try {
     const dir = started.use(await tempDir('bench')).path;
     const mongo =
-      store === 'mongo' ? started.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
+      store === 'mongo'
+        ? started.use(await startReplicaSet({ members, cacheGib: MONGO_CACHE_GIB }))
+        : undefined;
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
       mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };
@@ -66,6 +71,7 @@ export async function startBenchStack(
     return {
       place: env.STORE_URL ?? `sqlite://${stack.storePath}`,
       storeDir: mongo?.members[0]?.dir ?? path.dirname(stack.storePath),
+      storePids: mongo?.members.map(({ pid }) => pid) ?? [],
       stack,
       api,
       async addMaster(id) {
@@ -91,6 +97,22 @@ export async function askForPillar(bridge: BridgeClient, minionId = BENCH_MINION
   if (!reply.ok) throw new Error(`${minionId}: ${reply.error.message}`);
   return reply;
 }
+
+const WARMING_AT_ONCE = 32;
+
+/** Asks for so many merges, of the minions in turn. Services run for months, so their code is compiled by then. */
+export async function warmMerges(
+  bridge: BridgeClient,
+  count: number,
+  minions: readonly string[] = [BENCH_MINION],
+): Promise<void> {
+  let left = count;
+  const askAll = async () => {
+    while (left-- > 0) await askForPillar(bridge, minions[left % minions.length]);
+  };
+  await Promise.all(Array.from({ length: WARMING_AT_ONCE }, askAll));
+}
+
 /** 20 pillars, four in each of five scopes; one of each four is a secret. */
 const PER_SCOPE = 4;
 const PLAIN_BYTES = 150;

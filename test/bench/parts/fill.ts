@@ -6,7 +6,11 @@ import { fromPlain } from '@colonnade/value';
 export const PILLARS_PER_MINION = 100;
 const BATCH = 500;
 /** As the plain values of a common estate are: short. */
-const VALUE = fromPlain({ port: 8080, hosts: ['a.example', 'b.example'], text: 'x'.repeat(120) });
+export const FILLED_VALUE = fromPlain({
+  port: 8080,
+  hosts: ['a.example', 'b.example'],
+  text: 'x'.repeat(120),
+});
 
 /** A store that is written to directly, past HTTP: a million pillars would take an hour otherwise. */
 export function openFilled(place: string): Promise<EstateStore> {
@@ -67,7 +71,7 @@ function createPillar(master: string, n: number): Mutation {
   const record = {
     ...({ pid: randomUUID(), tgtType: 'minion', tgtId, pillarenv: minionEnv(tgtId, master) } as const),
     name: `pillar_${n % PILLARS_PER_MINION}`,
-    value: VALUE,
+    value: FILLED_VALUE,
     isSecret: false,
   };
   return { kind: 'pillar.create', record };

@@ -7,6 +7,7 @@ import { MongoClient } from 'mongodb';
 import { nameDatabase } from '../../support/mongo.ts';
 import { startReplicaSet } from '../../support/replica-set.ts';
 import { redisForTests } from '../../support/servers.ts';
+import { createGpgKey } from './gpg.ts';
 import { startOpenBao } from './openbao.ts';
 
 const run = promisify(execFile);
@@ -126,15 +127,7 @@ async function setUpMongo(
 
 const setUpGpg: Setup = async (owned, dir, _, pillars) => {
   const home = path.join(dir, 'gpg');
-  await mkdir(home, { mode: 0o700 });
-  const gpg = (...args: string[]) => run('gpg', ['--homedir', home, '--batch', '--quiet', ...args]);
-  owned.defer(async () => void (await run('gpgconf', ['--homedir', home, '--kill', 'all']).catch(() => {})));
-  await gpg('--passphrase', '', '--quick-generate-key', 'bench', 'default', 'default', 'never');
-  const file = path.join(dir, 'secret');
-  await writeFile(file, 'secret number 1');
-  const secret = (
-    await gpg('--trust-model', 'always', '--armor', '-r', 'bench', '--output', '-', '--encrypt', file)
-  ).stdout;
+  const secret = await owned.use(await createGpgKey(home)).encrypt('secret number 1');
   const sealed = Object.entries(pillars).map(([name, value], i) => [name, i < SECRETS ? secret : value]);
   return {
     entries: [

@@ -1,0 +1,211 @@
+import { randomUUID } from 'node:crypto';
+import { minionEnv } from '@colonnade/contracts';
+import type { BridgeClient } from '@colonnade/embedded';
+import type { Value, ValueObject } from '@colonnade/value';
+import { against, type BenchOptions, type Figure, type Row } from '../figure.ts';
+import { drive, inTurns, type Spread, spreadOf } from '../measure.ts';
+import { type AskingMaster, askAll } from '../parts/ask-all.ts';
+import {
+  askForPillar,
+  type BenchStack,
+  fillBenchEstate,
+  startBenchStack,
+  warmMerges,
+} from '../parts/bench-stack.ts';
+import { diskOfMongo, fillMongo, OWN_PILLARS } from '../parts/fill-mongo.ts';
+import { residentMiB } from '../parts/memory.ts';
+import { processorUs, withProcessorTime } from '../parts/processor.ts';
+
+const MINIONS = { small: 1000, usual: 10_000, large: 100_000 };
+const MASTERS = 10;
+const WORKERS = 25;
+/** Three members on one machine would store each pillar three times, with the same cores. */
+const MEMBERS = 1;
+const GOAL = 1.3;
+const WARMING_MERGES = 2000;
+const DAY_MS = 86_400_000;
+/** A prime: steps of this size visit all minions, far from each other. */
+const STRIDE = 7919;
+
+type Estate = {
+  bench: BenchStack;
+  masters: readonly AskingMaster[];
+  /** Another minion at each call. */
+  next(): { master: string; id: string; bridge: BridgeClient };
+};
+type Work = { what: string; run: (estate: Estate) => Promise<unknown> };
+
+const get = ({ bench }: Estate, path: string) => bench.api.call('GET', path);
+const post = ({ bench }: Estate, path: string, body: Value) => bench.api.call('POST', path, body);
+const list = (estate: Estate, filter: Value) => post(estate, '/pillars/list', filter);
+
+function someMinion(estate: Estate) {
+  const { master, id } = estate.next();
+  return { tgt_type: 'minion', master, minion_id: id };
+}
+
+function merge(estate: Estate) {
+  const { bridge, id } = estate.next();
+  return askForPillar(bridge, id);
+}
+
+function write(estate: Estate) {
+  return post(estate, '/pillars', { ...someMinion(estate), name: randomUUID(), value: 'x', is_secret: true });
+}
+
+/** As the console's editor reads what a minion gets: all pages. */
+async function searchScopes(estate: Estate): Promise<void> {
+  const { master, id } = estate.next();
+  const scopes = ['base', minionEnv(id, master)];
+  let cursor: Value | undefined;
+  do {
+    const { value } = await post(estate, '/pillars/search', { scopes, ...(cursor && { cursor }) });
+    cursor = (value as ValueObject).next_cursor;
+  } while (cursor);
+}
+
+/** What the console's overview asks for an admin, without the search of the audit log. */
+const OVERVIEW = [
+  '/whoami',
+  '/health',
+  '/inventories?state=pending',
+  '/proposals?state=open&limit=500',
+  '/proposals?state=overridden&limit=500',
+];
+
+function recentChanges(estate: Estate) {
+  const since = new Date(Date.now() - DAY_MS).toISOString();
+  return get(estate, `/audit?kind=change&notes=show&limit=50&since=${since}`);
+}
+
+/** Writes come last: they would push the storm out of the audit log's newest records. */
+const WORK: readonly Work[] = [
+  {
+    what: 'first screen: health and what waits',
+    run: (e) => Promise.all(OVERVIEW.map((path) => get(e, path))),
+  },
+  { what: 'first screen: the changes of the last day', run: recentChanges },
+  { what: 'a merge', run: merge },
+  { what: 'a page of minions', run: (e) => get(e, '/minions') },
+  { what: "a page of a collection's members", run: (e) => get(e, '/minions?collection=role') },
+  { what: 'a page of pillars', run: (e) => list(e, {}) },
+  { what: "a minion's pillars", run: (e) => list(e, someMinion(e)) },
+  { what: 'the pillars of base', run: (e) => list(e, { tgt_type: 'root' }) },
+  { what: 'a search in two scopes', run: searchScopes },
+  { what: 'the counts of minions', run: (e) => get(e, '/counts') },
+  { what: 'a write of a secret', run: write },
+  { what: "a write of a minion's pillar, then health", run: (e) => write(e).then(() => get(e, '/health')) },
+];
+
+/** Two whole installations on MongoDB, which differ only in their number of minions. */
+export const largeEstate: Figure = {
+  name: 'large-estate',
+  about: 'MongoDB with 10⁴ minions and 10⁵ pillars (--large: 10⁵ and 10⁶), beside 1,000 minions',
+  async measure(options) {
+    const { large: isLarge, report } = options;
+    const minions = isLarge ? MINIONS.large : MINIONS.usual;
+    await using smallBench = await startBenchStack('mongo', 1, {}, MEMBERS);
+    const small = await fillEstate(smallBench, MINIONS.small, options);
+    await askAll(small.masters);
+    const [first] = small.masters as [AskingMaster];
+    await warmMerges(first.bridges[0] as BridgeClient, WARMING_MERGES, first.minions);
+    // A request that is refused shows before the long fill.
+    for (const { run } of WORK) await run(small);
+    report('the small estate is ready');
+    await using largeBench = await startBenchStack('mongo', 1, {}, MEMBERS);
+    const large = await fillEstate(largeBench, minions, options);
+    const rows: Row[] = [];
+    // A run takes minutes, so it tells each figure at once.
+    const keep = (row: Row) => {
+      const beside = row.floor ? `, beside ${row.floor.median.toFixed(1)}` : '';
+      report(`${row.what}: ${row.ours.median.toFixed(1)} ${row.unit}${beside}. ${row.note ?? ''}`);
+      rows.push({ ...row, what: titleOf(minions, row.what) });
+    };
+    keep(single('disk of MongoDB', 'MiB', (await diskOfMongo(largeBench.place)) / 2 ** 20));
+    keep(await timeOnce(large, 'the first health check', () => get(large, '/health')));
+    keep(await timeOnce(large, 'the first counts of minions', () => get(large, '/counts')));
+    keep(await timeOnce(large, `all ask once, ${MASTERS * WORKERS} at a time`, () => askAll(large.masters)));
+    for (const row of await measureMemory(largeBench)) keep(row);
+    for (const work of WORK) keep(await compare(work, large, small, options));
+    return rows;
+  },
+};
+
+async function compare(
+  { what, run }: Work,
+  large: Estate,
+  small: Estate,
+  { repeats, trialMs }: BenchOptions,
+): Promise<Row> {
+  const found = await inTurns(repeats, trialMs / 4, { ours: () => run(large), floor: () => run(small) });
+  const processorMs = async (estate: Estate) => {
+    const load = () => drive({ concurrency: 1, ms: trialMs / 2 }, () => run(estate));
+    const { all = 0 } = await withProcessorTime(Object.fromEntries(pidsOf(estate).entries()), load);
+    return (all / 1000).toFixed(1);
+  };
+  const note = `processor time ${await processorMs(large)} ms, beside ${await processorMs(small)} ms`;
+  const floorIs = `the same with ${MINIONS.small.toLocaleString('en')} minions`;
+  const times = { ours: toMs(found.ours), floor: toMs(found.floor) };
+  return against({ what, unit: 'ms', better: 'lower', ...times, floorIs, note }, { atMost: GOAL });
+}
+
+async function fillEstate(bench: BenchStack, count: number, { report }: BenchOptions): Promise<Estate> {
+  const masters: AskingMaster[] = [];
+  for (let m = 0; m < MASTERS; m++) {
+    const credentials = await bench.addMaster(`m${m}`);
+    masters.push({
+      id: credentials.master,
+      bridges: Array.from({ length: WORKERS }, () => bench.connectSealed(credentials)),
+      minions: Array.from({ length: count / MASTERS }, (_, i) => `minion-${m}-${i}.example`),
+    });
+  }
+  await fillBenchEstate(bench.api, 'm0');
+  // An export leaves references, and then writes and health have more to check.
+  const outline = { port: { '!ref': 'pillar_0_1:n' } };
+  await bench.api.call('POST', '/pillars', { tgt_type: 'root', name: 'site', outline });
+  const all = masters.flatMap(({ id: master, minions, bridges: [bridge] }) =>
+    minions.map((id) => ({ master, id, bridge: bridge as BridgeClient })),
+  );
+  const minions = all.map(({ master, id }) => ({ master, id, collections: ['role'] }));
+  await fillMongo(bench.place, minions, report);
+  // The fill does not move the estate's clock. Without a change, health would keep what it found before.
+  await bench.addMaster('last');
+  let calls = 0;
+  return { bench, masters, next: () => all[(calls++ * STRIDE) % count] as (typeof all)[number] };
+}
+
+/** All servers and services of an installation. */
+function pidsOf({ bench: { stack, storePids } }: Estate): number[] {
+  const { api, mergers, kms, sink, hooks, nats, redis } = stack;
+  return [...storePids, ...[api, ...mergers, kms, sink, hooks, nats, redis].map(({ pid }) => pid)];
+}
+
+async function timeOnce(estate: Estate, what: string, run: () => Promise<unknown>): Promise<Row> {
+  const usedS = () => pidsOf(estate).reduce((sum, pid) => sum + processorUs(pid), 0) / 1e6;
+  const [startedMs, beforeS] = [performance.now(), usedS()];
+  await run();
+  const row = single(what, 's', (performance.now() - startedMs) / 1000);
+  return { ...row, note: `processor time ${(usedS() - beforeS).toFixed(1)} s` };
+}
+
+async function measureMemory({ stack: { api, mergers }, storePids }: BenchStack): Promise<Row[]> {
+  const largest = async (pids: readonly number[]) => Math.max(...(await Promise.all(pids.map(residentMiB))));
+  return [
+    single('memory of mongod', 'MiB', await largest(storePids)),
+    single('memory of pillar-merger', 'MiB', await largest(mergers.map(({ pid }) => pid))),
+    single('memory of pillar-api', 'MiB', await residentMiB(api.pid)),
+  ];
+}
+
+function single(what: string, unit: string, value: number): Row {
+  return { what, unit, better: 'lower', ours: spreadOf([value]) };
+}
+
+function titleOf(minions: number, what: string): string {
+  const pillars = minions * OWN_PILLARS;
+  return `${minions.toLocaleString('en')} minions, ${pillars.toLocaleString('en')} pillars: ${what}`;
+}
+
+function toMs({ min, median, max, runs }: Spread): Spread {
+  return { min: 1000 / max, median: 1000 / median, max: 1000 / min, runs };
+}

@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { mkdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { tempDir } from '../../support/temp.ts';
+import { against, type Figure, type Row } from '../figure.ts';
+import { type Spread, spreadOf } from '../measure.ts';
+import { startBenchStack, warmMerges } from '../parts/bench-stack.ts';
+import { createGpgKey } from '../parts/gpg.ts';
+import { minionsOfTree, SECRETS, writePillarTree } from '../parts/pillar-tree.ts';
+import { type SaltMaster, setUpSaltMaster } from '../parts/salt-master.ts';
+
+const SEED = 1;
+const MINIONS = minionsOfTree(8);
+/** Compiles of each minion in one round. */
+const PASSES = 5;
+const WARMING_MERGES = 2000;
+const SCRIPT = path.join(import.meta.dirname, '..', 'parts', 'compile_pillars.py');
+
+type Compiled = { ms: number; pillar: Record<string, unknown> };
+type Worker = Disposable & { compile(minion: string): Promise<Compiled> };
+type Pillars = ReadonlyMap<string, Compiled['pillar']>;
+
+/** What a master gains or loses by the move, with everything that Salt itself does for a pillar. */
+export const realShape: Figure = {
+  name: 'real-shape',
+  about: "Salt's whole compile of a pillar of 100 KiB: from Colonnade, from its files, and from static JSON",
+  async measure({ repeats, report }) {
+    await using bench = await startBenchStack('sqlite');
+    const credentials = await bench.addMaster('m1');
+    await using folder = await tempDir('shape');
+    const dir = folder.path;
+    await using gpg = await createGpgKey(path.join(dir, 'gpg'));
+    await writePillarTree(path.join(dir, 'pillars'), SEED, gpg);
+    const config = { gpg_keydir: path.join(dir, 'gpg') };
+    const options = { dir, minions: MINIONS, grains: ['site'], config };
+    const master = await setUpSaltMaster(bench.stack, credentials, options);
+    report('salt-run colonnade.export');
+    await master.exportPillars();
+    await warmMerges(bench.connectSealed(credentials), WARMING_MERGES, Object.keys(MINIONS));
+
+    report('compiles from the files');
+    using files = await startWorker(master, path.join(dir, 'files'), {});
+    const pillars = new Map<string, Compiled['pillar']>();
+    for (const minion of Object.keys(MINIONS)) pillars.set(minion, (await files.compile(minion)).pillar);
+    const slow = await timeInTurns({ files }, pillars, { repeats, passes: 1 });
+
+    report('compiles from Colonnade and from static JSON');
+    const json = await writeStatic(path.join(dir, 'static'), pillars);
+    const noFiles = { pillar_roots: { base: [] } };
+    const start = (name: string, own: object) => startWorker(master, path.join(dir, name), own);
+    using ours = await start('ours', { ...noFiles, ext_pillar: [{ colonnade: {} }] });
+    using command = await start('command', { ...noFiles, ext_pillar: [{ cmd_json: `cat ${json}/%s.json` }] });
+    using sls = await start('sls', { pillar_roots: { base: [json] } });
+    const quick = await timeInTurns({ ours, command, sls }, pillars, { repeats, passes: PASSES });
+    return toRows({ ...slow, ...quick }, pillars);
+  },
+};
+
+function toRows(found: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pillars: Pillars): Row[] {
+  const kib = spreadOf([...pillars.values()].map((one) => JSON.stringify(one).length / 1024)).median;
+  const what = `Salt's whole compile, ${Math.round(kib)} KiB, ${SECRETS.common + SECRETS.role} secrets`;
+  const note = 'every compile gave the same pillar as the files';
+  const row = { unit: 'ms', better: 'lower', ours: found.ours, note } as const;
+  const beside = (name: string, floor: Spread, floorIs: string) => ({
+    ...row,
+    what: `${what}, beside ${name}`,
+    floor,
+    floorIs,
+  });
+  return [
+    against(beside('static JSON', found.sls, 'one SLS file with `#!json`, nothing decrypted'), {
+      atMost: 1.1,
+    }),
+    against(beside('cmd_json', found.command, '`cat` of the same JSON, nothing decrypted'), { atMost: 1.1 }),
+    beside('its files', found.files, 'the pillar tree, with Jinja and gpg'),
+  ];
+}
+
+/** For each minion one JSON text, as a plain file and as an SLS that the top file gives to this minion alone. */
+async function writeStatic(dir: string, pillars: Pillars): Promise<string> {
+  await mkdir(dir);
+  const top: Record<string, string[]> = {};
+  for (const [minion, pillar] of pillars) {
+    const name = minion.replaceAll('.', '_');
+    top[minion] = [name];
+    await writeFile(path.join(dir, `${minion}.json`), JSON.stringify(pillar));
+    await writeFile(path.join(dir, `${name}.sls`), `#!json\n${JSON.stringify(pillar)}`);
+  }
+  await writeFile(path.join(dir, 'top.sls'), `#!json\n${JSON.stringify({ base: top })}`);
+  return dir;
+}
+
+/** Each source has a process of its own, so that none collects the garbage of another. */
+async function startWorker({ python, env, config }: SaltMaster, file: string, own: object): Promise<Worker> {
+  await writeFile(file, JSON.stringify({ ...config, ...own }));
+  const child = spawn(python, [SCRIPT, file], { env, stdio: ['pipe', 'pipe', 'inherit'] });
+  const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
+  return {
+    async compile(minion) {
+      child.stdin.write(`${JSON.stringify([minion, MINIONS[minion]])}\n`);
+      const { done, value } = await lines.next();
+      if (done) throw new Error(`Salt has ended with ${file}`);
+      return JSON.parse(value) as Compiled;
+    },
+    [Symbol.dispose]: () => void child.stdin.end(),
+  };
+}
+
+/** The median milliseconds of each round. The workers take turns. @throws if a pillar differs from the wanted one */
+async function timeInTurns<Name extends string>(
+  workers: Readonly<Record<Name, Worker>>,
+  pillars: Pillars,
+  { repeats, passes }: { repeats: number; passes: number },
+): Promise<Record<Name, Spread>> {
+  const sides = Object.entries<Worker>(workers).map(([name, worker]) => ({
+    name,
+    worker,
+    rounds: Array.from({ length: repeats + 1 }, (): number[] => []),
+  }));
+  for (let pass = 0; pass < (repeats + 1) * passes; pass++) {
+    for (const [minion, wanted] of pillars) {
+      for (const { name, worker, rounds } of sides) {
+        const { ms, pillar } = await worker.compile(minion);
+        // The module adds its marker.
+        const { colonnade: _, ...given } = pillar;
+        assert.deepEqual(given, wanted, `${name} gives ${minion} another pillar: ${pillar._errors}`);
+        rounds[Math.floor(pass / passes)]?.push(ms);
+      }
+    }
+  }
+  // Nothing is warm in the first round.
+  const medians = (rounds: number[][]) => rounds.slice(1).map((times) => spreadOf(times).median);
+  const spreads = sides.map(({ name, rounds }) => [name, spreadOf(medians(rounds))]);
+  return Object.fromEntries(spreads) as Record<Name, Spread>;
+}
