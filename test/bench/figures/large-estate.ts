@@ -19,8 +19,6 @@ import { processorUs, withProcessorTime } from '../parts/processor.ts';
 const MINIONS = { small: 1000, usual: 10_000, large: 100_000 };
 const MASTERS = 10;
 const WORKERS = 25;
-/** Three members on one machine would store each pillar three times, with the same cores. */
-const MEMBERS = 1;
 const GOAL = 1.3;
 const WARMING_MERGES = 2000;
 const DAY_MS = 86_400_000;
@@ -104,7 +102,7 @@ export const largeEstate: Figure = {
   async measure(options) {
     const { large: isLarge, report } = options;
     const minions = isLarge ? MINIONS.large : MINIONS.usual;
-    await using smallBench = await startBenchStack('mongo', 1, {}, MEMBERS);
+    await using smallBench = await startBenchStack('mongo');
     const small = await fillEstate(smallBench, MINIONS.small, options);
     await askAll(small.masters);
     const [first] = small.masters as [AskingMaster];
@@ -112,7 +110,7 @@ export const largeEstate: Figure = {
     // A request that is refused shows before the long fill.
     for (const { run } of WORK) await run(small);
     report('the small estate is ready');
-    await using largeBench = await startBenchStack('mongo', 1, {}, MEMBERS);
+    await using largeBench = await startBenchStack('mongo');
     const large = await fillEstate(largeBench, minions, options);
     const rows: Row[] = [];
     // A run takes minutes, so it tells each figure at once.
@@ -121,7 +119,7 @@ export const largeEstate: Figure = {
       report(`${row.what}: ${row.ours.median.toFixed(1)} ${row.unit}${beside}. ${row.note ?? ''}`);
       rows.push({ ...row, what: titleOf(minions, row.what) });
     };
-    keep(single('disk of MongoDB', 'MiB', (await diskOfMongo(largeBench.place)) / 2 ** 20));
+    keep(single('disk of one member', 'MiB', (await diskOfMongo(largeBench.place)) / 2 ** 20));
     keep(await timeOnce(large, 'the first health check', () => get(large, '/health')));
     keep(await timeOnce(large, 'the first counts of minions', () => get(large, '/counts')));
     keep(await timeOnce(large, `all ask once, ${MASTERS * WORKERS} at a time`, () => askAll(large.masters)));
@@ -191,7 +189,7 @@ async function timeOnce(estate: Estate, what: string, run: () => Promise<unknown
 async function measureMemory({ stack: { api, mergers }, storePids }: BenchStack): Promise<Row[]> {
   const largest = async (pids: readonly number[]) => Math.max(...(await Promise.all(pids.map(residentMiB))));
   return [
-    single('memory of mongod', 'MiB', await largest(storePids)),
+    single('memory of the largest mongod', 'MiB', await largest(storePids)),
     single('memory of pillar-merger', 'MiB', await largest(mergers.map(({ pid }) => pid))),
     single('memory of pillar-api', 'MiB', await residentMiB(api.pid)),
   ];

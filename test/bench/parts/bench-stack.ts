@@ -42,15 +42,12 @@ export async function startBenchStack(
   store: BenchStore,
   mergers = 1,
   more: Readonly<Record<string, string>> = {},
-  members = 3,
 ): Promise<BenchStack> {
   const started = new AsyncDisposableStack();
   try {
     const dir = started.use(await tempDir('bench')).path;
     const mongo =
-      store === 'mongo'
-        ? started.use(await startReplicaSet({ members, cacheGib: MONGO_CACHE_GIB }))
-        : undefined;
+      store === 'mongo' ? started.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
       mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };
