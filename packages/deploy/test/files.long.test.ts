@@ -241,14 +241,15 @@ test('no file of a host keeps the default of a port that the description moves',
   assert.match(scrapeFile(site), /a\.example:443/u);
 });
 
-test('the servers and the proxy get the addresses of named hosts, and Valkey gets its own setting', async (t) => {
+test('all servers but MongoDB get the addresses of named hosts, and Valkey gets its own setting', async (t) => {
   const site = await siteOf(t, THREE);
   const before = wantedOf(site, { part: 'sentinel', host }, { folder: '/' });
   site.facts.set(host, {
     redisVersion: 'Valkey server v=9.1.0 sha=0:0',
     addresses: new Map([['b.example', '192.0.2.2']]),
   });
-  for (const part of ['sentinel', 'redis', 'mongodb', 'nats', 'proxy'] as const) {
+  assert.equal(wantedOf(site, { part: 'mongodb', host }, { folder: '/' }).files.hosts, undefined);
+  for (const part of ['sentinel', 'redis', 'nats', 'proxy'] as const) {
     const { files, units, wanted } = wantedOf(site, { part, host }, { folder: '/' });
     assert.match(String(files.hosts), /^192\.0\.2\.2 b\.example$/mu);
     assert.ok(

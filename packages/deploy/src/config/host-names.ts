@@ -13,6 +13,8 @@ export const HOSTS_FILE = 'hosts';
 export function hostNames(site: Installation, part: Part, host: string): Files {
   const addresses = site.facts.get(host)?.addresses;
   if (isService(part) || !site.isCluster) return {};
+  // An empty member waits until the others call it. With its old address, they would never find a replaced host.
+  if (part === 'mongodb') return {};
   const needed = part === 'proxy' ? site.hosts : site.hosts.slice(0, 3);
   const lines = needed.flatMap((name) => (addresses?.has(name) ? `${addresses.get(name)} ${name}\n` : []));
   return lines.length === 0 ? {} : { [HOSTS_FILE]: `127.0.0.1 localhost\n${lines.join('')}` };
