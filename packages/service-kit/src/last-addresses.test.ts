@@ -33,6 +33,20 @@ test('a late lookup gets the last address, and one in time gets the present answ
   assert.deepEqual(got, ['EAI_AGAIN', '192.0.2.2']);
 });
 
+test('a name that is gone loses its last address, also if the name server says so late', (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const asked: Parameters<Lookup>[2][] = [];
+  const got: unknown[] = [];
+  const lookup = withLastAddresses((_name, _options, callback) => void asked.push(callback));
+  const gone = Object.assign(new Error('gone'), { code: 'ENOTFOUND' });
+  for (const error of [null, gone, gone]) {
+    lookup('b.test', {}, (failure, address) => got.push(failure?.code ?? address));
+    t.mock.timers.tick(1000);
+    asked.pop()?.(error, '192.0.2.1');
+  }
+  assert.deepEqual(got, ['192.0.2.1', '192.0.2.1', 'ENOTFOUND']);
+});
+
 test('a socket connects again while the name server hangs', async (t) => {
   await using server = net.createServer((socket) => socket.end()).listen(0, '127.0.0.1');
   await once(server, 'listening');

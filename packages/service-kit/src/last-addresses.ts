@@ -1,6 +1,6 @@
 import dns from 'node:dns';
 
-type Answer = [error: Error | null, ...found: unknown[]];
+type Answer = [error: NodeJS.ErrnoException | null, ...found: unknown[]];
 type Callback = (...answer: Answer) => void;
 export type Lookup = (name: string, options: unknown, callback: Callback) => void;
 
@@ -22,6 +22,8 @@ export function withLastAddresses(lookup: Lookup): Lookup {
       asking.delete(key);
       if (known.size >= MAX_NAMES) known.clear();
       if (answer[0] === null) known.set(key, answer);
+      // The address of a deleted name may be somebody else's by now.
+      else if (answer[0].code === 'ENOTFOUND') known.delete(key);
       for (const callback of waiting) callback(...answer);
     });
     asking.set(key, waiting);
