@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { createWholeness } from './read-records.ts';
+import { type BulkFormat, LIMITS } from '@colonnade/contracts';
+import { z } from 'zod';
+import { createWholeness, readRecordGroups } from './read-records.ts';
 
 /**
  * `b` begins an export, `o` begins an export of version 1, a digit is an end that counts so many records, and `.` is a
@@ -46,4 +48,31 @@ describe('whether an export came whole', () => {
     ['b.o.1', begins],
   ];
   for (const [file, result] of cases) test(`"${file}": ${result}`, () => assert.equal(read(file), result));
+});
+
+describe('groups of records', () => {
+  const groupsOf = (format: BulkFormat, ...chunks: Uint8Array[]) =>
+    readRecordGroups(ReadableStream.from(chunks), format, z.unknown());
+  const sizesOf = (format: BulkFormat, text: string) =>
+    Array.fromAsync(groupsOf(format, Buffer.from(text)), ({ length }) => length);
+
+  test('a group has few records if they are long, or if aliases can make them large', async () => {
+    const rows = LIMITS.importStageRows;
+    assert.deepEqual(await sizesOf('json', '"&*"\n'.repeat(rows + 1)), [rows, 1]);
+    assert.deepEqual(
+      await sizesOf('json', `"${'x'.repeat(LIMITS.importRecordBytes / 2)}"\n`.repeat(3)),
+      [2, 1],
+    );
+    assert.deepEqual(await sizesOf('yaml', '---\na: &a [x]\nb: *a\n'.repeat(3)), [1, 1, 1]);
+  });
+
+  test('the records before an unreadable rest come first', async () => {
+    const groups = groupsOf('json', Buffer.from('"a"\n\n"b"\n'), Buffer.from([0xff]));
+    const { value } = await groups.next();
+    assert.deepEqual(
+      value.map(({ line }: { line: number }) => line),
+      [1, 3],
+    );
+    await assert.rejects(groups.next(), { code: 'bad_request' });
+  });
 });

@@ -63,12 +63,12 @@ export async function* readRecordGroups<R>(
   try {
     for await (const { text, line } of format === 'yaml' ? documentsOf(linesOf(stream)) : linesOf(stream)) {
       if (text.trim() === '') continue;
-      chars += text.length;
+      chars += mayHaveAliases(text, format) ? LIMITS.importRecordBytes : text.length;
       for (const read of readText(text, line, format, schema)) {
         count += 1;
         if (count > LIMITS.importRecords) throw tooLarge(`it has more than ${LIMITS.importRecords} records`);
         group.push(read);
-        if (group.length < LIMITS.importStageRows && chars <= LIMITS.importRecordBytes) continue;
+        if (group.length < LIMITS.importStageRows && chars < LIMITS.importRecordBytes) continue;
         yield group.splice(0);
         chars = 0;
       }
@@ -80,6 +80,11 @@ export async function* readRecordGroups<R>(
     // What was read before a failure counts first.
     if (group.length > 0) yield group;
   }
+}
+
+/** With aliases, a short text can be as large in memory as the longest. */
+function mayHaveAliases(text: string, format: BulkFormat): boolean {
+  return format === 'yaml' && text.includes('&') && text.includes('*');
 }
 
 type Piece = { text: string; line: number };
