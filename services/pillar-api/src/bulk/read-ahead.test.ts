@@ -53,3 +53,14 @@ test('what was read ahead needs no query, and anything else is still found', asy
   );
   assert.equal(await pidOf(minionTarget('web-1', 'm1'), 'unnamed'), 'web-1-unnamed');
 });
+
+test('a minion that an earlier group has planned stays known', async () => {
+  await using dir = await tempDir('read-ahead');
+  await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
+  const lookup = createLookup(store);
+  const record = { master: 'm1', id: 'new', collections: [], registeredBy: 'ann' };
+  lookup.note({ kind: 'minion.put', expect: 'absent', record });
+  const pillar = { kind: 'pillar', tgt_type: 'minion', master: 'm1', minion_id: 'new' };
+  await readAhead(store, lookup, [zBulkRecord.parse({ ...pillar, name: 'port', value: 'x' })], 'ann');
+  assert.equal((await lookup.getMinion('m1', 'new'))?.id, 'new');
+});
