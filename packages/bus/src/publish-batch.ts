@@ -11,9 +11,12 @@ export type BatchedMessage = {
 /** The server gives each batch a file of its own, which costs more than syncing a few messages. */
 const SMALLEST_BATCH = 16;
 
-/** Whether the server takes atomic batches, as nats-server 2.12 and later do. */
+/**
+ * Whether atomic batches are of use, as with nats-server 2.15 and later. Earlier ones sync each message of a batch, and
+ * some of them acknowledge a batch of which they have failed to store a message.
+ */
 export function takesBatches({ info }: NatsConnection): boolean {
-  return (info?.api_lvl ?? 0) >= 2;
+  return (info?.api_lvl ?? 0) >= 5;
 }
 
 /**
