@@ -101,6 +101,25 @@ describe('the records of requests that wait together', () => {
     ]);
   });
 
+  test('are stored beside a large record for which the stream has no room', async () => {
+    const publishDurable = async ({ payload }: DurableMessage) => {
+      if (payload.length > 100_000) throw new ColonnadeError('bus_unavailable', 'full');
+      return { seq: 1, duplicate: false };
+    };
+    const auditor = createAuditor({
+      bus: { publishDurable },
+      service: 'pillar-api',
+      policy: { evaluate: () => ({ level: 'Request', omitStages: [], omitManagedFields: false }) },
+    });
+    const ends = ['small', 'x'.repeat(200_000), 'small'].map((requestObject) =>
+      auditor
+        .begin({ ...request, objectRef: { resource: 'pillars' } })
+        .complete({ code: 200, requestObject }),
+    );
+    const settled = (await Promise.allSettled(ends)).map(({ status }) => status);
+    assert.deepEqual(settled, ['fulfilled', 'rejected', 'fulfilled']);
+  });
+
   test('do not wait until a message without an acknowledgement is given up', async () => {
     const acks = [new Promise<never>(() => {}), { seq: 1, duplicate: false }];
     const publishDurable = async () => await (acks.shift() ?? assert.fail());
