@@ -221,6 +221,8 @@ export function createRows(tables: Tables, within: object) {
         skip,
         // Without a filter the order finds the index, and MongoDB would log a warning for each hint.
         ...(Object.keys(wanted).length === 0 ? {} : { hint: indexFor(table, where) }),
+        // Few indexes have pillars in the order of pids, and a page may exceed what MongoDB 5.0 sorts in memory.
+        ...(table === 'pillars' ? { allowDiskUse: true } : {}),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
       };
       return (await of(table).find(wanted, options).toArray()).map((document) => toRow(table, document));

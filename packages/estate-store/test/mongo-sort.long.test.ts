@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { openMongoStore } from '@colonnade/estate-store';
+import { MongoClient } from 'mongodb';
+import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
+import { startReplicaSet } from '../../../test/support/replica-set.ts';
+import * as h from './adapter-suite/harness.ts';
+
+const skip = await skipWithoutMongod();
+const PATIENCE_MS = 60_000;
+
+test('a page of pillars may be larger than what MongoDB sorts in memory', { skip }, async () => {
+  await using set = await startReplicaSet({ members: 1 });
+  await using client = new MongoClient(set.url);
+  // MongoDB 5.0 sorts on disk only when it is asked to. Its limit of 100 MiB is less than the largest page.
+  const limits = { allowDiskUseByDefault: false, internalQueryMaxBlockingSortMemoryUsageBytes: 200_000 };
+  await client.db('admin').command({ setParameter: 1, ...limits });
+  const patience = { selectTimeoutMs: PATIENCE_MS, writeTimeoutMs: PATIENCE_MS };
+  await using store = await openMongoStore({ url: set.url, database: nameDatabase(), ...patience });
+  const pids = [...'abcdefgh'];
+  await store.write(h.batch(pids.map((pid) => h.createPillar(pid, { value: 'x'.repeat(50_000) }))));
+  const page = { after: undefined, limit: 10 };
+  const searched = await store.searchPillars({ tgtTypes: ['root'], pillarenvs: ['base'] }, page);
+  const listed = await store.listPillars({ tgtTypes: ['root'] }, page);
+  assert.deepEqual(
+    [searched, listed].map(({ rows }) => rows.map(({ pid }) => pid)),
+    [pids, pids],
+  );
+});
