@@ -70,5 +70,14 @@ test('a change of one minion is checked without reading the others, and each bre
   assert.equal(await titleAfter(remove('bad')), undefined);
   assert.equal(await titleAfter(join('b', ['idle'])), 'References are broken for 1 minion');
   assert.equal(await titleAfter(join('b', [])), undefined);
+  assert.equal(await titleAfter(remove('unused'), join('b', ['idle']), join('c', [], 'absent')), undefined);
+  assert.equal(
+    await titleAfter({ kind: 'minion.delete', master: 'm', id: 'c', expect: undefined }),
+    undefined,
+  );
+  // Only the members of a collection show that its pillar is broken.
+  const ofMembers = refer(collectionTarget('idle', 'ann'), 'used', 'gone');
+  assert.equal(await titleAfter(ofMembers), 'References are broken for 1 minion');
+  assert.equal(await titleAfter(remove('used')), undefined);
   assert.equal(await titleAfter(remove('db')), 'References are broken for 2 minions');
 });
