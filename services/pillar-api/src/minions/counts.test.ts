@@ -70,7 +70,7 @@ test('minions are counted again only after a minion, a master or a collection ha
   await using dir = await tempDir('counts');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const listMinions = t.mock.method(store, 'listMinions');
-  const count = createMinionCounter(store);
+  const count = createMinionCounter({ store });
   const countAfter = async (mutation: Mutation) => {
     await store.write({ mutations: [mutation], events: [], by: 'ann', atMs: Date.now() });
     const { minions, masters, collections } = await count();

@@ -17,13 +17,13 @@ import { readerOfReach } from './reach.ts';
 type Counts = Awaited<ReturnType<typeof countMinions>>;
 
 /** Gives a function that counts the minions. It counts again only after a minion, a master or a collection has changed. */
-export function createMinionCounter(store: Estate['store']): () => Promise<Counts> {
+export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promise<Counts> {
   let last: { clock: Clock; counts: Counts } | undefined;
   return async () => {
     const known = last;
-    const { clock, changed } = await readChanges(store, known?.clock);
+    const { clock, changed } = await readChanges(estate.store, known?.clock);
     const isSame = changed !== 'all' && changed.every((key) => /^(?:scope|task):/u.test(key));
-    const counts = isSame && known !== undefined ? known.counts : await countMinions(store);
+    const counts = isSame && known !== undefined ? known.counts : await countMinions(estate.store);
     last = { clock, counts };
     return counts;
   };

@@ -12,7 +12,7 @@ import { viewVersion } from './versions.ts';
 
 /** What sums up the estate and the installation: the audit log, health, counts, and a minion's recent changes. */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
-  const countMinions = createMinionCounter(estate.store);
+  const countMinions = createMinionCounter(estate);
   return [
     implement('GET /audit', async ({ query: { limit: rows, cursor, notes, ...filter }, call }) => {
       const { after, limit } = pageOptions({ limit: rows, cursor });
