@@ -11,6 +11,7 @@ import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { describeMisfits } from '../effects/describe.ts';
 import type { Gate } from '../estate/gate.ts';
+import { readChanges } from '../estate/read-changes.ts';
 import type { Kms } from '../kms/kms.ts';
 import { rulingOf, withJoined } from '../minions/membership/settle.ts';
 import type { Schemas } from '../schemas/schemas.ts';
@@ -55,7 +56,6 @@ type EstateStorePart = Pick<
   | ('getInventory' | 'getService' | 'getSchema' | 'hasReviews' | 'listCollections' | 'snapshot')
   | ('pickPillars' | 'pickMinions' | 'stageImport' | 'applyImport' | 'dropImport')
 >;
-const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 /**
  * Reads, compares, seals and stages the file piece by piece, and switches to it in one transaction: all of it, or
@@ -68,7 +68,7 @@ export async function importEstate(
   ask: ImportAsk,
 ): Promise<ImportReport> {
   const { principal, dryRun } = ask;
-  const { clock: compared } = await store.snapshot(NOTHING);
+  const { clock: compared } = await readChanges(store);
   const reporting = createReporting(ask.replaceSecrets);
   const staging = createStaging({ store, gate, kms, newCall }, principal);
   try {

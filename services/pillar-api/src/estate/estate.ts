@@ -13,6 +13,7 @@ import { notePillars } from './audit-changes.ts';
 import { isForced } from './force.ts';
 import type { Gate, Keep } from './gate.ts';
 import { withTrace } from './outbox-trace.ts';
+import { readChanges } from './read-changes.ts';
 import { presentReason } from './reasons.ts';
 
 type Batch = {
@@ -39,8 +40,6 @@ export type Estate = {
 /** The clearance of a write that no user decides. */
 export const AUTOMATIC: Clearance = { isAutomatic: true };
 
-const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
-
 export function createEstate(
   store: EstateStore,
   { check, createGate }: { check: Estate['check']; createGate: (store: EstateStore, keep: Keep) => Gate },
@@ -66,7 +65,7 @@ export function createEstate(
     store,
     gate,
     check,
-    incarnation: async () => (await store.snapshot(NOTHING)).clock.incarnation,
+    incarnation: async () => (await readChanges(store)).clock.incarnation,
     async write(batch) {
       const { mutations, events } = batch;
       if (batch.clearance !== undefined) return await commit(batch);

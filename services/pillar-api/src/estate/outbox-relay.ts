@@ -19,6 +19,7 @@ import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { Events } from '../telemetry.ts';
 import { splitTrace } from './outbox-trace.ts';
+import { readChanges } from './read-changes.ts';
 
 type RelayOptions = {
   store: Pick<EstateStore, 'readOutbox' | 'dropOutbox' | 'snapshot'>;
@@ -45,7 +46,6 @@ const PUBLISH_BUDGET_MS = 5000;
 const TOGETHER_BUDGET_MS = 2000;
 /** Each round costs a synced write on the store. So a long run of writes shares rounds, and a few writes do not wait. */
 export const ROUNDS = { perSecond: 20, burst: 100 };
-const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 /**
  * Publishes the outbox to the stream EVENTS: in clock order, as one atomic batch or one event after the other, each
@@ -68,7 +68,7 @@ export function createRelay(options: RelayOptions): Relay {
     if (fence === undefined) return;
     // Read under the lease: the rows that the last holder published and dropped must not come again.
     const rows = await store.readOutbox(BATCH_ROWS);
-    const { clock } = await store.snapshot(NOTHING);
+    const { clock } = await readChanges(store);
     let last: OutboxRow | undefined;
     try {
       const traced = rows.map(splitTrace);
