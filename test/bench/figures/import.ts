@@ -63,7 +63,11 @@ export const importing: Figure = {
 function importPillars(api: ApiClient, minions: readonly string[], prefix: string): Promise<void> {
   const records = minions.flatMap((minion_id) =>
     Array.from({ length: PER_MINION }, (_, i) => ({
-      ...{ kind: 'pillar', tgt_type: 'minion', master: 'm0', minion_id, name: `${prefix}${i}` },
+      kind: 'pillar',
+      tgt_type: 'minion',
+      master: 'm0',
+      minion_id,
+      name: `${prefix}${i}`,
       ...(i % SECRET_EVERY === 0
         ? { value: `secret ${i} of ${minion_id}`, is_secret: true }
         : { value: { n: i, text: 'x'.repeat(150) } }),

@@ -21,7 +21,7 @@ export async function createGpgKey(home: string): Promise<GpgKey> {
       return (await running).stdout;
     },
     [Symbol.asyncDispose]: async () => {
-      await run('gpgconf', ['--homedir', home, '--kill', 'all']).catch(() => {});
+      await run('gpgconf', ['--homedir', home, '--kill', 'all']);
     },
   };
 }
