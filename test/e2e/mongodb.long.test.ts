@@ -33,7 +33,7 @@ describe('the whole line on MongoDB', () => {
   test('merges are fresh on every merger, and fail closed while the database is away', {
     skip: skipOwn,
   }, async () => {
-    await using mongo = await startReplicaSet({ members: 1 });
+    await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8' });
     const env = storeEnv(mongo, nameDatabase());
     await using stack = await stackForTests({ mergers: 2, env });
     const bridge = stack.bridge(await stack.addMaster('m1'));

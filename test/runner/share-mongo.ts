@@ -18,8 +18,10 @@ export async function shareMongo(
   const texts = await Promise.all(files.map((file) => readFile(path.join(root, file), 'utf8')));
   if (!texts.some((text) => text.includes('mongoForTests('))) return undefined;
   try {
-    // Three members do each write three times. The soak run has three.
-    const set = await startReplicaSet({ members: files.some(isSoak) ? 3 : 1 });
+    // Three members do each write three times. The soak run has three, of the slower build.
+    const set = await startReplicaSet(
+      files.some(isSoak) ? { members: 3, build: 'mongodb8' } : { members: 1 },
+    );
     process.env.MONGODB_URL = set.url;
     return set;
   } catch (error) {

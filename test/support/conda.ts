@@ -7,9 +7,8 @@ const ENVIRONMENTS = {
   deployTools: ['docker-compose=5.5.1', 'kustomize=5.8.1'],
   kubectl: ['kubernetes-client=1.34.3'],
   kubernetes: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
-  mongodb: ['mongodb=8.3.7'],
-  // conda-forge's builds of MongoDB 8 take ten times as long for a write, which would hide our part of a figure.
-  mongodbForFigures: ['mongodb=7.0.34'],
+  mongodb7: ['mongodb=7.0.34'],
+  mongodb8: ['mongodb=8.3.7'],
 } as const;
 
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';

@@ -13,10 +13,14 @@ import {
 import { MongoClient } from 'mongodb';
 import { installFromConda } from './conda.ts';
 import { freePort } from './free-port.ts';
+import { isSoakTest } from './generated-cases.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
-type Build = 'mongodb' | 'mongodbForFigures';
+type Build = 'mongodb7' | 'mongodb8';
+
+/** conda-forge's builds of MongoDB 8 take ten times the processor time for a write. Only the soak run can afford that. */
+const USUAL_BUILD: Build = isSoakTest ? 'mongodb8' : 'mongodb7';
 
 export type ReplicaSetOptions = {
   /** The build from conda-forge, if the PATH has no `mongod`. */
@@ -58,7 +62,7 @@ const START_LIMIT_MS = 120_000;
 const WAIT = { limitMs: START_LIMIT_MS, everyMs: 150 };
 
 /** The `mongod` of the PATH, else conda-forge's. @throws Error that says how to get it */
-export async function findMongod(build: Build = 'mongodb'): Promise<string> {
+export async function findMongod(build: Build = USUAL_BUILD): Promise<string> {
   const [installed] = findOnPath('mongod', process.env);
   return installed ?? path.join(await installFromConda(build), 'mongod');
 }

@@ -73,7 +73,7 @@ async function makeCertificates(dir: string) {
 describe('access to the database', { skip: await skipWithoutMongod() }, () => {
   test('the roles suffice, and the merger sees neither tokens nor history and writes nothing', async () => {
     let asksUsers = false;
-    await using mongo = await startReplicaSet({ members: 1, auth: () => asksUsers });
+    await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8', auth: () => asksUsers });
     const database = nameDatabase();
     await using client = new MongoClient(mongo.url);
     const db = client.db(database);

@@ -47,9 +47,7 @@ export async function startBenchStack(
   try {
     const dir = started.use(await tempDir('bench')).path;
     const mongo =
-      store === 'mongo'
-        ? started.use(await startReplicaSet({ build: 'mongodbForFigures', cacheGib: MONGO_CACHE_GIB }))
-        : undefined;
+      store === 'mongo' ? started.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
       mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };

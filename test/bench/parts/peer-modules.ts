@@ -109,7 +109,7 @@ async function setUpMongo(
   const { stdout } = await run(python, ['-c', unpack, source], { maxBuffer: 2 ** 20 });
   await mkdir(path.join(dir, 'extmods', 'pillar'), { recursive: true });
   await writeFile(path.join(dir, 'extmods', 'pillar', 'mongo.py'), stdout);
-  const mongo = owned.use(await startReplicaSet({ build: 'mongodbForFigures', members: 1 }));
+  const mongo = owned.use(await startReplicaSet({ members: 1 }));
   const client = await MongoClient.connect(mongo.url);
   const database = nameDatabase();
   await client
