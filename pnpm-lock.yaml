@@ -57,6 +57,9 @@ catalogs:
     fastify:
       specifier: 5.12.8
       version: 5.12.8
+    fastq:
+      specifier: 1.20.3
+      version: 1.20.3
     ioredis:
       specifier: 6.0.0
       version: 6.0.0
@@ -585,6 +588,9 @@ importers:
       '@peculiar/x509':
         specifier: 'catalog:'
         version: 3.1.0(@peculiar/asn1-schema@3.1.1(asn1js@4.1.0))(asn1js@4.1.0)
+      fastq:
+        specifier: 'catalog:'
+        version: 1.20.3
       jose:
         specifier: 'catalog:'
         version: 6.2.18
@@ -744,6 +750,9 @@ importers:
       '@kubernetes/client-node':
         specifier: 'catalog:'
         version: 2.0.1(bare-buffer@3.7.3)
+      fastq:
+        specifier: 'catalog:'
+        version: 1.20.3
       ssh2:
         specifier: 'catalog:'
         version: 1.17.0

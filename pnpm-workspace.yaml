@@ -21,6 +21,7 @@ catalog:
   esbuild: 0.28.2
   fast-check: 4.11.0
   fastify: 5.12.8
+  fastq: 1.20.3
   ioredis: 6.0.0
   jose: 6.2.18
   lru-cache: 11.6.6

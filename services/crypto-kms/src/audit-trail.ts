@@ -1,17 +1,17 @@
-import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type AuditOutcome, type Auditor, type AuditSpan, pillarRef as pillarRefOf } from '@colonnade/audit';
 import {
   AUDIT_ON_BEHALF_OF,
   type BusUser,
   type Call,
-  ColonnadeError,
+  type ColonnadeError,
   type Endpoint,
   type ErrorCode,
   type ObjectRef,
   type OpenContext,
-  remainingMs,
   toColonnadeError,
 } from '@colonnade/contracts';
+import type { RecordQueue } from './record-queue.ts';
 
 /** One request to this service. The subject names the calling service, and `user` is the user that it acts for. */
 type Act = {
@@ -136,83 +136,3 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
   unavailable: 503,
   expired: 504,
 };
-
-/** Audit records of answers that do not wait for their record. */
-type RecordQueue = AsyncDisposable & {
-  /**
-   * Takes a record over. With the buffer full it waits for room as long as the caller waits for its answer.
-   * @param publish tries until the stream has the record; its throw says that no try will store it
-   * @throws ColonnadeError `overloaded`: the record is not taken, so no result may be given
-   */
-  add(publish: () => Promise<void>, call: Call): Promise<void>;
-};
-
-export type QueueWatcher = {
-  /** Records taken and not yet acknowledged. */
-  recordsPending(count: number): void;
-  /** Records given up because the process has to end. */
-  recordsLost(count: number): void;
-  /** A record that no further try will store: it cannot be encoded, or is none of ours. */
-  recordUnstorable(error: ColonnadeError): void;
-};
-
-const PUBLISHERS = 32;
-/** A stopping process has ten seconds, and its other parts need the rest. */
-const FLUSH_MS = 4000;
-
-/**
- * A bounded buffer with a few publishers, each of which waits until the stream has acknowledged its record. While the
- * bus is away the buffer fills, and then requests fail instead of going unrecorded. packages/audit does the retries.
- * @param limit records held at once
- * @param flushMs how long disposing waits for what is left
- */
-export function createRecordQueue(limit: number, watcher: QueueWatcher, flushMs = FLUSH_MS): RecordQueue {
-  const jobs: (() => Promise<void>)[] = [];
-  const waiting: (() => void)[] = [];
-  const stopped = new AbortController();
-  let busy = 0;
-
-  const work = async () => {
-    busy += 1;
-    for (let job = jobs.shift(); job !== undefined && !stopped.signal.aborted; job = jobs.shift()) {
-      await job().catch((thrown: unknown) => watcher.recordUnstorable(toColonnadeError(thrown)));
-      waiting.shift()?.();
-      watcher.recordsPending(jobs.length + busy - 1);
-    }
-    busy -= 1;
-  };
-
-  return {
-    async add(publish, call) {
-      while (jobs.length >= limit) await waitForRoom(waiting, call);
-      jobs.push(publish);
-      if (busy < PUBLISHERS) void work();
-      watcher.recordsPending(jobs.length + busy);
-    },
-    async [Symbol.asyncDispose]() {
-      const untilMs = performance.now() + flushMs;
-      while (jobs.length + busy > 0 && performance.now() < untilMs) await sleep(10);
-      const lost = jobs.length + busy;
-      stopped.abort();
-      if (lost > 0) watcher.recordsLost(lost);
-    },
-  };
-}
-
-async function waitForRoom(waiting: (() => void)[], call: Call): Promise<void> {
-  const room = Promise.withResolvers<void>();
-  waiting.push(room.resolve);
-  const timer = setTimeout(() => {
-    const at = waiting.indexOf(room.resolve);
-    // This caller was already woken, so the free room is its own.
-    if (at < 0) return;
-    waiting.splice(at, 1);
-    room.reject(
-      new ColonnadeError(
-        'overloaded',
-        'crypto-kms cannot store its audit records fast enough: try again later',
-      ),
-    );
-  }, remainingMs(call));
-  await room.promise.finally(() => clearTimeout(timer));
-}

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
-import { createRecordQueue, type QueueWatcher } from './audit-trail.ts';
+import { createRecordQueue, type QueueWatcher } from './record-queue.ts';
 
 function watch(): QueueWatcher & { pending: number; lost: number; unstorable: string[] } {
   const seen = {
@@ -74,6 +75,19 @@ test('says how many it has to give up', async () => {
   await queue[Symbol.asyncDispose]();
   assert.equal(seen.lost, 40);
   stream.open();
+  await nextTurn();
+  assert.equal(stream.stored.length, 32, 'no record is begun after the stop');
+});
+
+test('the stop ends with the last record, also one that still waited for room', async () => {
+  const seen = watch();
+  const queue = createRecordQueue(1, seen, 2 ** 30);
+  const stream = gatedStream();
+  const added = Array.from({ length: 40 }, (_, id) => queue.add(stream.publish(id), startCall(60_000)));
+  const stopped = queue[Symbol.asyncDispose]();
+  stream.open();
+  await Promise.all([stopped, ...added]);
+  assert.deepEqual([stream.stored.length, seen.pending, seen.lost], [40, 0, 0]);
 });
 
 test('a record that no try will store is told, and holds up no other', async () => {
