@@ -1,7 +1,5 @@
-import { toColonnadeError } from '@colonnade/contracts';
-import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
-import { createKeyedQueue, type KeyedQueue } from './kube/queue.ts';
 import type { PassDeps } from './pass.ts';
+import { createPassJobs } from './pass-jobs.ts';
 import { reconcile } from './reconcile.ts';
 import { isListed } from './secrets/selection.ts';
 import { createProver } from './served/prover.ts';
@@ -17,16 +15,23 @@ export type Controller = AsyncDisposable & {
   watches: Watches;
 };
 
-/** The most passes at once. Two passes over one IngressTLS never overlap. */
-const WORKERS = 4;
-
-/** Watches what an IngressTLS depends on, and runs one pass after the other over each. */
+/** Watches what an IngressTLS depends on, and starts a pass over it after each change. */
 export function startController(deps: ControllerDeps): Controller {
   const { client, telemetry, resyncMs, silenceMs } = deps;
-  const failures = new Map<string, number>();
-  const queue: KeyedQueue = createKeyedQueue((name, stop) => runPass(name, stop), { workers: WORKERS });
-  const prover = createProver(client, resyncMs, queue.add);
+  const exists = (name: string): boolean => watches.ingresses.get(name) !== undefined;
+  const runPass = async (name: string, stop: AbortSignal): Promise<number> => {
+    await watchNames(
+      watches,
+      specs().map(({ spec }) => spec),
+    );
+    return await reconcile(name, { ...deps, watches, prover, stop });
+  };
+  const passes = createPassJobs({ runPass, exists, telemetry });
+  const prover = createProver(client, resyncMs, passes.wake);
   const all = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
+  const wakeAll = (): void => {
+    for (const { metadata } of all()) passes.wake(metadata.name);
+  };
   const specs = () =>
     all().flatMap((ingress) => {
       const { spec } = judgeSpec(ingress, deps.allowed);
@@ -38,50 +43,27 @@ export function startController(deps: ControllerDeps): Controller {
     watcher: telemetry,
     onIngress(name) {
       // A claim that comes or goes changes what others may write.
-      for (const { metadata } of all()) queue.add(metadata.name);
-      if (watches.ingresses.get(name) === undefined) telemetry.gone(name);
+      wakeAll();
+      if (exists(name)) return;
+      telemetry.gone(name);
+      // Its last pass ends the watches that only it needed.
+      passes.wake(name);
     },
     onNamespace(namespace) {
-      for (const { name, spec } of specs()) if (isListed(spec, namespace)) queue.add(name);
+      for (const { name, spec } of specs()) if (isListed(spec, namespace)) passes.wake(name);
     },
     onSecret(secretName, namespace) {
-      for (const { name, spec } of specs()) if (concerns(spec, secretName, namespace)) queue.add(name);
+      for (const { name, spec } of specs()) if (concerns(spec, secretName, namespace)) passes.wake(name);
     },
   });
 
-  const runPass = async (name: string, stop: AbortSignal) => {
-    const startMs = performance.now();
-    try {
-      await watchNames(
-        watches,
-        specs().map(({ spec }) => spec),
-      );
-      const againMs = await reconcile(name, { ...deps, watches, prover, stop });
-      failures.delete(name);
-      if (watches.ingresses.get(name) !== undefined) queue.addAfter(name, againMs);
-    } catch (thrown) {
-      const error = toColonnadeError(thrown);
-      const tries = (failures.get(name) ?? 0) + 1;
-      failures.set(name, tries);
-      // Somebody changed the object meanwhile; the watch has or will have it.
-      if (error.code !== 'conflict') telemetry.passFailed({ name, error });
-      queue.addAfter(
-        name,
-        backoffMs(tries, { firstMs: error.code === 'conflict' ? 50 : 500, maxMs: 60_000, jitter: JITTER }),
-      );
-    }
-    telemetry.passTimed(performance.now() - startMs);
-  };
-
   return {
-    kick() {
-      for (const { metadata } of all()) queue.add(metadata.name);
-    },
+    kick: wakeAll,
     watches,
     isSynced: () => watches.ingresses.isSynced() && watches.namespaces.isSynced(),
     async [Symbol.asyncDispose]() {
       prover[Symbol.dispose]();
-      await queue[Symbol.asyncDispose]();
+      await passes[Symbol.asyncDispose]();
       await watches[Symbol.asyncDispose]();
     },
   };

@@ -1,5 +1,5 @@
 // Everything that tls-rotator does by itself. packages/service-kit/README.md explains the fields.
-// Only the Kubernetes watches and their queue of passes, in kube/ and controller.ts, run outside this table.
+// Besides this table, pass-jobs.ts keeps one job for each IngressTLS. The Kubernetes watches in kube/ wake those jobs.
 import { toColonnadeError } from '@colonnade/contracts';
 import { JITTER } from '@colonnade/service-kit/backoff';
 import type { JobTable } from '@colonnade/service-kit/jobs';

@@ -36,7 +36,8 @@ type Memory = {
   settled: { sign: string; atMs: number } | undefined;
 };
 
-export function createNodeRoller(deps: RollerDeps): NodeRoller {
+/** @param rollNodes looks at the nodes and works on one; a test replaces it */
+export function createNodeRoller(deps: RollerDeps, rollNodes: typeof rollOnce = rollOnce): NodeRoller {
   const memories = new Map<string, Memory>();
   const close = async (memory: Memory) => {
     for (const session of memory.sessions.values()) await session[Symbol.asyncDispose]();
@@ -48,9 +49,10 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
       memories.set(uid, memory);
       const sign = signOf(job);
       const { settled } = memory;
-      if (settled?.sign === sign && Date.now() - settled.atMs < deps.resyncMs)
-        return doneResult(job.status.nodes ?? []);
-      const result = await rollOnce(deps, job, memory);
+      const untilNextLookMs = settled?.sign === sign ? settled.atMs + deps.resyncMs - Date.now() : 0;
+      // A pass in between must not put off the next look at the nodes.
+      if (untilNextLookMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs: untilNextLookMs };
+      const result = await rollNodes(deps, job, memory);
       memory.settled = result.state === 'done' ? { sign, atMs: Date.now() } : undefined;
       return result;
     },

@@ -1,0 +1,74 @@
+import { toColonnadeError } from '@colonnade/contracts';
+import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
+import { type NextRound, type RunningJob, startJob } from '@colonnade/service-kit/jobs';
+import fastq from 'fastq';
+import type { Telemetry } from './telemetry.ts';
+
+/** Disposing aborts the signal of every pass under way, and waits for them. */
+export type PassJobs = AsyncDisposable & {
+  /** Asks for a pass over an IngressTLS now, or after the pass that is under way. */
+  wake(name: string): void;
+};
+
+export type PassJobsParts = {
+  /** @returns the pause before the next pass, milliseconds */
+  runPass(name: string, stop: AbortSignal): Promise<number>;
+  exists(name: string): boolean;
+  telemetry: Pick<Telemetry, 'passFailed' | 'passTimed'>;
+};
+
+const PASSES_AT_ONCE = 4;
+
+/** Keeps one job for each IngressTLS. The job of a deleted IngressTLS ends after one last pass. */
+export function createPassJobs({ runPass, exists, telemetry }: PassJobsParts): PassJobs {
+  const jobs = new Map<string, RunningJob>();
+  const turns = fastq.promise((round: () => Promise<NextRound>) => round(), PASSES_AT_ONCE);
+  let isDisposed = false;
+
+  const start = (name: string): RunningJob => {
+    let failures = 0;
+    // The kit never sees a failure, because a change must also end the pause after a failed pass.
+    const pauseAfter = (thrown: unknown): number => {
+      const error = toColonnadeError(thrown);
+      // Somebody changed the object meanwhile, and the watch reports that change.
+      const isConflict = error.code === 'conflict';
+      if (!isConflict) telemetry.passFailed({ name, error });
+      failures += 1;
+      return backoffMs(failures, { firstMs: isConflict ? 50 : 500, maxMs: 60_000, jitter: JITTER });
+    };
+    const round = async (stop: AbortSignal): Promise<NextRound> => {
+      if (stop.aborted) return;
+      const startMs = performance.now();
+      const wasDeleted = !exists(name);
+      try {
+        const pauseMs = await runPass(name, stop);
+        failures = 0;
+        if (wasDeleted && !exists(name)) end();
+        return { pauseMs };
+      } catch (thrown) {
+        return { pauseMs: pauseAfter(thrown) };
+      } finally {
+        telemetry.passTimed(performance.now() - startMs);
+      }
+    };
+    const end = (): void => {
+      jobs.delete(name);
+      void job.stop();
+    };
+    const job = startJob({ run: ({ signal }) => turns.push(() => round(signal)) });
+    return job;
+  };
+
+  return {
+    wake(name) {
+      if (isDisposed) return;
+      const job = jobs.get(name);
+      if (job === undefined) jobs.set(name, start(name));
+      else job.wake();
+    },
+    async [Symbol.asyncDispose]() {
+      isDisposed = true;
+      await Promise.all([...jobs.values()].map((job) => job.stop()));
+    },
+  };
+}
