@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { pause } from '@colonnade/service-kit/scheduling';
@@ -38,10 +37,12 @@ export function createBacklog(options: BacklogOptions): Backlog {
   };
   let records = 0;
   let bytes = 0;
+  let onEmpty: (() => void) | undefined;
   const left = (event: Uint8Array) => {
     records -= 1;
     bytes -= event.length;
     watch.waiting({ count: records });
+    if (records === 0) onEmpty?.();
   };
   return {
     add(event, triedIn) {
@@ -57,8 +58,8 @@ export function createBacklog(options: BacklogOptions): Backlog {
         .finally(() => left(event));
     },
     async [Symbol.asyncDispose]() {
-      const untilMs = performance.now() + flushMs;
-      while (records > 0 && performance.now() < untilMs) await sleep(10);
+      onEmpty = () => stopped.abort();
+      if (records > 0) await pause(flushMs, stopped.signal);
       stopped.abort();
     },
   };
