@@ -46,15 +46,16 @@ export async function replaceFile(
 export function replaceFileSync(
   file: string,
   content: string | Uint8Array,
-  { mode }: Pick<ReplaceOptions, 'mode'>,
+  { mode, draft = draftOf(file), sync = true }: ReplaceOptions,
 ): void {
-  const draft = draftOf(file);
   try {
-    writeFileSync(draft, content, { mode, flag: 'wx', flush: true });
+    rmSync(draft, { force: true });
+    writeFileSync(draft, content, { mode, flag: 'wx', flush: sync });
     renameSync(draft, file);
   } finally {
     rmSync(draft, { force: true });
   }
+  if (!sync) return;
   const folder = openSync(path.dirname(file), FOLDER);
   try {
     fsyncSync(folder);

@@ -1,7 +1,8 @@
-import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
 import { LIMITS } from '@colonnade/contracts';
 import { type Problem, placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
+import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { isUtf16 } from '@colonnade/value';
 import { refusal, refuseFile } from '../errors.ts';
 import { listCommitted, readCommitted } from './git.ts';
@@ -78,8 +79,9 @@ export function writeTexts(folder: string, texts: ReadonlyMap<string, string | u
       if (text === undefined) return rmSync(place);
       const draft = path.join(path.dirname(place), `.${path.basename(place)}.part`);
       mkdirSync(path.dirname(place), { recursive: true });
-      writeFileSync(draft, text, { mode: statSync(place, { throwIfNoEntry: false })?.mode });
-      renameSync(draft, place);
+      const mode = statSync(place, { throwIfNoEntry: false })?.mode ?? 0o666;
+      // A pull may write thousands of files, and can be repeated, so it does not wait for the disk.
+      replaceFileSync(place, text, { mode, draft, sync: false });
     });
   }
 }
