@@ -7,6 +7,7 @@ import { checkLinks } from './checks/links.ts';
 import { checkLoops } from './checks/loops.ts';
 import { checkMachinePaths } from './checks/machine-paths.ts';
 import { checkOpenApi } from './checks/openapi.ts';
+import { checkPackedLines } from './checks/packed-lines.ts';
 import { checkReadmes } from './checks/readmes.ts';
 import { checkReference } from './checks/reference.ts';
 import { trackedFiles } from './checks/tracked-files.ts';
@@ -32,6 +33,7 @@ const checks: Check[] = [
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
   { name: 'background work only as jobs', run: async () => checkLoops(root, await trackedFiles(root)) },
+  { name: 'no packed lines', run: async () => checkPackedLines(root, await trackedFiles(root)) },
   { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },
   { name: 'no paths of one machine', run: async () => checkMachinePaths(root, await trackedFiles(root)) },
 ];

@@ -7,6 +7,7 @@ import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
 import { checkLoops } from './loops.ts';
 import { checkMachinePaths } from './machine-paths.ts';
+import { checkPackedLines } from './packed-lines.ts';
 import { checkReadmes } from './readmes.ts';
 
 async function withFiles(
@@ -34,6 +35,18 @@ describe('checkLoops', () => {
     assert.deepEqual(
       faults.map((fault) => fault.split(': ')[0]),
       ['services/a/src/b/c.ts:1', 'services/a/src/b/c.ts:3'],
+    );
+  });
+});
+
+describe('checkPackedLines', () => {
+  it('refuses the spread of an object literal, but not that of a name or a condition', async () => {
+    const spreads = ['{ a, b },', 'more,', '(a ? { a } : {}),', '{'];
+    const text = spreads.map((spread) => `...${spread}`).join('\n');
+    const faults = await withFiles({ 'a.test.ts': text, 'b.md': text }, checkPackedLines);
+    assert.deepEqual(
+      faults.map((fault) => fault.split(': ')[0]),
+      ['a.test.ts:1', 'a.test.ts:4'],
     );
   });
 });

@@ -36,8 +36,16 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   const clock = async () => (await world.colonnade.api.stream('GET', '/changes?once=true')).text();
   const hashOf = async (db: Db) => (await db.command({ dbHash: 1 })).md5;
   const rootPillar = (name: string, value: unknown, more: object = {}) => ({
-    ...{ name, value, is_secret: false, tgt_type: 'root', tgt_id: new ObjectId(IDS.root), pillarenv: 'base' },
-    ...{ created_by: { sub: AUTHOR }, created: new Date(0), modified: new Date(0), ...more },
+    name,
+    value,
+    is_secret: false,
+    tgt_type: 'root',
+    tgt_id: new ObjectId(IDS.root),
+    pillarenv: 'base',
+    created_by: { sub: AUTHOR },
+    created: new Date(0),
+    modified: new Date(0),
+    ...more,
   });
   async function databaseWith(...pillars: object[]) {
     const database = world.freshDatabase();

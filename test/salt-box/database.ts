@@ -15,10 +15,21 @@ export const SECRET_MARK = 's3cret';
 const hex = (n: number) => `69d4${n.toString(16).padStart(20, '0')}`;
 /** The `_id` of each document that another document names. */
 export const IDS = {
-  ...{ root: hex(1), eu: hex(2), web: hex(3), debian: hex(4) },
-  ...{ web1: hex(11), web2: hex(12), db1: hex(13), otherWeb1: hex(14), stray: hex(15) },
-  ...{ formerWeb1: hex(16), deleted: hex(17) },
-  ...{ deploy: hex(21), running: hex(31), waiting: hex(32), finished: hex(33) },
+  root: hex(1),
+  eu: hex(2),
+  web: hex(3),
+  debian: hex(4),
+  web1: hex(11),
+  web2: hex(12),
+  db1: hex(13),
+  otherWeb1: hex(14),
+  stray: hex(15),
+  formerWeb1: hex(16),
+  deleted: hex(17),
+  deploy: hex(21),
+  running: hex(31),
+  waiting: hex(32),
+  finished: hex(33),
 };
 /** The author of the collections' pillars. */
 export const AUTHOR = 'ann';
@@ -156,8 +167,13 @@ async function pillars() {
     Object.entries(values).map(([name, json]) => ({
       json,
       document: {
-        ...{ name, is_secret: json.includes(SECRET_MARK), tgt_type: type, tgt_id: new ObjectId(id) },
-        ...{ pillarenv, created_by: user(AUTHOR), ...dated(at) },
+        name,
+        is_secret: json.includes(SECRET_MARK),
+        tgt_type: type,
+        tgt_id: new ObjectId(id),
+        pillarenv,
+        created_by: user(AUTHOR),
+        ...dated(at),
       },
     }));
   const all = [

@@ -15,8 +15,16 @@ const collection = (id: string, parentId: string, ...minions: string[]) => {
   return { id, title: id.toUpperCase(), parentId, matches: { minions: new Set(minions) } };
 };
 const pillar = (pillarenv: string, name: string, more: Partial<SaltBoxPillar> = {}): SaltBoxPillar => ({
-  ...{ id: name, tgtType: /^(\w+?)(?:_id)?:/u.exec(pillarenv)?.[1] ?? 'root', tgtId: 'f00', pillarenv, name },
-  ...{ isSecret: false, value: 1n, createdMs: 1, modifiedMs: 1, ...more },
+  id: name,
+  tgtType: /^(\w+?)(?:_id)?:/u.exec(pillarenv)?.[1] ?? 'root',
+  tgtId: 'f00',
+  pillarenv,
+  name,
+  isSecret: false,
+  value: 1n,
+  createdMs: 1,
+  modifiedMs: 1,
+  ...more,
 });
 const task = (id: string, status: string, minions = ['1'], templateId = '') => {
   return { id, status, minions, templateId, hasEnded: status === 'finished' };
@@ -24,7 +32,11 @@ const task = (id: string, status: string, minions = ['1'], templateId = '') => {
 const estate = (more: Partial<SaltBox>): SaltBox => ({
   masters: [{ name: 'm', status: 'accepted' }],
   minions: ['1', '2'].map((id) => ({ id, master: 'm', name: `web-${id}` })),
-  ...{ collections: [collection('root', '', '1', '2')], templates: [], tasks: [], pillars: [], ...more },
+  collections: [collection('root', '', '1', '2')],
+  templates: [],
+  tasks: [],
+  pillars: [],
+  ...more,
 });
 
 const records = ({ entries }: Plan, kind: string) =>
@@ -161,8 +173,12 @@ test('only a newer secret replaces a secret of the estate', () => {
 test('a secret that decrypts to what JSON lacks is a misfit, and no fault of the key', () => {
   const [aad, dek, nonce] = ['root:f00:base:nan', Buffer.alloc(32, 2), Buffer.alloc(12)];
   const $enc = {
-    ...{ v: 1n, alg: 'A256GCM', dek_wrap_alg: 'A256GCM', kid: 'k' },
-    ...{ nonce_b64: nonce.toString('base64'), dek_wrap_nonce_b64: nonce.toString('base64') },
+    v: 1n,
+    alg: 'A256GCM',
+    dek_wrap_alg: 'A256GCM',
+    kid: 'k',
+    nonce_b64: nonce.toString('base64'),
+    dek_wrap_nonce_b64: nonce.toString('base64'),
     ct_b64: encrypt(dek, nonce, aad, Buffer.from('NaN')),
     dek_wrapped_b64: encrypt(key, nonce, `pillars-dek:k:${aad}`, dek),
   };

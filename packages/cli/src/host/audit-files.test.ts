@@ -10,9 +10,16 @@ test('the event behind the zero bytes that copytruncate leaves is read', async (
   const file = path.join(dir.path, 'audit.log');
   const at = '2026-01-01T00:00:00.000000Z';
   const event = {
-    ...{ kind: 'Event', apiVersion: 'audit.k8s.io/v1', level: 'Metadata', stage: 'ResponseComplete' },
-    ...{ auditID: 'first', verb: 'get', requestURI: '/api', user: { username: 'someone' } },
-    ...{ requestReceivedTimestamp: at, stageTimestamp: at },
+    kind: 'Event',
+    apiVersion: 'audit.k8s.io/v1',
+    level: 'Metadata',
+    stage: 'ResponseComplete',
+    auditID: 'first',
+    verb: 'get',
+    requestURI: '/api',
+    user: { username: 'someone' },
+    requestReceivedTimestamp: at,
+    stageTimestamp: at,
   };
   await writeFile(file, `${'\0'.repeat(100_000)}${JSON.stringify(event)}\n`);
   const read = await Array.fromAsync(readEventFiles([file], assert.fail));

@@ -16,9 +16,20 @@ const PURGED = { value: null, purged: true };
 
 function versionsOf(drafts: readonly Partial<PillarVersion>[]): PillarVersion[] {
   return drafts.map((draft, i) => ({
-    ...({ pid: 'p', name: 'db', tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const),
-    ...{ value: null, isSecret: true, purged: false, createdBy: 'bob', updatedBy: 'bob', createdAtMs: 0 },
-    ...({ op: i === 0 ? 'create' : 'update', tick: i + 1, updatedAtMs: (i + 1) * 1000 } as const),
+    pid: 'p',
+    name: 'db',
+    tgtType: 'root',
+    tgtId: 'root',
+    pillarenv: 'base',
+    value: null,
+    isSecret: true,
+    purged: false,
+    createdBy: 'bob',
+    updatedBy: 'bob',
+    createdAtMs: 0,
+    op: i === 0 ? 'create' : 'update',
+    tick: i + 1,
+    updatedAtMs: (i + 1) * 1000,
     ...draft,
   }));
 }

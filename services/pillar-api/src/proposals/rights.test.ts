@@ -19,8 +19,14 @@ import type { Proposal } from './proposal.ts';
 import { refuseAcknowledgement, refuseApproval } from './rights.ts';
 
 const PROD: ProtectionRecord = {
-  ...{ id: 'prod', approvers: ['lead', 'deputy'], approvals: 2 },
-  ...{ trusted: [], onCall: [], tokens: [], createdTick: 10, tick: 10 },
+  id: 'prod',
+  approvers: ['lead', 'deputy'],
+  approvals: 2,
+  trusted: [],
+  onCall: [],
+  tokens: [],
+  createdTick: 10,
+  tick: 10,
 };
 const WITH_PEOPLE = { people: {} } as SignInSettings;
 

@@ -1,0 +1,17 @@
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+
+// Biome's noUselessSpread finds these too. But it also refuses the copy of a list that a loop changes.
+const SPREAD_LITERAL = /\.\.\.\{(?: |$)/u;
+
+/** The places where an object literal is spread into another, which only packs lines past the formatter. */
+export async function checkPackedLines(root: string, files: readonly string[]): Promise<string[]> {
+  const faults: string[] = [];
+  for (const file of files.filter((one) => /\.(?:tsx?|mjs)$/u.test(one))) {
+    const lines = (await readFile(path.join(root, file), 'utf8')).split('\n');
+    for (const [index, line] of lines.entries()) {
+      if (SPREAD_LITERAL.test(line)) faults.push(`${file}:${index + 1}: write these fields without a spread`);
+    }
+  }
+  return faults;
+}
