@@ -35,7 +35,7 @@ export const estateGenerate = defineEndpoint({
     token: z.string().min(1).max(8192),
     master: zMasterId,
     minion_id: zMinionId,
-    /** Of the missing pillars `generated/ID`. */
+    /** The names of the missing pillars, each `generated/ID`. */
     names: z.array(z.string().max(64)).min(1),
   }),
   /** The values that cannot be made, and why. */

@@ -58,7 +58,7 @@ export const kmsCreateAuthority = defineGranted({
   response: zAuthority,
 });
 
-/** Takes the step after `step`, with an admin's grant. Of two requests for one step, the second gets `conflict`. */
+/** Takes the step after `step`, with an admin's grant. A second request for the same step gets `conflict`. */
 export const kmsRotateAuthority = defineGranted({
   subject: subjectOf('kms', 'authorities-rotate.api'),
   server: 'crypto-kms',

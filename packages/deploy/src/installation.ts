@@ -104,7 +104,7 @@ export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS):
 export const partsOn = (site: Installation, host: string): Part[] =>
   PARTS.filter((part) => hostsOf(site, part).includes(host));
 
-/** Whose account and state folder a part uses. Readers of SQLite write to its folder too. */
+/** The part whose account and state folder this part uses. Readers of SQLite write to its folder too. */
 export const accountOf = ({ isCluster }: Installation, part: Part): Part =>
   part === 'pillar-merger' && !isCluster ? 'pillar-api' : part;
 

@@ -1,4 +1,4 @@
-// Whoever holds a key signs in like a CI job, and is the job's platform too. The services get only a public key.
+// The holder of a key signs in like a CI job, but signs its own token. The services get only a public key.
 import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, randomUUID } from 'node:crypto';
 import type { CiRule, Role } from '@colonnade/contracts';
 import { SignJWT } from 'jose';

@@ -103,7 +103,7 @@ function groupAdded(before: ValueObject, after: ValueObject): Map<string | undef
   return new Map([...groups].map(([key, members]) => [key ?? undefined, objectOf(members)]));
 }
 
-/** Items that both lists begin or end with stay. Of the others, as many as both have count as changed. */
+/** Keeps the items that both lists begin or end with. Edits the others in pairs, and adds or removes the rest. */
 function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] | undefined {
   if (after.length === 0) return undefined;
   const shorter = Math.min(before.length, after.length);

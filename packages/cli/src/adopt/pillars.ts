@@ -28,7 +28,7 @@ export function placeOf({ pillarenv, name }: { pillarenv: string; name: string }
   return `${pillarenv} ${name}`;
 }
 
-/** The user in the `pillarenv` of most pillars of collections. Of equals, the one who wrote first. */
+/** The user in the `pillarenv` of most pillars of collections. In a tie, the user who wrote first wins. */
 export function findMainAuthor({ pillars, collections }: SaltBox): string | undefined {
   const ids = new Set(collections.map(({ id }) => id));
   const authors = pillars.flatMap(({ pillarenv }) => {

@@ -11,7 +11,7 @@ export type Plan = {
   entries: readonly Entry[];
   findings: readonly Finding[];
   warnings: readonly string[];
-  /** Of the tree. Undefined: the caller. */
+  /** The owner of the tree of collections. If undefined, the caller owns it. */
   owner: string | undefined;
   /** How many secrets the key has opened. */
   decrypted: number;

@@ -21,7 +21,7 @@ export function describeMove(from: Place, to: Place): string {
   ].join(' and ');
 }
 
-/** Whom a save reaches after a move. The number is read anew, because the form has that of the old place. */
+/** Shows how many minions a save reaches after a move. It asks again, because the form counted the old place. */
 export function Reach({ pid, pillarenv }: { pid: string; pillarenv: string }) {
   const { data } = useImpact(pid);
   const minions =

@@ -17,7 +17,7 @@ type FieldProps = {
   remarks: Remark[];
   /** The value that the editor began with. */
   first?: Value;
-  /** Whose pillars references can name. */
+  /** References can name the pillars of this pillarenv. */
   pillarenv: string;
   minion?: MinionId;
   takesFocus?: boolean;

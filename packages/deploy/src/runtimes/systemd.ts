@@ -8,7 +8,7 @@ const unitOf = (part: Part) => `colonnade-${part}.service`;
 const fileOf = (part: Part) => `/etc/systemd/system/${unitOf(part)}`;
 
 const TRIAL_UNIT = 'colonnade-trial.service';
-/** Added to the unit of a part. Of two lines with one name, the later counts. */
+/** Added to the unit of a part. If two lines have the same name, the later line counts. */
 const trialSection = (part: Part) => `[Service]
 Type=oneshot
 Restart=no

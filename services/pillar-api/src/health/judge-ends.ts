@@ -29,7 +29,7 @@ export function judgeEnd(
   return { check, about, endsAtMs, problem: { urgency: days <= 0 ? 'now' : 'soon', title, detail } };
 }
 
-/** The certificates of the installation itself. Of several with one name, the first to end counts. */
+/** The certificates of the installation itself. If several share a name, the first to expire counts. */
 export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
   const all = seen.flatMap((one) => one.certificates).sort((a, b) => b.ends_at_ms - a.ends_at_ms);
   return Array.from(new Map(all.map((one) => [one.name, one])).values(), ({ name, is_ca, ends_at_ms }) =>

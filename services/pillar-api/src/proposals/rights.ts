@@ -58,8 +58,8 @@ export function refuseClose(
 }
 
 /**
- * Later approvers count too, since the former ones may have left. Who is a second person follows from the protection as
- * it was. An emergency that no protection held has no approvers, so any admin will do.
+ * Later approvers count too, since the former ones may have left. The protection as it was then decides
+ * who counts as a second person. An emergency that no protection held has no approvers, so any admin will do.
  */
 export function refuseAcknowledgement(
   reviewer: Reviewer,

@@ -8,7 +8,7 @@ import { diffValues } from '../history/diff.ts';
 
 /** A record in its file form. A side is undefined where the record does not exist. */
 export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
-  /** Of a pillar, or of the pillar that a schema is for. */
+  /** The name of the pillar. For a schema, the name of the pillar that it checks. */
   name?: string | undefined;
   before: Value | undefined;
   after: Value | undefined;

@@ -21,7 +21,7 @@ import { holdsEverywhere, requireOn } from '../../auth/rights.ts';
 const HOUR_MS = 3_600_000;
 
 /**
- * Whoever chooses the place of a secret chooses its readers. So an editor may change a port, but cannot put a password
+ * The place of a secret decides who can read it. So an editor may change a port, but cannot put a password
  * into a banner.
  * @param before the stored outline at this place; undefined: there is none
  * @param after as it is to be stored; only `newIds` are fields whose text the caller has just sent
