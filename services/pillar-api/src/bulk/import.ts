@@ -11,7 +11,7 @@ import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { describeMisfits } from '../effects/describe.ts';
 import type { Gate } from '../estate/gate.ts';
-import { readChanges } from '../estate/read-changes.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import type { Kms } from '../kms/kms.ts';
 import { rulingOf, withJoined } from '../minions/membership/settle.ts';
 import type { Schemas } from '../schemas/schemas.ts';

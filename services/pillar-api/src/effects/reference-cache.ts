@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { everyRow } from '../estate/estate.ts';
-import { readChanges } from '../estate/read-changes.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import { addPillar, createGraph, type Graph } from './graph.ts';
 import { inPieces } from './pieces.ts';
 

@@ -13,7 +13,7 @@ import { notePillars } from './audit-changes.ts';
 import { isForced } from './force.ts';
 import type { Gate, Keep } from './gate.ts';
 import { withTrace } from './outbox-trace.ts';
-import { readChanges } from './read-changes.ts';
+import { readChanges } from './read-snapshot.ts';
 import { presentReason } from './reasons.ts';
 
 type Batch = {

@@ -19,7 +19,7 @@ import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { Events } from '../telemetry.ts';
 import { splitTrace } from './outbox-trace.ts';
-import { readChanges } from './read-changes.ts';
+import { readChanges } from './read-snapshot.ts';
 
 type RelayOptions = {
   store: Pick<EstateStore, 'readOutbox' | 'dropOutbox' | 'snapshot'>;

@@ -9,14 +9,13 @@ import {
   resolveScopes,
 } from '@colonnade/merge';
 import { everyRow } from '../estate/estate.ts';
+import { readSnapshot } from '../estate/read-snapshot.ts';
 import { type MinionKey, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
 
 type Store = Pick<
   EstateStore,
   'snapshot' | 'listOutlines' | 'listMinions' | 'listMasters' | 'listCollections'
 >;
-
-const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 /** All slots of the estate, in groups: the shared slots of one pillar, or the own slots of some minions. */
 export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
@@ -48,7 +47,7 @@ export async function* findSlotsOf(
 ): AsyncGenerator<Slot[]> {
   const find = await openFinder(store);
   for (let at = 0; at < minions.length; at += LIMITS.batchPillars) {
-    const found = await store.snapshot({ ...NOTHING, minions: minions.slice(at, at + LIMITS.batchPillars) });
+    const found = await readSnapshot(store, { minions: minions.slice(at, at + LIMITS.batchPillars) });
     const registered = [...found.minions.values()].filter((minion) => minion !== undefined);
     yield await find(registered, asked);
   }
@@ -60,7 +59,7 @@ export async function readOwnPillars(
   { master, id }: MinionKey,
 ): Promise<readonly PillarRecord[]> {
   const scope = minionEnv(id, master);
-  return (await store.snapshot({ ...NOTHING, scopes: [scope] })).scopes.get(scope) ?? [];
+  return (await readSnapshot(store, { scopes: [scope] })).scopes.get(scope) ?? [];
 }
 
 /**
@@ -82,7 +81,7 @@ async function openFinder(store: Store) {
   return async (minions: readonly MinionRecord[], asked?: readonly string[]): Promise<Slot[]> => {
     const all = minions.map((minion) => ({ minion, views: viewsOf(minion) }));
     const unread = [...new Set(all.flatMap(({ views }) => views.flat()))].filter((one) => !scopes.has(one));
-    const read = await store.snapshot({ ...NOTHING, scopes: unread });
+    const read = await readSnapshot(store, { scopes: unread });
     for (const scope of unread) scopes.set(scope, scopeOf(read.scopes.get(scope) ?? []));
     return all.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);

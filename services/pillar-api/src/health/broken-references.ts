@@ -3,7 +3,7 @@ import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { describeBroken } from '../effects/describe.ts';
 import { findAllBroken } from '../effects/effects.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
-import { readChanges } from '../estate/read-changes.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import type { Finding } from './finding.ts';
 
 const DETAIL_CHARS = 1500;

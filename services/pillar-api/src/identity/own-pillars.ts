@@ -15,6 +15,7 @@ import { createResolver, factsOf, faultError, holdsSecrets } from '@colonnade/me
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Estate } from '../estate/estate.ts';
+import { readSnapshot } from '../estate/read-snapshot.ts';
 import type { Kms } from '../kms/kms.ts';
 import { toWire } from '../kms/kms-check.ts';
 
@@ -33,12 +34,8 @@ export async function readOwnPillars(
   call: Call,
 ): Promise<z.output<typeof zOwnPillars>> {
   const pillarenvs = scopes.map(({ pillarenv }) => pillarenv);
-  const snapshot = await deps.estate.store.snapshot({
-    since: undefined,
+  const snapshot = await readSnapshot(deps.estate.store, {
     scopes: pillarenvs,
-    collections: false,
-    masters: [],
-    minions: [],
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });
   // A pillarenv can hold records of another target of the same name, from before ids were bounded.

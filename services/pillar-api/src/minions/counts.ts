@@ -10,7 +10,7 @@ import {
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 import type { Estate } from '../estate/estate.ts';
-import { readChanges } from '../estate/read-changes.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import type { Filled } from '../http/pages.ts';
 import { readerOfReach } from './reach.ts';
 

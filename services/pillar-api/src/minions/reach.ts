@@ -8,6 +8,7 @@ import {
   type TaskTargets,
 } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
+import { readSnapshot } from '../estate/read-snapshot.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
 type Page = { after: string | undefined; limit: number };
@@ -56,7 +57,7 @@ async function readRoot(store: Store, pillarenv: string): Promise<Read> {
 /** The minions that are named and there, and the members of these collections and of all below them. */
 async function readTargets(store: Store, { minions, collections }: TaskTargets): Promise<Read> {
   const within = await withAllBelow(store, collections);
-  const { minions: found } = await store.snapshot({ ...NOTHING, minions });
+  const { minions: found } = await readSnapshot(store, { minions });
   const named = [...found.values()].filter((minion) => minion !== undefined);
   return async (page) => {
     const members = await store.listMinions({ collections: [...within] }, page);
@@ -70,8 +71,6 @@ async function readTargets(store: Store, { minions, collections }: TaskTargets):
     };
   };
 }
-
-const NOTHING = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 /** These collections, and all below them. */
 export async function withAllBelow(

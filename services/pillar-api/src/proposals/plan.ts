@@ -6,7 +6,7 @@ import type { ReferenceCache } from '../effects/reference-cache.ts';
 import type { Estate } from '../estate/estate.ts';
 import { runForced } from '../estate/force.ts';
 import type { Content, Write } from '../estate/gate.ts';
-import { readChanges } from '../estate/read-changes.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import { findScopesOfAuthority } from '../generated/rotate-authority.ts';
 import { digestOf } from '../review/report.ts';
 import { findHeld } from './gate.ts';

@@ -12,6 +12,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent, minionMovedEvent, pillarMovedEvent } from '../estate/estate-events.ts';
+import { readSnapshot } from '../estate/read-snapshot.ts';
 import { removeGenerated } from '../generated/remove.ts';
 import { hasOtherNamesAt, isGenerated, type MinionKey } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -127,8 +128,7 @@ async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: Min
 /** @throws ColonnadeError `conflict` for more than one transaction may hold */
 async function pillarsOf(estate: Estate, { master, id }: MinionKey): Promise<readonly PillarRecord[]> {
   const pillarenv = minionEnv(id, master);
-  const query = { since: undefined, scopes: [pillarenv], collections: false, masters: [], minions: [] };
-  const pillars = (await estate.store.snapshot(query)).scopes.get(pillarenv) ?? [];
+  const pillars = (await readSnapshot(estate.store, { scopes: [pillarenv] })).scopes.get(pillarenv) ?? [];
   const bytes = pillars.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
   if (pillars.length <= LIMITS.batchPillars && bytes <= LIMITS.batchBytes) return pillars;
   throw new ColonnadeError(

@@ -11,7 +11,7 @@ import {
 } from '@colonnade/estate-store';
 import { canonicalText, valuesIdentical } from '@colonnade/value';
 import { showPath } from '@colonnade/value/outline';
-import { readChanges } from '../estate/read-changes.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { keyOf } from '../minions/reach.ts';

@@ -10,6 +10,7 @@ import {
   zTaskEntry,
 } from '@colonnade/contracts';
 import { type EstateStore, isEndState, type TaskRecord } from '@colonnade/estate-store';
+import { readChanges } from '../estate/read-snapshot.ts';
 
 type StatesStore = Pick<EstateStore, 'listTasks' | 'getTask' | 'snapshot'>;
 
@@ -32,7 +33,6 @@ export type TaskStates = {
 /** An ended task stays in the bucket longer than any process can be late with its older state. */
 const ENDED_KEEP_S = 3600;
 const PAGE = 500;
-const NOTHING = { scopes: [], collections: false, masters: [], minions: [] };
 const MINUTE_MS = 60_000;
 
 /**
@@ -57,7 +57,7 @@ type State = {
 
 async function publishChanges(options: TaskStatesOptions, state: State): Promise<void> {
   const { store, bus } = options;
-  const { clock, changed } = await store.snapshot({ ...NOTHING, since: state.since });
+  const { clock, changed } = await readChanges(store, state.since);
   const attempts = createAttempts();
   for (const id of state.unwritten) await attempts.run(id, () => writeTask(options, id));
   if (state.since === undefined || changed === 'all') await writeAll(options, attempts);

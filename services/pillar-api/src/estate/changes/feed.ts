@@ -1,6 +1,7 @@
 import type { ScopeTarget } from '@colonnade/contracts';
 import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
 import { targetOfEnv } from '@colonnade/merge';
+import { readChanges } from '../read-snapshot.ts';
 
 /**
  * What changed up to a clock. `all`: everything must be read again, because too much changed or the estate was
@@ -21,13 +22,7 @@ export async function readChange(
   store: Pick<EstateStore, 'snapshot'>,
   since: Clock | undefined,
 ): Promise<Change> {
-  const { clock, changed } = await store.snapshot({
-    since,
-    scopes: [],
-    collections: false,
-    masters: [],
-    minions: [],
-  });
+  const { clock, changed } = await readChanges(store, since);
   return { clock, changed: since === undefined ? [] : changed };
 }
 
