@@ -45,6 +45,10 @@ export type RollResult = {
   againMs?: number;
 };
 
+export function doneResult(nodes: readonly NodeStatus[]): RollResult {
+  return { state: 'done', reason: 'Rotated', message: '', nodes, unfinished: false };
+}
+
 /** What would be done on one node; `done`: it needs nothing. */
 export type NodeStep = { name: string; does: TlsStep['does'] | 'done'; why: string };
 

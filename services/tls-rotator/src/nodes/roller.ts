@@ -1,18 +1,18 @@
 import { type ColonnadeError, toColonnadeError } from '@colonnade/contracts';
 import type { KubeClient } from '../kube/client.ts';
 import type { Recorder } from '../record/recorder.ts';
-import { hashOf } from '../rules/certificates.ts';
 import { isUnfinished } from '../rules/node-machine.ts';
-import { gateFor, mayDropOld, pickNode } from '../rules/rollout.ts';
+import { gateFor, pickNode } from '../rules/rollout.ts';
 import type { Allowed } from '../spec.ts';
-import type { NodeStatus, Status } from '../status.ts';
+import type { Status } from '../status.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type DriveJob, type DriveResult, driveNode } from './drive-node.ts';
 import { lookAtAll, type NodeLook } from './look.ts';
 import { findObstacle, withObstacle } from './obstacles.ts';
-import { type NodeRoller, type RollJob, type RollResult, retryOf, stopSign, trustOf } from './plan-node.ts';
+import { doneResult, type NodeRoller, type RollJob, type RollResult, stopSign } from './plan-node.ts';
 import { isDone, planNodes } from './preview.ts';
 import { createNodeSession, type NodeSession } from './session.ts';
+import { createSettledGuard, type SettledGuard } from './settled.ts';
 import { createNodeBook, isBegun, type NodeBook } from './status-rows.ts';
 
 type RollerDeps = {
@@ -32,12 +32,10 @@ type Memory = {
   sessions: Map<string, NodeSession>;
   /** See `findObstacle`. */
   downSince: Map<string, number>;
-  /** When everything was last right, and for which signature. */
-  settled: { sign: string; atMs: number } | undefined;
+  unlessSettled: SettledGuard;
 };
 
-/** @param rollNodes looks at the nodes and works on one; a test replaces it */
-export function createNodeRoller(deps: RollerDeps, rollNodes: typeof rollOnce = rollOnce): NodeRoller {
+export function createNodeRoller(deps: RollerDeps): NodeRoller {
   const memories = new Map<string, Memory>();
   const close = async (memory: Memory) => {
     for (const session of memory.sessions.values()) await session[Symbol.asyncDispose]();
@@ -45,16 +43,13 @@ export function createNodeRoller(deps: RollerDeps, rollNodes: typeof rollOnce = 
   return {
     async roll(job) {
       const { uid } = job.ingress.metadata;
-      const memory = memories.get(uid) ?? { sessions: new Map(), downSince: new Map(), settled: undefined };
+      const memory = memories.get(uid) ?? {
+        sessions: new Map(),
+        downSince: new Map(),
+        unlessSettled: createSettledGuard(deps.resyncMs),
+      };
       memories.set(uid, memory);
-      const sign = signOf(job);
-      const { settled } = memory;
-      const untilNextLookMs = settled?.sign === sign ? settled.atMs + deps.resyncMs - Date.now() : 0;
-      // A pass in between must not put off the next look at the nodes.
-      if (untilNextLookMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs: untilNextLookMs };
-      const result = await rollNodes(deps, job, memory);
-      memory.settled = result.state === 'done' ? { sign, atMs: Date.now() } : undefined;
-      return result;
+      return await memory.unlessSettled(job, () => rollOnce(deps, job, memory));
     },
     plan: (job) => planNodes(deps, job),
     forget(uid) {
@@ -66,20 +61,6 @@ export function createNodeRoller(deps: RollerDeps, rollNodes: typeof rollOnce = 
       for (const memory of memories.values()) await close(memory);
     },
   };
-}
-
-function doneResult(nodes: readonly NodeStatus[]): RollResult {
-  return { state: 'done', reason: 'Rotated', message: '', nodes, unfinished: false };
-}
-
-/** Everything that decides what nodes should have. */
-function signOf(job: RollJob): string {
-  const { oidc, source } = job;
-  const dropping = source !== undefined && mayDropOld(trustOf(job, source.facts.caBundle ?? ''));
-  const { caBundle = '' } = source?.facts ?? {};
-  return hashOf(
-    JSON.stringify([oidc, hashOf(caBundle), hashOf(source?.caKey ?? ''), dropping, retryOf(job.ingress)]),
-  );
 }
 
 async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise<RollResult> {

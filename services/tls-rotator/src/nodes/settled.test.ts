@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { doneResult, type RollJob } from './plan-node.ts';
+import { createSettledGuard } from './settled.ts';
+
+test('a pass between two resyncs leaves the nodes alone, and does not put off the next look', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'] });
+  const roll = t.mock.fn(async () => doneResult([]));
+  const unlessSettled = createSettledGuard(1000);
+  const job = { ingress: { metadata: {} }, status: {} } as RollJob;
+  await unlessSettled(job, roll);
+  t.mock.timers.tick(900);
+  assert.equal((await unlessSettled(job, roll)).againMs, 100);
+  assert.equal(roll.mock.callCount(), 1);
+  t.mock.timers.tick(100);
+  await unlessSettled(job, roll);
+  assert.equal(roll.mock.callCount(), 2);
+  await unlessSettled({ ...job, oidc: { ...job.oidc, enabled: true } }, roll);
+  assert.equal(roll.mock.callCount(), 3, 'another spec does not wait');
+});

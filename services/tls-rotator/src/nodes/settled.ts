@@ -1,0 +1,30 @@
+import { hashOf } from '../rules/certificates.ts';
+import { mayDropOld } from '../rules/rollout.ts';
+import { doneResult, type RollJob, type RollResult, retryOf, trustOf } from './plan-node.ts';
+
+/** Calls `roll`, unless the nodes already have what the job wants. */
+export type SettledGuard = (job: RollJob, roll: () => Promise<RollResult>) => Promise<RollResult>;
+
+/** Once all nodes of an IngressTLS are done, leaves them alone for `resyncMs`, or until they need something else. */
+export function createSettledGuard(resyncMs: number): SettledGuard {
+  let settled: { sign: string; untilMs: number } | undefined;
+  return async (job, roll) => {
+    const sign = signOf(job);
+    const againMs = settled?.sign === sign ? settled.untilMs - Date.now() : 0;
+    // Without `againMs`, each pass in between would put off the next look at the nodes.
+    if (againMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs };
+    const result = await roll();
+    settled = result.state === 'done' ? { sign, untilMs: Date.now() + resyncMs } : undefined;
+    return result;
+  };
+}
+
+/** Everything that decides what nodes should have. */
+function signOf(job: RollJob): string {
+  const { oidc, source } = job;
+  const dropping = source !== undefined && mayDropOld(trustOf(job, source.facts.caBundle ?? ''));
+  const { caBundle = '' } = source?.facts ?? {};
+  return hashOf(
+    JSON.stringify([oidc, hashOf(caBundle), hashOf(source?.caKey ?? ''), dropping, retryOf(job.ingress)]),
+  );
+}
