@@ -67,21 +67,25 @@ test('one that gave up waiting takes nobody else’s place', async () => {
   assert.equal(stream.stored.length, 34);
 });
 
-test('says how many it has to give up', async () => {
+test('says how many it has to give up', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
   const seen = watch();
-  const queue = createRecordQueue(100, seen, 50);
+  const queue = createRecordQueue(100, seen);
   const stream = gatedStream();
   for (let id = 0; id < 40; id += 1) await queue.add(stream.publish(id), startCall(100));
-  await queue[Symbol.asyncDispose]();
+  const stopped = queue[Symbol.asyncDispose]();
+  t.mock.timers.tick(4000);
+  await stopped;
   assert.equal(seen.lost, 40);
   stream.open();
   await nextTurn();
   assert.equal(stream.stored.length, 32, 'no record is begun after the stop');
 });
 
-test('the stop ends with the last record, also one that still waited for room', async () => {
+test('the stop ends with the last record, also one that still waited for room', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
   const seen = watch();
-  const queue = createRecordQueue(1, seen, 2 ** 30);
+  const queue = createRecordQueue(1, seen);
   const stream = gatedStream();
   const added = Array.from({ length: 40 }, (_, id) => queue.add(stream.publish(id), startCall(60_000)));
   const stopped = queue[Symbol.asyncDispose]();

@@ -24,7 +24,7 @@ export type QueueWatcher = {
 };
 
 const PUBLISHERS = 32;
-/** A stopping process has ten seconds, and its other parts need the rest. */
+/** Disposing waits so long for what is left. A stopping process has ten seconds, and its other parts need the rest. */
 const FLUSH_MS = 4000;
 const TOO_SLOW = 'crypto-kms cannot store its audit records fast enough: try again later';
 
@@ -32,9 +32,8 @@ const TOO_SLOW = 'crypto-kms cannot store its audit records fast enough: try aga
  * A bounded buffer with a few publishers, each of which waits until the stream has acknowledged its record. While the
  * bus is away the buffer fills, and then requests fail instead of going unrecorded. packages/audit does the retries.
  * @param limit records that may wait for a publisher
- * @param flushMs how long disposing waits for what is left
  */
-export function createRecordQueue(limit: number, watcher: QueueWatcher, flushMs = FLUSH_MS): RecordQueue {
+export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQueue {
   /** The callers that wait for room, oldest first. Calling one takes its record. */
   const waiting = new Set<() => void>();
   // Counted here, because fastq walks its whole list to tell its length.
@@ -43,7 +42,10 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher, flushMs 
   const publishers = fastq((publish: Publish, done) => {
     publish().then(
       () => done(null),
-      (thrown: unknown) => done(toColonnadeError(thrown)),
+      (thrown: unknown) => {
+        watcher.recordUnstorable(toColonnadeError(thrown));
+        done(null);
+      },
     );
   }, PUBLISHERS);
   const take = (publish: Publish): void => {
@@ -51,11 +53,11 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher, flushMs 
     watcher.recordsPending(pending);
     publishers.push(publish, release);
   };
-  const release = (error: Error | null): void => {
-    if (error !== null) watcher.recordUnstorable(toColonnadeError(error));
+  const release = (): void => {
     pending -= 1;
     watcher.recordsPending(pending);
-    if (waiting.size > 0) waiting.values().next().value?.();
+    const [admitOldest] = waiting;
+    admitOldest?.();
   };
   const takeWhenThereIsRoom = (publish: Publish, call: Call): Promise<void> =>
     new Promise((resolve, reject) => {
@@ -80,7 +82,7 @@ export function createRecordQueue(limit: number, watcher: QueueWatcher, flushMs 
     async [Symbol.asyncDispose]() {
       const drained = new AbortController();
       publishers.drain = () => drained.abort();
-      if (pending > 0) await pause(flushMs, drained.signal);
+      if (pending > 0) await pause(FLUSH_MS, drained.signal);
       publishers.pause();
       if (pending > 0) watcher.recordsLost(pending);
     },
