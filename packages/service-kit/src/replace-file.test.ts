@@ -16,13 +16,21 @@ for (const replace of [replaceFile, replaceFileSync]) {
     await assert.rejects(async () => replace(path.join(dir.path, 'folder'), 'new', { mode: 0o600 }));
     assert.deepEqual(await readdir(dir.path), ['file', 'folder']);
   });
+
+  test(`${replace.name} replaces an old draft, which does not pass on its mode`, async () => {
+    await using dir = await tempDir('replace');
+    const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
+    await writeFile(draft, 'left behind', { mode: 0o644 });
+    await replace(file, 'new', { mode: 0o600, draft });
+    assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['new', 0o600]);
+    assert.deepEqual(await readdir(dir.path), ['file']);
+  });
 }
 
-test('content that breaks off leaves the old file, and an old draft does not pass on its mode', async () => {
+test('content that breaks off leaves the old file', async () => {
   await using dir = await tempDir('replace');
-  const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
-  await writeFile(draft, 'left behind', { mode: 0o644 });
-  await replaceFile(file, 'old', { mode: 0o600, draft });
+  const file = path.join(dir.path, 'file');
+  await replaceFile(file, 'old', { mode: 0o600 });
   async function* breakOff() {
     yield Buffer.from('half');
     throw new Error('broken');

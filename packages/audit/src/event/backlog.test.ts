@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { waitFor } from '../../../../test/support/wait-for.ts';
 import { tellingWatch } from '../../test/support.ts';
 import { createBacklog } from './backlog.ts';
@@ -61,4 +62,20 @@ test('what has no room is given up and counted, and so is what is left at the en
   await backlog[Symbol.asyncDispose]();
   backlog.add(event(9));
   await waitFor('all to be counted', () => countOf(told) === 9);
+});
+
+test('the stop ends with the last record, and not before', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const acknowledge: (() => void)[] = [];
+  const publishBatch = () => new Promise<void>((resolve) => acknowledge.push(resolve));
+  const backlog = createBacklog({ auditor: { publishBatch }, watch: tellingWatch().watch });
+  for (const n of [1, 2]) backlog.add(event(n), { msgId: `${n}`, payload: event(n), count: 1 });
+  const onStopped = t.mock.fn();
+  void backlog[Symbol.asyncDispose]().then(onStopped);
+  acknowledge[0]?.();
+  await nextTurn();
+  assert.equal(onStopped.mock.callCount(), 0);
+  acknowledge[1]?.();
+  await nextTurn();
+  assert.equal(onStopped.mock.callCount(), 1);
 });
