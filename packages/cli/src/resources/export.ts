@@ -1,10 +1,9 @@
-import { open, rename, rm } from 'node:fs/promises';
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
-import { refuseFile } from '../errors.ts';
+import { writeNewFile } from '../new-file.ts';
 import { escapeText } from '../terminal/escape.ts';
 import { formatOfFile } from '../terminal/input.ts';
-import { createProgress } from '../terminal/output.ts';
+import { createProgress, type Output } from '../terminal/output.ts';
 
 const MIB = 1024 * 1024;
 export const exportCommand = defineCommand({
@@ -30,21 +29,19 @@ export const exportCommand = defineCommand({
     const named = file === undefined ? undefined : formatOfFile(file);
     const format = options.format ?? (json || named === 'json' ? 'json' : 'yaml');
     const response = await api().stream('GET /export', { query: { format, secrets: options.secrets } });
-    const draft = file === undefined ? undefined : await openDraft(file);
     using progress = createProgress();
     let bytes = 0;
-    const decoder = new TextDecoder();
-    try {
+    async function* download(): AsyncGenerator<Uint8Array> {
       for await (const chunk of response.body ?? []) {
         signal.throwIfAborted();
         bytes += chunk.length;
         if (file !== undefined || !out.isTerminal) progress.say(`${(bytes / MIB).toFixed(1)} MiB`);
-        if (draft !== undefined) await draft.handle.writeFile(chunk);
-        else await out.write(out.isTerminal ? escapeText(decoder.decode(chunk, { stream: true })) : chunk);
+        yield chunk;
       }
-      await draft?.finish();
+    }
+    try {
+      await (file === undefined ? print(out, download()) : writeNewFile(file, download()));
     } catch (cause) {
-      await draft?.drop();
       if (signal.aborted || cause instanceof ColonnadeError) throw cause;
       throw new ColonnadeError('unavailable', `the export was cut off after ${quantity(bytes, 'byte')}`, {
         cause,
@@ -53,27 +50,8 @@ export const exportCommand = defineCommand({
   },
 });
 
-/** @throws ColonnadeError `misconfigured` when it cannot be made, or is there already */
-async function openDraft(file: string) {
-  const refuse = refuseFile(file, 'cannot be created');
-  // The name is taken at once, so that nobody else's file is overwritten at the end.
-  await (await open(file, 'wx', 0o600).catch(refuse)).close();
-  const draft = `${file}.part`;
-  const handle = await open(draft, 'wx', 0o600).catch(async (thrown) => {
-    await rm(file, { force: true });
-    return refuse(thrown);
-  });
-  return {
-    handle,
-    async finish() {
-      await handle.sync();
-      await handle.close();
-      await rename(draft, file);
-    },
-    async drop() {
-      await handle.close();
-      await rm(draft, { force: true });
-      await rm(file, { force: true });
-    },
-  };
+async function print(out: Output, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  const decoder = new TextDecoder();
+  for await (const chunk of chunks)
+    await out.write(out.isTerminal ? escapeText(decoder.decode(chunk, { stream: true })) : chunk);
 }

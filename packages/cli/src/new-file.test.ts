@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+import { test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { writeNewFile } from './new-file.ts';
+
+const NOBODY = 65_534;
+
+async function* chunks(...parts: (string | Error)[]): AsyncGenerator<Uint8Array> {
+  for (const part of parts) {
+    if (part instanceof Error) throw part;
+    yield Buffer.from(part);
+  }
+}
+
+test('the file is private and whole, and content that breaks off leaves nothing', async () => {
+  await using dir = await tempDir('new-file');
+  const file = path.join(dir.path, 'file');
+  await assert.rejects(writeNewFile(file, chunks('a', new Error('broken'))), /broken/u);
+  assert.deepEqual(await readdir(dir.path), []);
+  await writeNewFile(file, chunks('a', 'b'));
+  assert.deepEqual([await readFile(file, 'utf8'), (await stat(file)).mode & 0o777], ['ab', 0o600]);
+  assert.deepEqual(await readdir(dir.path), ['file']);
+});
+
+for (const name of ['file', 'file.part']) {
+  test(`an existing ${name} is refused and kept`, async () => {
+    await using dir = await tempDir('new-file');
+    await writeFile(path.join(dir.path, name), 'theirs');
+    await assert.rejects(
+      writeNewFile(path.join(dir.path, 'file'), chunks('a')),
+      /file cannot be created: EEXIST/u,
+    );
+    assert.deepEqual(await readdir(dir.path), [name]);
+    assert.equal(await readFile(path.join(dir.path, name), 'utf8'), 'theirs');
+  });
+}
+
+test('a folder that may be written but not read takes the file', async () => {
+  await using dir = await tempDir('new-file');
+  const [before, isRoot] = [process.cwd(), process.geteuid?.() === 0];
+  await chmod(dir.path, 0o333);
+  // Root may read every folder, so another user writes. That user may not reach the folder by its whole path.
+  process.chdir(dir.path);
+  if (isRoot) process.seteuid?.(NOBODY);
+  try {
+    await writeNewFile('file', chunks('a'));
+  } finally {
+    if (isRoot) process.seteuid?.(0);
+    process.chdir(before);
+    await chmod(dir.path, 0o700);
+  }
+  assert.equal(await readFile(path.join(dir.path, 'file'), 'utf8'), 'a');
+});
