@@ -41,12 +41,12 @@ describe('checkLoops', () => {
 
 describe('checkPackedLines', () => {
   it('refuses the spread of an object literal, but not that of a name or a condition', async () => {
-    const spreads = ['{ a, b },', 'more,', '(a ? { a } : {}),', '{'];
+    const spreads = ['{ a, b },', 'more,', '(a ? { a } : {}),', '{', '({ a } as const),'];
     const text = spreads.map((spread) => `...${spread}`).join('\n');
     const faults = await withFiles({ 'a.test.ts': text, 'b.md': text }, checkPackedLines);
     assert.deepEqual(
       faults.map((fault) => fault.split(': ')[0]),
-      ['a.test.ts:1', 'a.test.ts:4'],
+      ['a.test.ts:1', 'a.test.ts:4', 'a.test.ts:5'],
     );
   });
 });

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
 // Biome's noUselessSpread finds these too. But it also refuses the copy of a list that a loop changes.
-const SPREAD_LITERAL = /\.\.\.\{(?: |$)/u;
+const SPREAD_LITERAL = /\.\.\.\(?\{(?: |$)/u;
 
 /** The places where an object literal is spread into another, which only packs lines past the formatter. */
 export async function checkPackedLines(root: string, files: readonly string[]): Promise<string[]> {

@@ -88,7 +88,9 @@ async function prepareOurs(
       logger: { info: () => {}, warn: () => {}, error: () => {} },
     });
   const contexts = Array.from({ length: size }, (_, i) => ({
-    ...({ tgt_type: 'minion', tgt_id: MINION, name: `secret_${i}` } as const),
+    tgt_type: 'minion' as const,
+    tgt_id: MINION,
+    name: `secret_${i}`,
     pillarenv: `minion_id:${MINION};master:${master}`,
   }));
   const api = await as('pillar-api');

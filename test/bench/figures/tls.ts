@@ -70,7 +70,9 @@ export const tls: Figure = {
       { what: '1,000 Secrets, nothing to write', ...common, ours: spreadOf(quiet.ms) },
       {
         what: `growth over ${QUIET_PASSES} such passes`,
-        ...({ unit: 'MB', better: 'lower', ours: spreadOf([quiet.growthMb]) } as const),
+        unit: 'MB',
+        better: 'lower',
+        ours: spreadOf([quiet.growthMb]),
         goal: { text: '≤ 5 MB', met: quiet.growthMb <= 5 },
       },
     ];

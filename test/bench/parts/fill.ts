@@ -69,7 +69,10 @@ function putMinion(master: string, id: string): Mutation {
 function createPillar(master: string, n: number): Mutation {
   const tgtId = filledMinion(Math.floor(n / PILLARS_PER_MINION));
   const record = {
-    ...({ pid: randomUUID(), tgtType: 'minion', tgtId, pillarenv: minionEnv(tgtId, master) } as const),
+    pid: randomUUID(),
+    tgtType: 'minion' as const,
+    tgtId,
+    pillarenv: minionEnv(tgtId, master),
     name: `pillar_${n % PILLARS_PER_MINION}`,
     value: FILLED_VALUE,
     isSecret: false,
