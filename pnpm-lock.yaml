@@ -554,6 +554,9 @@ importers:
       '@colonnade/value':
         specifier: workspace:*
         version: link:../../packages/value
+      lru-cache:
+        specifier: 'catalog:'
+        version: 11.6.6
     devDependencies:
       '@colonnade/embedded':
         specifier: workspace:*

@@ -26,6 +26,7 @@ export {
 } from './journal.ts';
 export { findNewest } from './newest-first.ts';
 export { type ParsedEvent, type ReadEvent, readEvent, readMessage, sliceItems } from './read-message.ts';
+export { appendStretch, type KnownStretches, noteStretches, type Stretch, statedTime } from './stretches.ts';
 export type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
 export { verifyLog } from './verify.ts';
 export type { SequenceRange, Skipped } from './vouched.ts';

@@ -66,5 +66,6 @@ test('a changed line is left out and counted', async () => {
   assert.deepEqual(await findNewest(log, { pick, limit: 9, budgetMs: 60_000 }), {
     items: [3, 1],
     unverified: 1,
+    oldest: '',
   });
 });

@@ -3,6 +3,15 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, nextHead, parseRecord } from './journal.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
+import {
+  appendStretch,
+  earlierOf,
+  type FileStretches,
+  type KnownStretches,
+  openStretches,
+  type Stretch,
+  statedTime,
+} from './stretches.ts';
 
 /** Bytes of a journal that are read at once: about 1,200 records. */
 const BLOCK_BYTES = 128 * 1024;
@@ -21,54 +30,73 @@ export type NewestSearch<T> = {
   sinceMs?: number | undefined;
   /** No further block is begun after this many milliseconds. */
   budgetMs: number;
+  /** Only if `pick` wants no routine event. The search skips the known stretches, and adds those that it reads. */
+  skip?: { isRoutine: (event: ParsedEvent) => boolean; known: KnownStretches } | undefined;
+};
+
+export type NewestPage<T> = {
+  items: T[];
+  /** Lines that were read, do not fit the hash chain, and are left out. */
+  unverified: number;
+  /** The earliest time of all events that the page has passed, wanted or not. Empty: there was none. */
+  oldest: string;
+  next?: string;
 };
 
 /** A file is known by the chain's head at its start, which renaming does not change. */
-type Part = { log: string; journal: string; head: string };
-/** A record of the journal, at which byte it stands there, and the record before it. */
-type Entry = { record: JournalRecord; offset: number; before: Pick<JournalRecord, 'end' | 'head'> };
+type Part = { log: string; journal: string; head: string; stretches: FileStretches | undefined };
+type Before = Pick<JournalRecord, 'end' | 'head'>;
+/** A record of the journal, between which bytes it stands there, and the record before it. */
+type Entry = { record: JournalRecord; from: number; to: number; before: Before };
+/** Entries from the byte `start` on, and the stretch that follows them. */
+type Block = { part: Part; start: number; entries: Entry[]; skipped: Stretch | undefined };
+/** What the search keeps of a line that fits its hash. */
+type Line<T> = { item: T | undefined; at: string; isRoutine: boolean };
 
 /**
  * One page of the events of a JSON log, the newest first. It reads only as far back as the page needs.
- * @returns `unverified`: lines that do not fit the hash chain, and are left out
  * @throws ColonnadeError `not_found` (no log, or a damaged file) | `unprocessable` (`after` names no file that is kept)
  */
-export async function findNewest<T>(
-  logPath: string,
-  { pick, limit, after, sinceMs = 0, budgetMs }: NewestSearch<T>,
-): Promise<{ items: T[]; unverified: number; next?: string }> {
+export async function findNewest<T>(logPath: string, search: NewestSearch<T>): Promise<NewestPage<T>> {
+  const { limit, after, sinceMs = 0, budgetMs, skip } = search;
   const deadlineMs = performance.now() + budgetMs;
-  const page = { items: [] as T[], unverified: 0 };
-  for await (const { part, entries, start } of readBlocks(logPath, after)) {
-    const newest = entries.at(-1)?.record.storedAtNs ?? 0n;
+  const page: NewestPage<T> = { items: [], unverified: 0, oldest: '' };
+  for await (const { part, start, entries, skipped } of readBlocks(logPath, after, skip?.known)) {
+    const newest = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
     if (newest > 0n && Number(newest / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) break;
-    const lines = entries.filter(({ record }) => record.kind !== 's');
-    const verified = await pickVerified(part.log, lines, pick);
-    for (const entry of lines.reverse()) {
-      if (!verified.has(entry)) page.unverified += 1;
-      const item = verified.get(entry);
-      if (item !== undefined) page.items.push(item);
-      if (page.items.length === limit) return { ...page, next: `${part.head}.${entry.offset}` };
+    page.oldest = earlierOf(page.oldest, skipped?.oldest ?? '');
+    const withLines = entries.filter(({ record }) => record.kind !== 's');
+    const verified = await readVerified(part.log, withLines, search);
+    part.stretches?.note(stretchesOf(entries, verified));
+    for (const entry of withLines.reverse()) {
+      const line = verified.get(entry);
+      if (line === undefined) page.unverified += 1;
+      else page.oldest = earlierOf(page.oldest, line.at);
+      if (line?.item !== undefined) page.items.push(line.item);
+      if (page.items.length === limit) return { ...page, next: `${part.head}.${entry.from}` };
     }
     if (performance.now() > deadlineMs) return { ...page, next: `${part.head}.${start}` };
   }
   return page;
 }
 
-async function* readBlocks(logPath: string, after: string | undefined) {
+async function* readBlocks(
+  logPath: string,
+  after: string | undefined,
+  known: KnownStretches | undefined,
+): AsyncGenerator<Block> {
   let resume = after === undefined ? undefined : /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after);
   for (const { log, journal } of (await listReadable(logPath)).reverse()) {
     if (journal === undefined) continue;
     const head = await readHead(journal);
     if (head === undefined || (resume !== undefined && resume?.[1] !== head)) continue;
-    const part = { log, journal, head };
     let end = Math.min((await stat(journal)).size, Number(resume?.[2] ?? Number.POSITIVE_INFINITY));
     resume = undefined;
+    const part = { log, journal, head, stretches: known && (await openStretches(known, { log, journal })) };
     while (end > 0) {
-      const from = Math.max(0, end - (log.endsWith('.gz') ? COMPRESSED_BLOCK_BYTES : BLOCK_BYTES));
-      const entries = await readEntries(part, from, end);
-      end = from === 0 ? 0 : (entries[0]?.offset ?? from);
-      yield { part, entries, start: end };
+      const block = await readBlock(part, end);
+      end = block.start;
+      yield block;
     }
   }
   if (resume !== undefined)
@@ -80,24 +108,54 @@ async function readHead(journal: string): Promise<string | undefined> {
   return undefined;
 }
 
-/** Within a journal, the first whole record only tells where the next one begins. */
-async function readEntries({ journal, head }: Part, from: number, to: number): Promise<Entry[]> {
+/** Skips the stretch that reaches to `end`, and reads the entries before it, at most back to the next stretch. */
+async function readBlock(part: Part, end: number): Promise<Block> {
+  const nearest = await part.stretches?.findBefore(end);
+  const skipped = nearest !== undefined && nearest.to >= end ? nearest : undefined;
+  const to = skipped?.from ?? end;
+  const isCompressed = part.log.endsWith('.gz');
+  // In a compressed log, many small blocks would cost more than a large one.
+  const earlier = isCompressed ? undefined : await part.stretches?.findBefore(to);
+  const floor = earlier?.to ?? 0;
+  const from = to - (isCompressed ? COMPRESSED_BLOCK_BYTES : BLOCK_BYTES);
+  if (from <= floor) {
+    const entries = await readEntries(part.journal, floor, to, earlier?.last ?? { end: 0, head: part.head });
+    return { part, start: floor, entries, skipped };
+  }
+  const entries = await readEntries(part.journal, from, to, undefined);
+  return { part, start: entries[0]?.from ?? from, entries, skipped };
+}
+
+/** @param first the record that ends at `from`. Without it, the first whole record only tells where the next one begins */
+async function readEntries(
+  journal: string,
+  from: number,
+  to: number,
+  first: Before | undefined,
+): Promise<Entry[]> {
   const entries: Entry[] = [];
-  let before = from === 0 ? { end: 0, head } : undefined;
+  let before = first;
   let offset = from;
   for await (const { bytes, ended } of readRawLines(journal, from)) {
     if (offset >= to || !ended) break;
     const record = parseRecord(bytes.toString('latin1'));
-    if (record !== undefined && before !== undefined) entries.push({ record, offset, before });
+    const next = offset + bytes.length + 1;
+    if (record !== undefined && before !== undefined)
+      entries.push({ record, from: offset, to: next, before });
     before = record ?? before;
-    offset += bytes.length + 1;
+    offset = next;
   }
   return entries;
 }
 
-/** Has every entry whose line fits its hash, with what `pick` keeps of it. */
-async function pickVerified<T>(log: string, entries: readonly Entry[], pick: NewestSearch<T>['pick']) {
-  const verified = new Map<Entry, T | undefined>();
+/** Has every entry whose line fits its hash. */
+async function readVerified<T>(
+  log: string,
+  entries: readonly Entry[],
+  { pick, skip }: NewestSearch<T>,
+): Promise<Map<Entry, Line<T>>> {
+  const verified = new Map<Entry, Line<T>>();
+  if (entries.length === 0) return verified;
   const byStart = new Map(entries.map((entry) => [entry.before.end, entry]));
   const end = entries.at(-1)?.record.end ?? 0;
   let offset = log.endsWith('.gz') ? 0 : (entries[0]?.before.end ?? 0);
@@ -108,7 +166,28 @@ async function pickVerified<T>(log: string, entries: readonly Entry[], pick: New
     if (entry === undefined || nextHead(entry.before.head, entry.record, bytes) !== entry.record.head)
       continue;
     const read = readEvent(bytes);
-    verified.set(entry, read.ok ? pick(read.event) : undefined);
+    if (!read.ok) {
+      verified.set(entry, { item: undefined, at: '', isRoutine: true });
+      continue;
+    }
+    const isRoutine = skip?.isRoutine(read.event) === true;
+    verified.set(entry, {
+      item: isRoutine ? undefined : pick(read.event),
+      at: statedTime(read.event),
+      isRoutine,
+    });
   }
   return verified;
+}
+
+/** A line that does not fit its hash is in no stretch, so every search counts it. */
+function stretchesOf(entries: readonly Entry[], verified: ReadonlyMap<Entry, Line<unknown>>): Stretch[] {
+  const stretches: Stretch[] = [];
+  for (const entry of entries) {
+    const { record, from, to, before } = entry;
+    const line = verified.get(entry);
+    if (record.kind === 's' || line?.isRoutine)
+      appendStretch(stretches, { from, to, headBefore: before.head, last: record, oldest: line?.at ?? '' });
+  }
+  return stretches;
 }

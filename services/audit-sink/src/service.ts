@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { createAuditWatch, openPolicySource } from '@colonnade/audit';
-import { type EventFilter, filterBy } from '@colonnade/audit-log';
+import { type EventFilter, filterBy, type KnownStretches } from '@colonnade/audit-log';
 import { createReloadingPoster } from '@colonnade/audit-webhook';
 import { type Bus, connectService } from '@colonnade/bus';
 import { LIMITS } from '@colonnade/contracts';
@@ -21,7 +21,7 @@ import { createBacklogWatch } from './backlog.ts';
 import type { AuditSinkConfig } from './config.ts';
 import { hashToken, type IngestServer, startIngest } from './ingest/server.ts';
 import { auditSinkJobs } from './jobs.ts';
-import { searchRoute } from './search.ts';
+import { createKnownStretches, searchRoute } from './search.ts';
 import { createTelemetry, type Telemetry } from './telemetry.ts';
 
 export type AuditSink = Running & { url: string; ingestUrl: string | undefined };
@@ -46,8 +46,9 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const bus = started.use(await connectService('audit-sink', config, logger));
   const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
+  const known = createKnownStretches();
   // Pages of one search must come from one log.
-  const routes = config.logCopy ? [] : [searchRoute(config)];
+  const routes = config.logCopy ? [] : [searchRoute(config, known)];
   const readVitals = createVitalsReader({
     folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],
@@ -65,7 +66,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
     );
   };
   const wakePruning = (): void => jobs.pruneLogs.wake();
-  const file = logBackend(config, { bus, telemetry, wakePruning }, filterOf(config.logPolicyFile));
+  const file = logBackend(config, { bus, telemetry, wakePruning }, filterOf(config.logPolicyFile), known);
   const webhook = webhookBackend(config, bus, telemetry, filterOf(config.webhookPolicyFile));
   const backends = webhook === undefined ? [file] : [file, webhook];
   telemetry.beginsAtZero(backends.map(({ name }) => name));
@@ -103,6 +104,7 @@ function logBackend(
   config: AuditSinkConfig,
   deps: Parameters<typeof createFileBackend>[1],
   filter: EventFilter | undefined,
+  known: KnownStretches,
 ): LogBackend {
   if (config.logPath === '-') return createStdoutBackend({ format: config.logFormat, filter }, deps);
   return createFileBackend(
@@ -119,6 +121,7 @@ function logBackend(
       fsync: config.logFsync,
       acceptGapTo: config.logAcceptGapTo,
       isCopy: config.logCopy,
+      known,
     },
     deps,
   );

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import path from 'node:path';
-import { namesOf } from '@colonnade/audit-log';
+import { type KnownStretches, namesOf } from '@colonnade/audit-log';
 import type { Bus } from '@colonnade/bus';
 import { auditCopyConsumer, auditFileConsumer, ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock, type FileLock, type Hold, watchHold } from '@colonnade/service-kit';
@@ -22,6 +22,8 @@ export type FileBackendOptions = BatchTakerOptions & {
   fsync: 'always' | 'batch' | 'never';
   /** A second log, with a reader of its own. */
   isCopy?: boolean;
+  /** Learns where the routine records were written. */
+  known?: KnownStretches;
 };
 
 /** The backend of the log. One that writes to standard output has no housekeeping. */

@@ -1,4 +1,11 @@
-import { type ChainPoint, formatRecord, nextHead } from '@colonnade/audit-log';
+import {
+  appendStretch,
+  type ChainPoint,
+  formatRecord,
+  type JournalRecord,
+  nextHead,
+  type Stretch,
+} from '@colonnade/audit-log';
 
 /** One message of the stream: its lines, or none (`s`) when this file holds nothing of it. */
 export type Entry = {
@@ -6,10 +13,12 @@ export type Entry = {
   seq: number;
   storedAtNs: bigint;
   lines: readonly Uint8Array[];
+  /** For each line that is routine, the time that it states. */
+  routineAt?: readonly (string | undefined)[];
 };
 
 /** What is written at once: lines for the log, their records for the journal, and where that leaves the file. */
-export type Chunk = { data: Buffer; records: Buffer; point: ChainPoint };
+export type Chunk = { data: Buffer; records: Buffer; point: ChainPoint; stretches: Stretch[] };
 
 const LINE_END = Buffer.from('\n');
 
@@ -23,21 +32,32 @@ export function countFitting(entries: readonly Entry[], room: number): number {
   return entries.length;
 }
 
-/** @param end where the log ends before it */
-export function buildChunk(entries: readonly Entry[], end: number, point: ChainPoint): Chunk {
+/** The chunk that follows the present ends of the log and its journal. */
+export function buildChunk(
+  entries: readonly Entry[],
+  { end, journalEnd, point }: { end: number; journalEnd: number; point: ChainPoint },
+): Chunk {
+  const stretches: Stretch[] = [];
   const parts: Uint8Array[] = [];
   let records = '';
   let at = end;
   let { head, seq: lastSeq, storedAtNs: lastStoredAtNs } = point;
-  for (const { kind, seq, storedAtNs, lines } of entries) {
+  const add = (record: JournalRecord, oldest: string | undefined) => {
+    const from = journalEnd + records.length;
+    records += formatRecord(record);
+    const to = journalEnd + records.length;
+    if (oldest !== undefined) appendStretch(stretches, { from, to, headBefore: head, last: record, oldest });
+    head = record.head;
+  };
+  for (const { kind, seq, storedAtNs, lines, routineAt } of entries) {
     for (const [i, line] of lines.entries()) {
       parts.push(line, LINE_END);
       at += line.length + 1;
       const part = i < lines.length - 1 ? 'p' : kind;
-      head = nextHead(head, { kind: part, seq, storedAtNs }, line);
-      records += formatRecord({ kind: part, seq, storedAtNs, end: at, head });
+      const next = nextHead(head, { kind: part, seq, storedAtNs }, line);
+      add({ kind: part, seq, storedAtNs, end: at, head: next }, routineAt?.[i]);
     }
-    if (lines.length === 0) records += formatRecord({ kind: 's', seq, storedAtNs, end: at, head });
+    if (lines.length === 0) add({ kind: 's', seq, storedAtNs, end: at, head }, '');
     lastSeq = seq;
     lastStoredAtNs = storedAtNs;
   }
@@ -45,5 +65,6 @@ export function buildChunk(entries: readonly Entry[], end: number, point: ChainP
     data: Buffer.concat(parts),
     records: Buffer.from(records, 'latin1'),
     point: { ...point, seq: lastSeq, storedAtNs: lastStoredAtNs, head },
+    stretches,
   };
 }

@@ -1,5 +1,5 @@
 import { microTime } from '@colonnade/audit';
-import { type FileNames, removalUri } from '@colonnade/audit-log';
+import { type FileNames, type KnownStretches, removalUri } from '@colonnade/audit-log';
 import type { ConsumerState } from '@colonnade/bus';
 import { type AuditEvent, encodeText, type Gap, gapEvent, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
@@ -17,6 +17,7 @@ export type OpenLogOptions = {
   format: LogFormat;
   maxBytes: number;
   sync: boolean;
+  known?: KnownStretches;
   onRotated: (file: string) => void;
 };
 

@@ -1,6 +1,13 @@
-import { applyFilter, type ChainPoint, type EventFilter, readMessage } from '@colonnade/audit-log';
+import {
+  applyFilter,
+  type ChainPoint,
+  type EventFilter,
+  readMessage,
+  statedTime,
+} from '@colonnade/audit-log';
 import type { ConsumerState, Delivery } from '@colonnade/bus';
 import type { DeadLetterReason } from '@colonnade/contracts';
+import { isRoutine } from '../summarise.ts';
 import type { Entry } from './chunk.ts';
 import { type LogFormat, lineOf } from './line-format.ts';
 
@@ -56,6 +63,7 @@ export function planBatch(
 function entryOf(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan): Entry {
   const { seq, storedAtNs, payload } = delivery;
   const lines: Uint8Array[] = [];
+  const routineAt: (string | undefined)[] = [];
   for (const [index, read] of readMessage(payload).entries()) {
     if (!read.ok) {
       const { reason, detail, bytes } = read;
@@ -63,11 +71,15 @@ function entryOf(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan
       continue;
     }
     const taken = applyFilter(read, filter);
-    if (taken === undefined) plan.counts.filtered += 1;
-    else lines.push(lineOf(format, taken.bytes, taken.text, taken.event));
+    if (taken === undefined) {
+      plan.counts.filtered += 1;
+      continue;
+    }
+    lines.push(lineOf(format, taken.bytes, taken.text, taken.event));
+    routineAt.push(isRoutine(taken.event) ? statedTime(taken.event) : undefined);
   }
   plan.counts.taken += lines.length;
-  return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines };
+  return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines, routineAt };
 }
 
 /** An old number with a newer time: the stream has lost its end, or was made anew, and numbers anew. */

@@ -99,8 +99,7 @@ test('of a message with several lines, all count or none', async () => {
   const { files } = await recover(log, namesOf(log), FRESH);
   const chunk = buildChunk(
     [{ kind: 'e', seq: 6, storedAtNs: 6n, lines: ['6a', '6b', '6c'].map((text) => Buffer.from(text)) }],
-    files.end,
-    files.point,
+    files,
   );
   await files.log.close();
   await files.journal.close();

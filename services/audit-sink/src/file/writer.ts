@@ -1,6 +1,12 @@
 import { rename } from 'node:fs/promises';
 import path from 'node:path';
-import { type ChainPoint, type FileNames, nextStamp } from '@colonnade/audit-log';
+import {
+  type ChainPoint,
+  type FileNames,
+  type KnownStretches,
+  nextStamp,
+  noteStretches,
+} from '@colonnade/audit-log';
 import { syncFolder } from '@colonnade/service-kit/replace-file';
 import { buildChunk, type Chunk, countFitting, type Entry } from './chunk.ts';
 import { inodeOf, writeAt } from './disk.ts';
@@ -13,6 +19,8 @@ export type WriterOptions = {
   maxBytes: number;
   /** Whether data and journal are on the disk, and not only with the system, before `append` returns. */
   sync: boolean;
+  /** Learns where the routine records were written. */
+  known?: KnownStretches;
   onRotated: (file: string) => void;
   /** Someone moved, deleted or shortened the log under us, or wrote to it. */
   onReplaced: (how: 'moved' | 'deleted' | 'shrunk' | 'grown') => void;
@@ -57,8 +65,8 @@ export function createWriter(opened: OpenFiles, options: WriterOptions): Writer 
         continue;
       }
       const count = Math.max(1, fitting);
-      const chunk = buildChunk(queue.slice(0, count), end, state.files.point);
-      if (await writeChunk(state, chunk, options.sync)) queue.splice(0, count);
+      const chunk = buildChunk(queue.slice(0, count), state.files);
+      if (await writeChunk(state, chunk, options)) queue.splice(0, count);
     }
   };
   return {
@@ -133,7 +141,7 @@ async function collectLoss(state: State, { names, describeLoss }: WriterOptions)
 }
 
 /** @returns false when the log is in no folder any more, so that nothing is written */
-async function writeChunk(state: State, chunk: Chunk, sync: boolean): Promise<boolean> {
+async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOptions): Promise<boolean> {
   const { files } = state;
   const { log, journal, end, journalEnd } = files;
   state.torn = true;
@@ -156,6 +164,9 @@ async function writeChunk(state: State, chunk: Chunk, sync: boolean): Promise<bo
     point: chunk.point,
   };
   state.torn = false;
+  // A new log may have the inode of a removed one.
+  if (end === 0) known?.set(files.inode, []);
+  if (known !== undefined) noteStretches(known, files.inode, chunk.stretches);
   return true;
 }
 

@@ -1,0 +1,106 @@
+import { unescape as unescapePath } from 'node:querystring';
+import type { ParsedEvent } from '@colonnade/audit-log';
+import {
+  AUDIT_DRY_RUN,
+  AUDIT_MINION,
+  AUDIT_REASON,
+  AUDIT_REVEALED_CLOCK,
+  AUDIT_REVEALED_FIELDS,
+  AUDIT_SUMMARY,
+  type AuditEntry,
+  clipText,
+  LIMITS,
+} from '@colonnade/contracts';
+
+const FINISHED: ReadonlySet<string> = new Set(['ResponseComplete', 'Panic']);
+const WRITES: ReadonlySet<string> = new Set(['create', 'update', 'patch', 'delete', 'deletecollection']);
+const REVEALS: ReadonlySet<string> = new Set(['pillars/reveal', 'pillars/unseal']);
+
+/** Whether the event is the last of its request. A search finds only these. */
+export function isFinished({ stage }: ParsedEvent): boolean {
+  return FINISHED.has(stage);
+}
+
+/** Whether no search for notable requests or for reveals can want the event. The writer asks too, so it never throws. */
+export function isRoutine(event: ParsedEvent): boolean {
+  return !isFinished(event) || (kindOf(event) === 'read' && !REVEALS.has(resourceOf(event)));
+}
+
+/** Whether a search with this filter wants no routine event. */
+export function excludesRoutine(kind: string | undefined, resource: string | undefined): boolean {
+  return (kind ?? 'read') !== 'read' || REVEALS.has(resource ?? '');
+}
+
+/** Records also come from Kubernetes, so no field is trusted to have its type. */
+export function summarise(event: ParsedEvent): AuditEntry {
+  const { objectRef: object } = event;
+  // A request that creates something has its id only in the answer.
+  const created = unescapePath(textOf(event.annotations, 'colonnade/location').split('/').at(-1) ?? '');
+  return {
+    audit_id: textOf(event, 'auditID'),
+    at: textOf(event, 'stageTimestamp'),
+    user: textOf(event.user, 'username'),
+    source_ip: textOf(event.sourceIPs, '0'),
+    verb: textOf(event, 'verb'),
+    uri: textOf(event, 'requestURI'),
+    resource: resourceOf(event),
+    namespace: textOf(object, 'namespace'),
+    name: textOf(object, 'name') || created,
+    uid: textOf(object, 'uid') || created,
+    status: statusOf(event),
+    reason: textOf(event.responseStatus, 'reason'),
+    kind: kindOf(event),
+  };
+}
+
+/** What a write did, and why. */
+export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
+  return {
+    summary: textOf(annotations, AUDIT_SUMMARY),
+    reason: textOf(annotations, AUDIT_REASON),
+    minion: textOf(annotations, AUDIT_MINION),
+  };
+}
+
+/** What a reveal has shown, if its record says so. */
+export function revealedBy({ annotations }: ParsedEvent): {
+  revealed?: { clock: number; fields?: string[] };
+} {
+  const clock = Number(textOf(annotations, AUDIT_REVEALED_CLOCK));
+  if (!Number.isSafeInteger(clock) || clock < 1) return {};
+  const fields = fieldOf(annotations, AUDIT_REVEALED_FIELDS);
+  return { revealed: typeof fields === 'string' ? { clock, fields: fields.split(' ') } : { clock } };
+}
+
+function kindOf(event: ParsedEvent): AuditEntry['kind'] {
+  const status = statusOf(event);
+  const isWrite = WRITES.has(textOf(event, 'verb'));
+  if (status === 401 || status === 403) return 'refused';
+  if (status >= 500 || (status >= 400 && isWrite)) return 'failed';
+  // What a service asks of another over the bus is part of a request that has its own record.
+  if (!textOf(event, 'requestURI').startsWith('/')) return 'read';
+  if (REVEALS.has(resourceOf(event))) return 'reveal';
+  return isWrite && !textOf(event.annotations, AUDIT_DRY_RUN) ? 'change' : 'read';
+}
+
+function statusOf({ responseStatus }: ParsedEvent): number {
+  const stated = fieldOf(responseStatus, 'code');
+  // `Number` throws for some objects.
+  const code = typeof stated === 'object' ? 0 : Number(stated);
+  return Number.isSafeInteger(code) && code > 0 ? code : 0;
+}
+
+function resourceOf({ objectRef }: ParsedEvent): string {
+  const resource = textOf(objectRef, 'resource');
+  const subresource = textOf(objectRef, 'subresource');
+  return resource && subresource ? `${resource}/${subresource}` : resource || subresource;
+}
+
+function fieldOf(object: unknown, key: string): unknown {
+  return (object as Record<string, unknown> | null | undefined)?.[key];
+}
+
+function textOf(object: unknown, key: string): string {
+  const text = fieldOf(object, key);
+  return typeof text === 'string' ? clipText(text, LIMITS.auditSearchChars) : '';
+}

@@ -1,0 +1,96 @@
+import path from 'node:path';
+import { type KnownStretches, namesOf } from '@colonnade/audit-log';
+import type { Delivery } from '@colonnade/bus';
+import { AUDIT_DRY_RUN } from '@colonnade/contracts';
+import { tempDir } from '../../../test/support/temp.ts';
+import { planBatch } from '../src/file/plan.ts';
+import { recover } from '../src/file/recover.ts';
+import { createWriter } from '../src/file/writer.ts';
+import { createKnownStretches } from '../src/search.ts';
+
+const REVEAL = { verb: 'create', objectRef: { resource: 'pillars', subresource: 'reveal' } };
+
+/** How each sort of event differs from a read. */
+export const SORTS = {
+  read: {},
+  change: { verb: 'update' },
+  reveal: REVEAL,
+  refused: { responseStatus: { code: 403 } },
+  failed: { responseStatus: { code: 503 } },
+  begun: { verb: 'update', stage: 'RequestReceived' },
+  dryRun: { verb: 'update', annotations: { [AUDIT_DRY_RUN]: 'true' } },
+  revealOverBus: { ...REVEAL, requestURI: 'bus' },
+  imported: { stageTimestamp: '2020-01-01T00:00:00.000Z' },
+  oddStatus: { responseStatus: { code: { toString: 1, valueOf: 1 } } },
+  noEvent: { kind: 'Other' },
+};
+export type Sort = keyof typeof SORTS;
+
+/** The time of a sequence number. Each is ten seconds after the one before. */
+export function timeOf(seq: number): string {
+  return new Date(Date.UTC(2026, 0, 1) + seq * 10_000).toISOString();
+}
+
+function deliveryOf(seq: number, sort: Sort): Delivery {
+  const event = {
+    kind: 'Event',
+    apiVersion: 'audit.k8s.io/v1',
+    level: 'Metadata',
+    auditID: `${seq}`,
+    stage: 'ResponseComplete',
+    requestURI: '/',
+    stageTimestamp: timeOf(seq),
+    ...SORTS[sort],
+  };
+  const storedAtNs = BigInt(Date.parse(timeOf(seq))) * 1_000_000n;
+  return { seq, storedAtNs, payload: Buffer.from(JSON.stringify(event)) } as Partial<Delivery> as Delivery;
+}
+
+export type SearchedLog = Awaited<ReturnType<typeof openSearchedLog>>;
+
+/** A log with the real writer, but without a bus. `known` is the memory that the writer fills. */
+export async function openSearchedLog() {
+  const dir = await tempDir('search');
+  const file = path.join(dir.path, 'audit.log');
+  const names = namesOf(file);
+  const known: KnownStretches = createKnownStretches();
+  const open = async () => {
+    const { files } = await recover(file, names, { stream: 'made', seq: 0, storedAtNs: 0n });
+    return createWriter(files, {
+      path: file,
+      names,
+      known,
+      maxBytes: Number.POSITIVE_INFINITY,
+      sync: false,
+      onRotated() {},
+      onReplaced() {},
+      describeLoss: async () => [],
+    });
+  };
+  let writer = await open();
+  return {
+    file,
+    names,
+    known,
+    lastSeq: () => writer.point().seq,
+    /** Writes one batch. */
+    async write(sorts: readonly Sort[]) {
+      const point = writer.point();
+      const batch = sorts.map((sort, i) => deliveryOf(point.seq + 1 + i, sort));
+      await writer.append(planBatch(batch, point, { format: 'json' }).entries);
+    },
+    async rotate() {
+      await writer.reopen();
+      await writer.startOver(writer.point());
+    },
+    /** Opens the files anew, as a writer does that takes over. */
+    async reopen() {
+      await writer.close();
+      writer = await open();
+    },
+    async [Symbol.asyncDispose]() {
+      await writer.close();
+      await dir[Symbol.asyncDispose]();
+    },
+  };
+}

@@ -1,0 +1,173 @@
+import assert from 'node:assert/strict';
+import { appendFile, readFile, rename, rm, stat, truncate, writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import { findNewest, type KnownStretches, listReadable, type ParsedEvent } from '@colonnade/audit-log';
+import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { fc } from '../../../test/support/property.ts';
+import { createKnownStretches, type SearchRequest, searchLog } from '../src/search.ts';
+import { isRoutine } from '../src/summarise.ts';
+import { openSearchedLog, type SearchedLog, SORTS, type Sort, timeOf } from './search-log.ts';
+
+const NO_HURRY_MS = 600_000;
+const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };
+
+const reads = (count: number): Sort[] => Array<Sort>(count).fill('read');
+
+async function readPages(log: SearchedLog, request: SearchRequest, known?: KnownStretches, ms = NO_HURRY_MS) {
+  const pages = [await searchLog(log.file, request, ms, known)];
+  for (let after = pages[0]?.next; after !== undefined; after = pages.at(-1)?.next) {
+    const page = await searchLog(log.file, { ...request, after }, ms, known);
+    assert.ok(
+      pages.every(({ next }) => next !== page.next),
+      `the pages go in a circle: ${page.next}`,
+    );
+    pages.push(page);
+  }
+  // Where a search ends before `since` depends on its blocks, and so does what it passes there.
+  return request.since === undefined ? pages : pages.map(({ items, next }) => ({ items, next }));
+}
+
+/** Searches with each memory, in few pages and in many, and compares with the search that reads every record. */
+async function assertAsPlainScan(log: SearchedLog, request: SearchRequest, memories: KnownStretches[]) {
+  const plain = await readPages(log, request);
+  for (const known of memories) {
+    assert.deepEqual(await readPages(log, request, known), plain);
+    assert.deepEqual(
+      (await readPages(log, request, known, 0)).flatMap(({ items }) => items),
+      plain.flatMap(({ items }) => items),
+    );
+  }
+}
+
+/** How many events a search parses that wants no routine event. */
+async function countParsed(log: SearchedLog, known: KnownStretches, sinceMs?: number): Promise<number> {
+  let parsed = 0;
+  const count = (event: ParsedEvent) => {
+    parsed += 1;
+    return isRoutine(event);
+  };
+  const skip = { known, isRoutine: count };
+  await findNewest(log.file, { pick: () => 1, limit: 50, budgetMs: NO_HURRY_MS, sinceMs, skip });
+  return parsed;
+}
+
+async function compress(log: SearchedLog): Promise<void> {
+  for (const { log: file } of await log.names.list()) {
+    if (file === undefined) continue;
+    await writeFile(`${file}.gz`, gzipSync(await readFile(file), { level: 1 }));
+    await rm(file);
+  }
+}
+
+async function pickPlainFile(log: SearchedLog, share: number): Promise<string> {
+  const files = (await listReadable(log.file)).filter((part) => !part.log.endsWith('.gz'));
+  return files[Math.floor(share * files.length)]?.log ?? log.file;
+}
+
+/** What can happen to the files. `share` is from 0 to 1, and chooses the file and the place. */
+const MISHAPS = {
+  rotated: (log) => log.rotate(),
+  async compressed(log) {
+    await log.rotate();
+    await compress(log);
+  },
+  async truncated(log, share) {
+    const file = await pickPlainFile(log, share);
+    await truncate(file, Math.floor((await stat(file)).size * share));
+  },
+  async replaced(log, share) {
+    const file = await pickPlainFile(log, share);
+    await writeFile(`${file}.new`, (await readFile(file, 'utf8')).replace(/(?<=[05]","stage":")R/gu, 'r'));
+    await rename(`${file}.new`, file);
+    await log.reopen();
+  },
+  async removed(log, share) {
+    await rm(await pickPlainFile(log, share));
+    await log.reopen();
+  },
+  async setBack(log, share) {
+    const journal = await readFile(log.names.journal, 'latin1');
+    await truncate(log.names.journal, journal.indexOf('\n', Math.floor(journal.length * share)) + 1);
+    await log.reopen();
+  },
+  async halfWritten(log) {
+    await appendFile(log.file, '{"kind":"Ev');
+    await appendFile(log.names.journal, 'e 1');
+  },
+  nothing: async () => {},
+} satisfies Record<string, (log: SearchedLog, share: number) => Promise<void>>;
+
+const anyShare = fc.nat(99).map((percent) => percent / 100);
+const anyBatch = fc
+  .tuple(
+    fc.array(fc.constantFrom(...(Object.keys(SORTS) as Sort[])), { maxLength: 3 }),
+    fc.constantFrom(0, 1, 20, 45, 45, 70, 150),
+  )
+  .map(([sorts, count]) => [...sorts, ...reads(count)]);
+const anyRound = fc.record({
+  batches: fc.array(anyBatch, { minLength: 1, maxLength: 4 }),
+  mishap: fc.constantFrom(...(Object.keys(MISHAPS) as (keyof typeof MISHAPS)[])),
+  share: anyShare,
+  filter: fc.constantFrom<Partial<SearchRequest>>(
+    ...(['notable', 'change', 'reveal', 'refused', 'failed'] as const).map((kind) => ({ kind })),
+    { kind: 'read', limit: 400 },
+    { resource: 'pillars/reveal' },
+  ),
+  limit: fc.constantFrom(1, 3, 50),
+  since: fc.option(anyShare, { freq: 2 }),
+});
+
+test('a search that skips finds what the plain scan finds, whatever happens to the files', async () => {
+  const property = fc.asyncProperty(fc.array(anyRound, { minLength: 2, maxLength: 4 }), async (rounds) => {
+    await using log = await openSearchedLog();
+    const replica = createKnownStretches();
+    for (const { batches, mishap, share, filter, limit, since } of rounds) {
+      // A cursor names a file by its first hash, which a file without lines shares with the next file.
+      await log.write(['read']);
+      for (const batch of batches) await log.write(batch);
+      await assertAsPlainScan(log, NOTABLE, [replica]);
+      await MISHAPS[mishap](log, share);
+      const span = since === null ? {} : { since: timeOf(Math.floor(log.lastSeq() * since)) };
+      await assertAsPlainScan(log, { limit, with_revealed: true, ...filter, ...span }, [log.known, replica]);
+    }
+  });
+  await fc.assert(property, { numRuns: generatedCases(300) });
+});
+
+test('a change is found where a log had only reads before it was set back', async () => {
+  await using log = await openSearchedLog();
+  await log.write(reads(100));
+  await MISHAPS.setBack(log, 0.5);
+  await log.write(['change', ...reads(100)]);
+  assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).items.length, 1);
+});
+
+test('a search skips the reads that the writer has noted, and another replica reads them once', async () => {
+  await using log = await openSearchedLog();
+  await log.write(['change', ...reads(1500), 'noEvent', 'begun', 'refused']);
+  for (let batch = 0; batch < 50; batch += 1) await log.write(reads(2));
+  await log.rotate();
+  await log.write([...reads(100), 'reveal', ...reads(100)]);
+  assert.equal(await countParsed(log, log.known), 3);
+  const replica = createKnownStretches();
+  assert.equal(await countParsed(log, replica), 1804);
+  assert.equal(await countParsed(log, replica), 3);
+  await assertAsPlainScan(log, NOTABLE, [log.known, replica]);
+  assert.equal(await countParsed(log, log.known, Date.parse(timeOf(log.lastSeq()))), 1);
+});
+
+test('a compressed log of reads is read once', async () => {
+  await using log = await openSearchedLog();
+  await log.write(reads(100));
+  await MISHAPS.compressed(log);
+  assert.equal(await countParsed(log, log.known), 100);
+  assert.equal(await countParsed(log, log.known), 0);
+});
+
+test('a notable line that was changed between skipped reads is counted', async () => {
+  await using log = await openSearchedLog();
+  await log.write([...reads(50), 'change', ...reads(50)]);
+  await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('update', 'getget'));
+  assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).unverified, 1);
+});
