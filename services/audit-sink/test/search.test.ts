@@ -3,11 +3,14 @@ import { appendFile, readFile, rename, rm, stat, truncate, writeFile } from 'nod
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { findNewest, type KnownStretches, listReadable, type ParsedEvent } from '@colonnade/audit-log';
+import { auditSearch, startCall } from '@colonnade/contracts';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import { createKnownStretches, type SearchRequest, searchLog } from '../src/search.ts';
 import { isRoutine } from '../src/summarise.ts';
 import { openSearchedLog, type SearchedLog, SORTS, type Sort, timeOf } from './search-log.ts';
+import { prepareSink, publishMany } from './support.ts';
 
 const NO_HURRY_MS = 600_000;
 const NOTABLE: SearchRequest = { kind: 'notable', limit: 50, with_revealed: true };
@@ -170,4 +173,19 @@ test('a notable line that was changed between skipped reads is counted', async (
   await log.write([...reads(50), 'change', ...reads(50)]);
   await writeFile(log.file, (await readFile(log.file, 'utf8')).replace('update', 'getget'));
   assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).unverified, 1);
+});
+
+test('the first search of a running audit-sink does not check the reads that it has written', async () => {
+  await using sink = await prepareSink();
+  await sink.start();
+  await publishMany(sink.publisher, 'read', 50);
+  const search = (request: SearchRequest) => sink.publisher.request(auditSearch, request, startCall(10_000));
+  const all = { kind: 'read', limit: 100 } as const;
+  await waitFor('the reads', async () => (await search(all)).items.length === 50);
+  // The writer notes a batch only after its sync, and it has done so when it writes the next one.
+  await publishMany(sink.publisher, 'later', 1);
+  await waitFor('the later read', async () => (await search(all)).items.length === 51);
+  await writeFile(sink.logPath, (await readFile(sink.logPath, 'utf8')).replace('alice', 'carol'));
+  assert.equal((await search(NOTABLE)).unverified, 0);
+  assert.equal((await search(all)).unverified, 1);
 });
