@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { renameSync } from 'node:fs';
 import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
@@ -56,6 +57,51 @@ test('pages have every event once, over blocks, short budgets, and a rotation wi
     found,
     Array.from({ length: 6000 }, (_, i) => 5999 - i),
   );
+});
+
+test('a file without lines has cursors of its own, though it begins with the same hash as the next file', async () => {
+  await using dir = await tempDir('newest');
+  const log = path.join(dir.path, 'audit.log');
+  const { rotatedAt } = namesOf(log);
+  const head = await writeLog(rotatedAt('2026-01-01T00-00-00.000'), 1, 3);
+  await writeLog(rotatedAt('2026-01-02T00-00-00.000'), 2, 2, head);
+  await writeLog(log, 3, 5, head);
+  const pages: number[][] = [];
+  let after: string | undefined;
+  do {
+    const page = await findNewest(log, { pick, limit: 9, budgetMs: 0, after });
+    pages.push(page.items);
+    after = page.next;
+  } while (after !== undefined && pages.length < 9);
+  assert.deepEqual(pages, [[4, 3], [], [2, 1], []]);
+});
+
+test('a cursor may name its file by the hash at its start', async () => {
+  await using dir = await tempDir('newest');
+  const log = path.join(dir.path, 'audit.log');
+  await writeLog(log, 1, 4);
+  const { next = '' } = await findNewest(log, { pick, limit: 1, budgetMs: 60_000 });
+  const after = next.replace(/^\w+/u, CHAIN_START);
+  assert.deepEqual((await findNewest(log, { pick, limit: 9, budgetMs: 60_000, after })).items, [2, 1]);
+});
+
+test('a rotation in the middle of a page loses no event', async () => {
+  await using dir = await tempDir('newest');
+  const log = path.join(dir.path, 'audit.log');
+  const successor = path.join(dir.path, 'successor');
+  const rotated = namesOf(log).rotatedAt('2026-01-01T00-00-00.000');
+  await writeLog(successor, 2000, 2000, await writeLog(log, 0, 2000));
+  let isRotated = false;
+  const rotateAndPick = (event: ParsedEvent) => {
+    for (const suffix of isRotated ? [] : ['.chain', '']) {
+      renameSync(log + suffix, rotated + suffix);
+      renameSync(successor + suffix, log + suffix);
+    }
+    isRotated = true;
+    return pick(event);
+  };
+  const { items } = await findNewest(log, { pick: rotateAndPick, limit: 9000, budgetMs: 60_000 });
+  assert.equal(items.length, 2000);
 });
 
 test('a changed line is left out and counted', async () => {

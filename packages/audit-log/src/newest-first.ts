@@ -1,6 +1,8 @@
+import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
+import { isDeepStrictEqual } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
-import { listReadable, readRawLines, tryHeader } from './files.ts';
+import { type LogPart, listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, nextHead, parseRecord } from './journal.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
 import {
@@ -43,8 +45,14 @@ export type NewestPage<T> = {
   next?: string;
 };
 
-/** A file is known by the chain's head at its start, which renaming does not change. */
-type Part = { log: string; journal: string; head: string; stretches: FileStretches | undefined };
+type Header = {
+  /** Names the file in cursors: the hash of the header, which renaming does not change. */
+  id: string;
+  /** The chain's head at the start. A file without lines shares it with the next file. */
+  head: string;
+};
+type Part = Header & { log: string; journal: string; stretches: FileStretches | undefined };
+type Listing = readonly (LogPart & { log: string })[];
 type Before = Pick<JournalRecord, 'end' | 'head'>;
 /** A record of the journal, between which bytes it stands there, and the record before it. */
 type Entry = { record: JournalRecord; from: number; to: number; before: Before };
@@ -58,10 +66,23 @@ type Line<T> = { item: T | undefined; at: string; isRoutine: boolean };
  * @throws ColonnadeError `not_found` (no log, or a damaged file) | `unprocessable` (`after` names no file that is kept)
  */
 export async function findNewest<T>(logPath: string, search: NewestSearch<T>): Promise<NewestPage<T>> {
-  const { limit, after, sinceMs = 0, budgetMs, skip } = search;
-  const deadlineMs = performance.now() + budgetMs;
+  const deadlineMs = performance.now() + search.budgetMs;
+  for (;;) {
+    const listing = await listReadable(logPath);
+    const page = await readPage(listing, search, deadlineMs);
+    // Files are read by name, so after a rotation the page may lack the rest of a file.
+    if (isDeepStrictEqual(listing, await listReadable(logPath))) return page;
+  }
+}
+
+async function readPage<T>(
+  listing: Listing,
+  search: NewestSearch<T>,
+  deadlineMs: number,
+): Promise<NewestPage<T>> {
+  const { limit, after, sinceMs = 0, skip } = search;
   const page: NewestPage<T> = { items: [], unverified: 0, oldest: '' };
-  for await (const { part, start, entries, skipped } of readBlocks(logPath, after, skip?.known)) {
+  for await (const { part, start, entries, skipped } of readBlocks(listing, after, skip?.known)) {
     const newest = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
     if (newest > 0n && Number(newest / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) break;
     page.oldest = earlierOf(page.oldest, skipped?.oldest ?? '');
@@ -73,26 +94,29 @@ export async function findNewest<T>(logPath: string, search: NewestSearch<T>): P
       if (line === undefined) page.unverified += 1;
       else page.oldest = earlierOf(page.oldest, line.at);
       if (line?.item !== undefined) page.items.push(line.item);
-      if (page.items.length === limit) return { ...page, next: `${part.head}.${entry.from}` };
+      if (page.items.length === limit) return { ...page, next: `${part.id}.${entry.from}` };
     }
-    if (performance.now() > deadlineMs) return { ...page, next: `${part.head}.${start}` };
+    if (performance.now() > deadlineMs) return { ...page, next: `${part.id}.${start}` };
   }
   return page;
 }
 
 async function* readBlocks(
-  logPath: string,
+  listing: Listing,
   after: string | undefined,
   known: KnownStretches | undefined,
 ): AsyncGenerator<Block> {
   let resume = after === undefined ? undefined : /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after);
-  for (const { log, journal } of (await listReadable(logPath)).reverse()) {
+  for (const { log, journal } of listing.toReversed()) {
     if (journal === undefined) continue;
-    const head = await readHead(journal);
-    if (head === undefined || (resume !== undefined && resume?.[1] !== head)) continue;
+    const header = await readHeader(journal);
+    if (header === undefined) continue;
+    // The cursor of an earlier release names the head.
+    if (resume !== undefined && resume?.[1] !== header.id && resume?.[1] !== header.head) continue;
     let end = Math.min((await stat(journal)).size, Number(resume?.[2] ?? Number.POSITIVE_INFINITY));
     resume = undefined;
-    const part = { log, journal, head, stretches: known && (await openStretches(known, { log, journal })) };
+    const stretches = known && (await openStretches(known, { log, journal }));
+    const part = { ...header, log, journal, stretches };
     while (end > 0) {
       const block = await readBlock(part, end);
       end = block.start;
@@ -103,8 +127,11 @@ async function* readBlocks(
     throw new ColonnadeError('unprocessable', 'cursor: its file is not in the audit log; search again');
 }
 
-async function readHead(journal: string): Promise<string | undefined> {
-  for await (const line of readRawLines(journal)) return tryHeader(line)?.head;
+async function readHeader(journal: string): Promise<Header | undefined> {
+  for await (const line of readRawLines(journal)) {
+    const header = tryHeader(line);
+    return header && { id: hash('sha256', line.bytes, 'hex'), head: header.head };
+  }
   return undefined;
 }
 

@@ -126,8 +126,6 @@ test('a search that skips finds what the plain scan finds, whatever happens to t
     await using log = await openSearchedLog();
     const replica = createKnownStretches();
     for (const { batches, mishap, share, filter, limit, since } of rounds) {
-      // A cursor names a file by its first hash, which a file without lines shares with the next file.
-      await log.write(['read']);
       for (const batch of batches) await log.write(batch);
       await assertAsPlainScan(log, NOTABLE, [replica]);
       await MISHAPS[mishap](log, share);
