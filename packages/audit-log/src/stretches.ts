@@ -16,7 +16,7 @@ export type Stretch = {
   oldest: string;
 };
 
-/** The stretches of each log file, in order, by the file's `device:inode`. Any file may be forgotten at any time. */
+/** The stretches of each log file, in order. A plain file's key is its `device:inode`. Any file may be forgotten at any time. */
 export type KnownStretches = {
   get(file: string): readonly Stretch[] | undefined;
   set(file: string, stretches: readonly Stretch[]): unknown;
@@ -47,9 +47,15 @@ export function appendStretch(stretches: Stretch[], next: Stretch): void {
   stretches[stretches.length - 1] = { from, to, headBefore, last, oldest: earlierOf(oldest, next.oldest) };
 }
 
-/** Remembers stretches of a file. */
+/** Remembers stretches of a file. @param found in order, and joined by `appendStretch` */
 export function noteStretches(known: KnownStretches, file: string, found: readonly Stretch[]): void {
-  if (found.length > 0) known.set(file, found.reduce(withStretch, known.get(file) ?? []));
+  // Each addition copies the list, and nearly every write leaves a short stretch. Only the outer ones can grow.
+  const useful = found.filter((stretch, i) => isLong(stretch) || i === 0 || i === found.length - 1);
+  if (useful.length > 0) known.set(file, useful.reduce(withStretch, known.get(file) ?? []));
+}
+
+function isLong({ from, to }: Stretch): boolean {
+  return to - from >= SHORTEST_BYTES;
 }
 
 function withStretch(stretches: readonly Stretch[], added: Stretch): readonly Stretch[] {
@@ -61,9 +67,7 @@ function withStretch(stretches: readonly Stretch[], added: Stretch): readonly St
   for (const one of [...stretches.slice(start, at), added, ...stretches.slice(at, end)])
     appendStretch(joined, one);
   // A short stretch is kept only while it is the newest finding, and may grow.
-  const kept = joined.filter(
-    ({ from, to }) => to - from >= SHORTEST_BYTES || (from <= added.from && to >= added.to),
-  );
+  const kept = joined.filter((one) => isLong(one) || (one.from <= added.from && one.to >= added.to));
   return stretches.toSpliced(start, end - start, ...kept);
 }
 
