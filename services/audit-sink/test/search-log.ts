@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { type KnownStretches, namesOf } from '@colonnade/audit-log';
+import { type EventFilter, type KnownStretches, namesOf } from '@colonnade/audit-log';
 import type { Delivery } from '@colonnade/bus';
 import { AUDIT_DRY_RUN } from '@colonnade/contracts';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -31,8 +31,8 @@ export function timeOf(seq: number): string {
   return new Date(Date.UTC(2026, 0, 1) + seq * 10_000).toISOString();
 }
 
-function deliveryOf(seq: number, sort: Sort): Delivery {
-  const event = {
+function eventOf(seq: number, sort: Sort): object {
+  return {
     kind: 'Event',
     apiVersion: 'audit.k8s.io/v1',
     level: 'Metadata',
@@ -42,8 +42,14 @@ function deliveryOf(seq: number, sort: Sort): Delivery {
     stageTimestamp: timeOf(seq),
     ...SORTS[sort],
   };
+}
+
+function deliveryOf(seq: number, sorts: Sort | Sort[]): Delivery {
+  const message = Array.isArray(sorts)
+    ? { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items: sorts.map((sort) => eventOf(seq, sort)) }
+    : eventOf(seq, sorts);
   const storedAtNs = BigInt(Date.parse(timeOf(seq))) * 1_000_000n;
-  return { seq, storedAtNs, payload: Buffer.from(JSON.stringify(event)) } as Partial<Delivery> as Delivery;
+  return { seq, storedAtNs, payload: Buffer.from(JSON.stringify(message)) } as Partial<Delivery> as Delivery;
 }
 
 export type SearchedLog = Awaited<ReturnType<typeof openSearchedLog>>;
@@ -73,11 +79,11 @@ export async function openSearchedLog() {
     names,
     known,
     lastSeq: () => writer.point().seq,
-    /** Writes one batch. */
-    async write(sorts: readonly Sort[]) {
+    /** Writes one batch. An inner list is one message. */
+    async write(sorts: readonly (Sort | Sort[])[], filter?: EventFilter) {
       const point = writer.point();
       const batch = sorts.map((sort, i) => deliveryOf(point.seq + 1 + i, sort));
-      await writer.append(planBatch(batch, point, { format: 'json' }).entries);
+      await writer.append(planBatch(batch, point, { format: 'json', filter }).entries);
     },
     async rotate() {
       await writer.reopen();

@@ -158,6 +158,16 @@ test('a search skips the reads that the writer has noted, and another replica re
   assert.equal(await countParsed(log, log.known, Date.parse(timeOf(log.lastSeq()))), 1);
 });
 
+test('a change is found in a list of events, behind reads and behind events that the log leaves out', async () => {
+  await using log = await openSearchedLog();
+  await log.write(
+    [[...reads(50), 'begun', 'noEvent', 'change', ...reads(50)], 'begun', ...reads(50)],
+    ({ stage }) => (stage === 'RequestReceived' ? 'None' : 'Metadata'),
+  );
+  assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).items.length, 1);
+  assert.equal(await countParsed(log, log.known), 1);
+});
+
 test('a compressed log of reads is read once', async () => {
   await using log = await openSearchedLog();
   await log.write(reads(100));
