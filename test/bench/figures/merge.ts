@@ -1,9 +1,10 @@
-import type { Stack } from '@colonnade/embedded';
+import type { MasterCredentials, Stack } from '@colonnade/embedded';
 import { against, type BenchOptions, type Figure, type Row, rowsOrNone } from '../figure.ts';
 import { startMergeFloor } from '../floor/merge-floor.ts';
 import { drive, interleave, type Load, type Spread } from '../measure.ts';
 import { askForPillar, type BenchStore, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
 import { withProcessorTime } from '../parts/processor.ts';
+import { type Form, startSaltWorkers } from '../parts/salt-workers.ts';
 
 const FLOOR_IS =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
@@ -30,7 +31,8 @@ export const merge: Figure = {
   },
 };
 
-async function measureStore(store: BenchStore, { repeats, trialMs, report }: BenchOptions): Promise<Row[]> {
+async function measureStore(store: BenchStore, options: BenchOptions): Promise<Row[]> {
+  const { repeats, trialMs, report } = options;
   await using bench = await startBenchStack(store);
   const credentials = await bench.addMaster('m1');
   await fillBenchEstate(bench.api, 'm1');
@@ -63,7 +65,27 @@ async function measureStore(store: BenchStore, { repeats, trialMs, report }: Ben
     ...rowsAtMany(store, atMany as Found),
     processorRow(store, atMany, Object.keys(pids)),
     sealedRow(store, { ours: atMany.sealed, floor: atMany.ours }, Object.keys(pids)),
+    ...(store === 'sqlite' ? [await measureSealWithSalt(bench.stack, credentials, options)] : []),
   ];
+}
+
+/** Masters seal in Python, which keeps its ciphers. The client of the other rows is in Node.js, and only tests use it. */
+async function measureSealWithSalt(
+  stack: Stack,
+  credentials: MasterCredentials,
+  { repeats, trialMs }: BenchOptions,
+): Promise<Row> {
+  await using workers = await startSaltWorkers(stack, credentials, MANY);
+  const { client: _, ...pids } = pidsOf(stack);
+  const trial = (form: Form) => async () => {
+    const cost = await withProcessorTime(pids, () => workers.ask(form, trialMs));
+    return { ...cost, Salt: cost.workersUs, all: cost.all + cost.workersUs };
+  };
+  const found = await interleave(repeats, { ours: trial('sealed'), floor: trial('plain') });
+  return {
+    ...sealedRow('sqlite', found, [...Object.keys(pids), 'Salt']),
+    what: `merge, sqlite, sealed by Salt's module, processor time at ${MANY}`,
+  };
 }
 
 /** Services run for weeks, and V8 compiles them for the first 20,000 merges. `storm` has the figures of a cold start. */

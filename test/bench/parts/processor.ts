@@ -23,10 +23,10 @@ async function untilIdle(pids: readonly number[]): Promise<void> {
 }
 
 /** A load, and the microseconds of processor time that one call cost each named process, and `all` of them. */
-export async function withProcessorTime<Name extends string>(
+export async function withProcessorTime<Name extends string, Found extends Pick<Load, 'perSecond'>>(
   pids: Readonly<Record<Name, number>>,
-  run: () => Promise<Load>,
-): Promise<Load & Record<Name | 'all', number>> {
+  run: () => Promise<Found>,
+): Promise<Found & Record<Name | 'all', number>> {
   const before = Object.entries<number>(pids).map(([name, pid]) => ({ name, pid, us: processorUs(pid) }));
   const startedMs = performance.now();
   const load = await run();
@@ -34,5 +34,5 @@ export async function withProcessorTime<Name extends string>(
   await untilIdle(Object.values<number>(pids));
   const each = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / calls] as const);
   const all = each.reduce((sum, [, us]) => sum + us, 0);
-  return { ...load, ...Object.fromEntries(each), all } as Load & Record<Name | 'all', number>;
+  return { ...load, ...Object.fromEntries(each), all } as Found & Record<Name | 'all', number>;
 }

@@ -1,0 +1,51 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import type { MasterCredentials, Stack } from '@colonnade/embedded';
+import { ensureVenv, readRequirements } from '../../support/python.ts';
+import { BENCH_MINION } from './bench-stack.ts';
+
+const root = path.join(import.meta.dirname, '..', '..', '..');
+
+export type Form = 'plain' | 'sealed';
+
+export type SaltWorkers = AsyncDisposable & {
+  /** All workers ask for so long. `workersUs` is their own processor time for one request. @throws if one fails */
+  ask(form: Form, ms: number): Promise<{ perSecond: number; workersUs: number }>;
+};
+
+/** Processes that ask over the bridge with the code of Salt's module. They keep their connections and their seals. */
+export async function startSaltWorkers(
+  { redis, secrets }: Stack,
+  { master, redisUser, redisPassword, token }: MasterCredentials,
+  workers: number,
+): Promise<SaltWorkers> {
+  const ofSalt = await readRequirements(path.join(root, 'test/salt/requirements-3008.txt'));
+  const cryptography = ofSalt.filter((line) => line.startsWith('cryptography=='));
+  const python = await ensureVenv('bridge', ['redis==8.1.0', ...cryptography]);
+  const child = spawn(python, [path.join(import.meta.dirname, 'ask_bridge.py')], {
+    env: { ...process.env, PYTHONPATH: path.join(root, 'infra/salt'), PYTHONDONTWRITEBYTECODE: '1' },
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const closed = once(child, 'close');
+  const answers = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const plain = { master, port: redis.port, username: redisUser, password: redisPassword, token };
+  const forms = { plain, sealed: { ...plain, bridge_key: secrets.bridgeKey?.publicKey } };
+  const send = (order: object) => child.stdin.write(`${JSON.stringify(order)}\n`);
+  send({ workers, minion: BENCH_MINION, forms });
+  return {
+    async ask(form, ms) {
+      const startedMs = performance.now();
+      send({ form, ms });
+      const { value, done } = await answers.next();
+      if (done) throw new Error('the workers in Python have ended');
+      const { calls, processorUs } = JSON.parse(value) as { calls: number; processorUs: number };
+      return { perSecond: (1000 * calls) / (performance.now() - startedMs), workersUs: processorUs / calls };
+    },
+    async [Symbol.asyncDispose]() {
+      child.stdin.end();
+      await closed;
+    },
+  };
+}
