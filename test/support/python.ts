@@ -8,21 +8,26 @@ import { toolsCache } from '@colonnade/embedded/servers';
 import { withLock } from './lock.ts';
 
 const run = promisify(execFile);
-const names = ['python3', 'python3.12', 'python3.11', 'python3.10'];
+/** The system's own comes first: distributions optimise their build, and Salt then needs a quarter less time. */
+const names = ['/usr/bin/python3', 'python3', 'python3.12', 'python3.11', 'python3.10'];
 /** Salt's releases of these years run on these; what they need has no wheels for others. */
 const oldest = [3, 10];
 const newest = [3, 12];
 
+/** Salt needs timelib, which pip compiles with Python's headers. */
+const PROBE = `import ensurepip, os, sys, sysconfig, venv
+assert os.path.exists(sysconfig.get_path("include") + "/Python.h")
+print("%d.%d.%d" % sys.version_info[:3])`;
+
 /** A Python that can make virtual environments: its command and version. @throws Error that says what to install */
 export async function findPython(): Promise<{ command: string; version: string }> {
-  const probe = 'import ensurepip, sys, venv; print("%d.%d.%d" % sys.version_info[:3])';
   for (const command of names) {
-    const found = await run(command, ['-c', probe]).catch(() => undefined);
+    const found = await run(command, ['-c', PROBE]).catch(() => undefined);
     const version = found?.stdout.trim() ?? '';
     if (isBetween(version)) return { command, version };
   }
   throw new Error(
-    'no Python 3.10 to 3.12 with venv was found; install it with: sudo apt-get install python3-venv',
+    'no Python 3.10 to 3.12 with venv and headers was found; install them with: sudo apt-get install python3-venv python3-dev',
   );
 }
 
