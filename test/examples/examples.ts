@@ -15,7 +15,7 @@ function groupOf(example: string) {
 const chosen = COMMANDS.flatMap(({ examples }) =>
   examples
     .map(([line]) => line)
-    .filter((line, index) => isSoakTest || index === 0 || groupOf(line) !== 'onOneStack'),
+    .filter((line, index) => isSoakTest || index === 0 || groupOf(line) === 'onHosts'),
 );
 
 export const { onHosts = [], withKubernetes = [], onOneStack = [] } = Object.groupBy(chosen, groupOf);

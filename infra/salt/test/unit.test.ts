@@ -29,7 +29,7 @@ const runs = [
   {
     title: 'the ext_pillar module with redis 4.5.5',
     findPython: () => ensureVenv('redis', ['redis==4.5.5']),
-    modules: ['test_engine', 'test_failures', 'test_transport'],
+    modules: isSoakTest ? ['test_engine', 'test_failures', 'test_transport'] : ['test_transport'],
   },
   {
     title: 'the files of minions with Salt 3008',

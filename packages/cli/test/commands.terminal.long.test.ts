@@ -1,9 +1,6 @@
-// Every command on a terminal, a real one where a person types. By themselves, these files run them in a pipe.
+// The everyday commands on a terminal, a real one where a person types. By themselves, these files run them in a pipe.
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
 import './commands-history.test.ts';
-import './commands-hooks.long.test.ts';
-import './commands-operate.long.test.ts';
 import './commands-pillar.test.ts';
-import './commands-policies.long.test.ts';
 import './commands-tasks.test.ts';
