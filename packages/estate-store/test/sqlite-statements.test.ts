@@ -1,0 +1,27 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { constants, DatabaseSync } from 'node:sqlite';
+import { test } from 'node:test';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { tempDir } from '../../../test/support/temp.ts';
+import * as h from './adapter-suite/harness.ts';
+
+test('the reads of a scope, a minion and a pillar are compiled once, whatever they look for', async (t) => {
+  await using dir = await tempDir('statements');
+  await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
+  const read = async (name: string) => {
+    await h.look(store, { scopes: [name], minions: [{ master: name, id: name }] });
+    await store.findPillar('root', 'root', name, name);
+  };
+  const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
+  await read('a');
+  // SQLite asks the authorizer while it compiles. A new authorizer has every statement compiled once more.
+  const authorize = t.mock.fn(() => constants.SQLITE_OK);
+  for (const db of new Set(prepare.mock.calls.map((call) => call.this as DatabaseSync)))
+    db.setAuthorizer(authorize);
+  await read('b');
+  const asked = authorize.mock.callCount();
+  assert.ok(asked > 0);
+  await read('c');
+  assert.equal(authorize.mock.callCount(), asked);
+});
