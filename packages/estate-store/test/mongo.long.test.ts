@@ -3,8 +3,8 @@ import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { after, test } from 'node:test';
 import { minionTarget } from '@colonnade/contracts';
-import { apiRole, openMongoReader, openMongoStore } from '@colonnade/estate-store';
-import { Long, MongoClient } from 'mongodb';
+import { apiRole, type Clock, openMongoReader, openMongoStore } from '@colonnade/estate-store';
+import { type Document, Long, MongoClient } from 'mongodb';
 import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/support/mongo.ts';
 import { type EstateHarness, runAdapterSuite } from './adapter-suite/adapter-suite.ts';
 import * as h from './adapter-suite/harness.ts';
@@ -93,6 +93,42 @@ test('a list of root pillars reads no pillar of a minion', { skip }, async () =>
   await using client = connect(mongo);
   const plan = await client.db(place.database).command({ explain: find, verbosity: 'executionStats' });
   assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
+});
+
+test('while nobody writes, a reader gets rows without a transaction, and then the clock', {
+  skip,
+}, async () => {
+  mongo ??= await mongoForTests();
+  const { url, user, password, freshDatabase } = mongo;
+  const place = {
+    url,
+    user,
+    password,
+    database: used.pop() ?? freshDatabase(),
+    selectTimeoutMs: PATIENCE_MS,
+  };
+  await using store = await openMongoStore({ ...place, writeTimeoutMs: PATIENCE_MS });
+  await h.writeTick(store, h.createPillar('p1'));
+  const sent: Document[] = [];
+  await using reader = await openMongoReader({ ...place, onCommand: ({ command }) => sent.push(command) });
+  const readsOf = async (since: Clock | undefined) => {
+    sent.length = 0;
+    await h.look(reader, { since, scopes: ['base'] });
+    return sent.map(({ find, readConcern }) => [
+      find,
+      readConcern?.level,
+      'afterClusterTime' in (readConcern ?? {}),
+    ]);
+  };
+  const { clock } = await h.look(reader, { scopes: ['base'] });
+  await h.look(reader, { since: clock });
+  const newestClock = ['colonnade_meta', 'linearizable', false];
+  assert.deepEqual(await readsOf(clock), [['pillars', 'majority', true], newestClock]);
+  // With CACHE=off, a merger has no clock, and other programs write.
+  assert.deepEqual((await readsOf(undefined)).slice(0, 2), [
+    newestClock,
+    ['colonnade_meta', 'snapshot', false],
+  ]);
 });
 
 test('of all the queries above, none reads a whole collection', { skip }, async () => {

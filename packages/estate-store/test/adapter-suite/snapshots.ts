@@ -134,6 +134,21 @@ export function testSnapshots(create: h.CreateHarness): void {
     });
   });
 
+  test('a reader that has seen no write for a while gets the rows of its clock, and then the next write', async () => {
+    await h.withStore(create, async (store, harness) => {
+      await using reader = await harness.openReader();
+      await h.writeTick(store, h.createPillar('p1'));
+      const { clock: since, scopes } = await h.look(reader, { scopes: ['base'] });
+      const look = () => h.look(reader, { since, scopes: ['base'] });
+      for (const quiet of [await look(), await look()])
+        assert.deepEqual([quiet.clock, quiet.changed, quiet.scopes], [since, [], scopes]);
+      const tick = await h.writeTick(store, h.updatePillar('p1', 2n));
+      const seen = await look();
+      assert.deepEqual([seen.clock.tick, seen.changed], [tick, ['scope:base']]);
+      assert.equal(seen.scopes.get('base')?.[0]?.value, 2n);
+    });
+  });
+
   test('while writes go on, every snapshot is of one moment, its clock and all kinds of rows', async () => {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
