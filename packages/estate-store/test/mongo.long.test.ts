@@ -95,7 +95,7 @@ test('a list of root pillars reads no pillar of a minion', { skip }, async () =>
   assert.deepEqual([plan.executionStats.nReturned, plan.executionStats.totalDocsExamined], [1, 1]);
 });
 
-test('while nobody writes, a reader gets rows without a transaction, and then the clock', {
+test('while nobody writes, a reader gets rows without a transaction', {
   skip,
 }, async () => {
   mongo ??= await mongoForTests();
@@ -123,7 +123,8 @@ test('while nobody writes, a reader gets rows without a transaction, and then th
   const { clock } = await h.look(reader, { scopes: ['base'] });
   await h.look(reader, { since: clock });
   const newestClock = ['colonnade_meta', 'linearizable', false];
-  assert.deepEqual(await readsOf(clock), [['pillars', 'majority', true], newestClock]);
+  const inSession = ['colonnade_meta', 'pillars'].map((table) => [table, 'majority', true]);
+  assert.deepEqual((await readsOf(clock)).sort(), [newestClock, ...inSession]);
   // With CACHE=off, a merger has no clock, and other programs write.
   assert.deepEqual((await readsOf(undefined)).slice(0, 2), [
     newestClock,

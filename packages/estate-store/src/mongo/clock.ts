@@ -10,7 +10,7 @@ import { SCHEMA_VERSION } from './schema.ts';
 /** On MongoDB all writers write the clock, so what must hold for each of them stands beside it. */
 export type ReadClock = AnyClock & { closedKids: readonly string[]; hasReviews: boolean };
 
-/** The clock in a transaction: the first read of it, which fixes its moment. @throws ColonnadeError */
+/** The clock in a session. As the first read of a transaction, it fixes its moment. @throws ColonnadeError */
 export async function readClock(connection: Connection, session: ClientSession): Promise<ReadClock> {
   const { tables, limit } = connection;
   return toClock(await tables.meta.findOne({ _id: 'clock' }, { session, ...limit }));

@@ -26,6 +26,8 @@ function staleConnection({
   });
   const session = {
     id: { id: { buffer: new Uint8Array(16) } },
+    operationTime: 1,
+    advanceOperationTime: () => {},
     startTransaction: () => {},
     inTransaction: () => false,
     commitTransaction: async () => {},
@@ -43,6 +45,7 @@ function staleConnection({
         updateOne: done,
       },
       writers: { updateOne: done, deleteOne: done },
+      changes: { find: () => ({ toArray: async () => [] }) },
       masters: { find: () => ({ toArray: async () => [] }) },
     },
   } as unknown as Connection;
@@ -77,4 +80,12 @@ test('a snapshot is read again until it is as new as the clock that was read fir
   const connection = staleConnection({ newest: 5, inTransactions: [3, 4, 6] });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   assert.equal((await createSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
+});
+
+test('rows that are read without a transaction do not count if a write came after the newest clock', async () => {
+  const read = createSnapshotReader(staleConnection({ newest: 5, inTransactions: [5, 6] }), 30_000);
+  const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
+  const { clock: since } = await read(query);
+  await read({ ...query, since, masters: [] });
+  assert.equal((await read({ ...query, since })).clock.tick, 6);
 });
