@@ -16,6 +16,8 @@ const SETTLE_MS = 3000;
 const ROOM_FOR_ALL = '256';
 const REASON =
   'a merger takes only 64 of the 250 waiting requests, which bounds its memory but makes groups small. A second merger needs a core of its own';
+const COLD_REASON =
+  'a warm storm takes about that long already. In the first one, V8 still compiles every process, and each minion is read from the store';
 
 /** Every minion of an estate asks at once, as after a power cut. */
 export const storm: Figure = {
@@ -95,6 +97,7 @@ async function storms(
     ...row,
     what: `${what}, empty caches`,
     ours: spreadOf([cold.tookS]),
+    reason: COLD_REASON,
     note: `the first storm after the start; the floor's first took ${cold.floorS.toFixed(1)} s`,
   };
   return [
