@@ -37,11 +37,12 @@ test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo
     }
   });
 
-  await t.test('one write for the pillars and one for the versions swap them all', async () => {
+  await t.test('one transaction swaps them all, with one write for each table', async () => {
     commands.length = 0;
     const swaps = pids.map((pid) => ({ pid, from: sealed('old', 'w0'), to: sealed('new', 'w9') }));
     assert.equal(await store.swapSealed(swaps), 20);
-    assert.equal(commands.filter((name) => name === 'update').length, 2);
+    const writes = commands.filter((name) => name === 'update' || name === 'commitTransaction');
+    assert.deepEqual(writes, ['update', 'update', 'commitTransaction']);
     assert.deepEqual(Object.fromEntries(await store.countKeyUse()), { old: 4, new: 42 });
   });
 });

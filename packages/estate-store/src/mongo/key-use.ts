@@ -93,15 +93,17 @@ export async function listSealed(
 }
 
 /**
- * Each document is swapped only if it still has the old value. A transaction beside it that writes the same document is
- * tried again by its owner. One statement swaps all values of a table and counts only documents, so they are found first.
+ * Each document is swapped only if it still has the old value. One statement swaps all values of a table and counts only
+ * documents, so they are found first.
  */
 export async function swapSealed(
-  tables: Tables,
-  within: Within,
+  group: Group,
   swaps: Parameters<KeyWrites['swapSealed']>[0],
 ): Promise<number> {
   if (swaps.length === 0) return 0;
+  // An earlier write of the same transaction may have appended a version with one of the values.
+  await flush(group);
+  const { tables, within } = group;
   const before = swaps.map(({ pid, from }) => {
     const { value = null, value_json = null }: Document = packStoredValue(from);
     return [pid, value, value_json];
@@ -118,8 +120,10 @@ export async function swapSealed(
   ] as const) {
     const collection = table as unknown as Collection<Document>;
     const options = { ...within, hint };
-    for await (const one of collection.find(which, { ...options, projection: { swapIndex } }))
-      found.add(Number(one.swapIndex));
+    if (found.size < swaps.length) {
+      for await (const one of collection.find(which, { ...options, projection: { swapIndex } }))
+        found.add(Number(one.swapIndex));
+    }
     await collection.updateMany(which, [{ $replaceWith: { $mergeObjects: ['$$ROOT', after] } }], options);
   }
   return found.size;
