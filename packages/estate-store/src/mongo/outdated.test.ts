@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
+import { MongoNetworkError } from 'mongodb';
 import type { Connection } from './connection.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 import { createSnapshotReader } from './snapshot.ts';
@@ -82,10 +83,34 @@ test('a snapshot is read again until it is as new as the clock that was read fir
   assert.equal((await createSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
 });
 
-test('rows that are read without a transaction do not count if a write came after the newest clock', async () => {
-  const read = createSnapshotReader(staleConnection({ newest: 5, inTransactions: [5, 6] }), 30_000);
+/** Brings a reader to where it reads rows without a transaction, and returns its next read. */
+async function quietRead(connection: Connection) {
+  const read = createSnapshotReader(connection, 30_000);
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   const { clock: since } = await read(query);
   await read({ ...query, since, masters: [] });
-  assert.equal((await read({ ...query, since })).clock.tick, 6);
+  return () => read({ ...query, since });
+}
+
+test('rows that are read without a transaction do not count if a write came after the newest clock', async () => {
+  const read = await quietRead(staleConnection({ newest: 5, inTransactions: [5, 6] }));
+  assert.equal((await read()).clock.tick, 6);
+});
+
+test('rows that are read without a transaction do not count if they are older than the newest clock', async () => {
+  const connection = staleConnection({ newest: 5, inTransactions: [5] });
+  const read = await quietRead(connection);
+  Object.assign(connection, staleConnection({ newest: 6, inTransactions: [5, 6] }));
+  assert.equal((await read()).clock.tick, 6);
+});
+
+test('if the read without a transaction fails, a transaction reads the rows', async (t) => {
+  const connection = staleConnection({ newest: 5, inTransactions: [5] });
+  const read = await quietRead(connection);
+  const find = t.mock.method(connection.tables.masters, 'find');
+  find.mock.mockImplementationOnce(() => {
+    throw new MongoNetworkError('the primary is gone');
+  });
+  assert.equal((await read()).clock.tick, 5);
+  assert.equal(find.mock.callCount(), 2);
 });

@@ -16,7 +16,7 @@ export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSna
   return { clock: { incarnation, tick }, changed, collections: undefined, ...none };
 }
 
-/** Reads one snapshot inside an open transaction, one query after the other: a transaction takes no two at once. */
+/** Reads one snapshot, one query after the other: a transaction or a session takes no two at once. */
 export async function readSnapshot(
   rows: Rows,
   clock: ReadClock,
