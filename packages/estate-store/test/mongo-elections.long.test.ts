@@ -105,9 +105,25 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
       await create(store, `p${count}`);
       assert.equal(await read(), count);
     }
+    // A reader that has seen no write for a while reads without a transaction.
+    let readsInSession = 0;
+    await using quiet = await openMongoReader({
+      ...options,
+      onCommand: ({ command }) => {
+        if (command.find === 'pillars' && command.readConcern?.afterClusterTime) readsInSession++;
+      },
+    });
+    const { clock: since } = await quiet.snapshot(look);
+    const readQuietly = async () => (await quiet.snapshot({ ...look, since })).scopes.get('base')?.length;
+    await readQuietly();
     // Only one of the two remaining members has everything.
     await lagging?.kill('SIGCONT');
     await primary.kill('SIGKILL');
-    assert.equal(await waitFor('a snapshot', read, WAIT), 20);
+    const counts = [read, readQuietly].map((count) => waitFor('a snapshot', count, WAIT));
+    assert.deepEqual(await Promise.all(counts), [20, 20]);
+    assert.ok(readsInSession > 0);
+    let tries = 0;
+    const { clock } = await waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
+    assert.equal(await waitFor('a snapshot', readQuietly, WAIT), clock.tick);
   });
 });
