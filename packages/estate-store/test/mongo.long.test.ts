@@ -130,6 +130,8 @@ test('while nobody writes, a reader gets rows without a transaction', {
     newestClock,
     ['colonnade_meta', 'snapshot', false],
   ]);
+  await reader.listMasters();
+  assert.deepEqual(Object.keys(sent.at(-1)?.readConcern), ['level'], 'the time stays in its session');
 });
 
 test('of all the queries above, none reads a whole collection', { skip }, async () => {

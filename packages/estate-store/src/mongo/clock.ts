@@ -3,7 +3,7 @@ import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/traces.ts';
 import type { ReadClock as AnyClock } from '../rules/clock.ts';
 import { checkNotNewer, REVIEW_STEP } from '../rules/schema-number.ts';
-import type { ClockDocument, Connection } from './connection.ts';
+import type { ClockDocument, Connection, Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
@@ -11,9 +11,8 @@ import { SCHEMA_VERSION } from './schema.ts';
 export type ReadClock = AnyClock & { closedKids: readonly string[]; hasReviews: boolean };
 
 /** The clock in a session. As the first read of a transaction, it fixes its moment. @throws ColonnadeError */
-export async function readClock(connection: Connection, session: ClientSession): Promise<ReadClock> {
-  const { tables, limit } = connection;
-  return toClock(await tables.meta.findOne({ _id: 'clock' }, { session, ...limit }));
+export async function readClock(tables: Tables, within: { session: ClientSession }): Promise<ReadClock> {
+  return toClock(await tables.meta.findOne({ _id: 'clock' }, within));
 }
 
 /**

@@ -20,10 +20,11 @@ export async function openView(connection: Connection): Promise<EstateView> {
   const session = connection.client.startSession();
   try {
     session.startTransaction(TRANSACTION);
-    const clock = await readClock(connection, session);
+    const within = { session, ...connection.limit };
+    const clock = await readClock(connection.tables, within);
     if (!isAsNew(clock, newest)) throw outdated();
     const { incarnation, tick } = clock;
-    const rows = createRows(connection.tables, { session, ...connection.limit });
+    const rows = createRows(connection.tables, within);
     return {
       ...createPickReads((run) => connection.use(async () => await run(rows))),
       clock: { incarnation, tick },
