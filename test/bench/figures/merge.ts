@@ -98,7 +98,7 @@ async function warmUp(ask: () => Promise<unknown>): Promise<void> {
 }
 
 /** MongoDB's own processes are not counted. */
-function pidsOf({ mergers, kms, sink, nats, redis }: Stack): Record<string, number> {
+function pidsOf({ mergers, kms, sink, nats, redis }: Stack) {
   return {
     'pillar-merger': mergers[0]?.pid ?? 0,
     'crypto-kms': kms.pid,
