@@ -45,4 +45,13 @@ test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo
     assert.deepEqual(writes, ['update', 'update', 'commitTransaction']);
     assert.deepEqual(Object.fromEntries(await store.countKeyUse()), { old: 4, new: 42 });
   });
+
+  await t.test('a swap reaches the version that a write of the same transaction has made', async () => {
+    const [, swapped] = await Promise.all([
+      store.write({ ...head, mutations: [createPillar('late', secret('late', 'before'))] }),
+      store.swapSealed([{ pid: 'late', from: sealed('before', 'w0'), to: sealed('after', 'w9') }]),
+    ]);
+    assert.equal(swapped, 1);
+    assert.deepEqual(Object.fromEntries(await store.countKeyUse()), { old: 4, new: 42, after: 2 });
+  });
 });
