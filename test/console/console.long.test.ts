@@ -519,7 +519,14 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('the activity and `audit list` say that they left out an altered line of the log', async () => {
     await using log = await open(world.stack.auditLog, 'r+');
-    await log.write('G', (await log.readFile()).indexOf('greeting'));
+    const text = await log.readFile('latin1');
+    // The activity skips reads, so the altered line must be the record of a change.
+    const isChange = (line: string): boolean => {
+      const { stage, verb, requestURI } = JSON.parse(line);
+      return stage === 'ResponseComplete' && verb === 'create' && requestURI === '/pillars';
+    };
+    const line = text.split('\n').find((one) => one.includes('greeting') && isChange(one)) ?? assert.fail();
+    await log.write('G', text.indexOf('greeting', text.indexOf(line)));
     await assert.rejects(colonnade('audit', 'list', '--name', 'greeting'), {
       code: 8,
       stderr: /hash chain.*: 1\. .*audit verify/u,
