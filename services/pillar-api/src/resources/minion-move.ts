@@ -1,4 +1,4 @@
-import { type Call, ColonnadeError, LIMITS, minionEnv, minionTarget, quantity } from '@colonnade/contracts';
+import { type Call, ColonnadeError, LIMITS, minionTarget, quantity } from '@colonnade/contracts';
 import {
   type MinionRecord,
   type Mutation,
@@ -12,7 +12,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { minionEvent, minionMovedEvent, pillarMovedEvent } from '../estate/estate-events.ts';
-import { readSnapshot } from '../estate/read-snapshot.ts';
+import { readOwnPillars } from '../generated/find.ts';
 import { removeGenerated } from '../generated/remove.ts';
 import { hasOtherNamesAt, isGenerated, type MinionKey } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -126,9 +126,8 @@ async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: Min
 }
 
 /** @throws ColonnadeError `conflict` for more than one transaction may hold */
-async function pillarsOf(estate: Estate, { master, id }: MinionKey): Promise<readonly PillarRecord[]> {
-  const pillarenv = minionEnv(id, master);
-  const pillars = (await readSnapshot(estate.store, { scopes: [pillarenv] })).scopes.get(pillarenv) ?? [];
+async function pillarsOf(estate: Estate, minion: MinionKey): Promise<readonly PillarRecord[]> {
+  const pillars = await readOwnPillars(estate.store, minion);
   const bytes = pillars.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
   if (pillars.length <= LIMITS.batchPillars && bytes <= LIMITS.batchBytes) return pillars;
   throw new ColonnadeError(
