@@ -23,7 +23,7 @@ export async function startSaltWorkers(
 ): Promise<SaltWorkers> {
   const ofSalt = await readRequirements(path.join(root, 'test/salt/requirements-3008.txt'));
   const cryptography = ofSalt.filter((line) => line.startsWith('cryptography=='));
-  const python = await ensureVenv('bridge', ['redis==8.1.0', ...cryptography]);
+  const python = await ensureVenv('cryptography', ['redis==8.1.0', ...cryptography]);
   const child = spawn(python, [path.join(import.meta.dirname, 'ask_bridge.py')], {
     env: { ...process.env, PYTHONPATH: path.join(root, 'infra/salt'), PYTHONDONTWRITEBYTECODE: '1' },
     stdio: ['pipe', 'pipe', 'inherit'],
