@@ -77,10 +77,9 @@ async function chooseFiles(): Promise<string[]> {
 }
 
 const report = (text: string) => console.error(`colonnade: ${text}`);
-await prepareServers(report);
-void prepareSlow(root, files, report);
 // The tests start the programs as they are shipped, which is also several times faster.
-await ensureBundle();
+await Promise.all([prepareServers(report), ensureBundle()]);
+void prepareSlow(root, files, report);
 process.env.COLONNADE_TEST_BUNDLES = path.join(root, 'lib');
 await using _mongo = await shareMongo(root, files, report);
 startFilesInOwnSessions();

@@ -8,7 +8,7 @@ const SPARE_CORES = 0.25;
 /** Files that wait now may all compute later. */
 const MOST_FILES_A_CORE = 3;
 
-/** Runs the files in their order: one for each core, and more while the machine has time to spare. */
+/** Runs the files in their order: one more than there are cores, and more while the machine has time to spare. */
 export async function runSideBySide(
   files: readonly string[],
   run: (file: string) => Promise<void>,
@@ -17,7 +17,8 @@ export async function runSideBySide(
   const cores = Math.max(2, availableParallelism());
   const running = new Set<Promise<void>>();
   for (const file of files) {
-    while (running.size >= cores) {
+    // Short files end before a watch does, so only the file beyond the cores fills their pauses.
+    while (running.size > cores) {
       const idleCores = await Promise.race([countIdleCores(), ...running]);
       if ((idleCores ?? 0) >= SPARE_CORES && running.size < MOST_FILES_A_CORE * cores) break;
     }
