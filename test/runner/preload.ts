@@ -1,7 +1,7 @@
 // Loaded into each test process before its file.
 import '../../scripts/bootstrap/end-with-parent.mjs';
 import { existsSync, readFileSync, writeSync } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
+import { registerHooks, syncBuiltinESMExports } from 'node:module';
 import path from 'node:path';
 import process from 'node:process';
 import threads, { isMainThread, type WorkerOptions } from 'node:worker_threads';
@@ -9,6 +9,14 @@ import { WORKERS } from '../../scripts/bundle/workers.ts';
 
 const bundles = process.env.COLONNADE_TEST_BUNDLES;
 if (bundles !== undefined) startThreadsFrom(bundles);
+
+// Node.js looks for links along the path of each import, which takes a sixth of a test file's start.
+registerHooks({
+  resolve: (specifier, context, next) =>
+    /^\.\.?\/.*\.[jt]s$/u.test(specifier) && context.conditions.includes('import')
+      ? { url: new URL(specifier, context.parentURL).href, shortCircuit: true }
+      : next(specifier, context),
+});
 
 /** A store that a test opens starts a thread, which loads in a fifth of the time from its bundle. */
 function startThreadsFrom(folder: string): void {
