@@ -1,4 +1,4 @@
-import { readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { publicKeysOf, type renderNatsConfig } from '@colonnade/bus';
 import type { mergerAclRules } from '@colonnade/contracts';
@@ -12,7 +12,7 @@ import {
 } from '@colonnade/embedded';
 import type { NatsServer } from '@colonnade/embedded/servers';
 import { createBalancer } from '../faults/cluster/balancer.ts';
-import { CHECKOUT, provision, startReplicas } from '../faults/cluster/replicas.ts';
+import { CHECKOUT, programIn, provision, SERVICES, startReplicas } from '../faults/cluster/replicas.ts';
 import type { Observed } from '../faults/system.ts';
 import { connectWitness, withWitness } from '../faults/witness.ts';
 import { natsForTests, redisForTests } from '../support/servers.ts';
@@ -27,11 +27,18 @@ export async function startInstallation(
   const nats = owner.use(await natsForTests({ configText: await natsConfigOf(release, secrets) }));
   const redis = owner.use(await redisForTests({ aclUsers: [await mergerAclOf(release, secrets)] }));
   await provision(release, secrets, { NATS_URL: nats.url, EVENTS_MAX_MIB: '64', AUDIT_MAX_MIB: '256' });
-  const root = path.join(dir, 'current');
-  await symlink(release, root);
+  const links = path.join(dir, 'current');
+  const program = (name: string) => path.join(links, name);
+  /** A process that starts from now on is of the Colonnade in this folder. */
+  async function select(version: string): Promise<void> {
+    await rm(links, { recursive: true, force: true });
+    await mkdir(links);
+    for (const name of SERVICES) await symlink(programIn(version, name), program(name));
+  }
+  await select(release);
   // A busy machine must not look like a failed upgrade.
   const env = { NATS_URL: nats.url, REDIS_URL: redis.url, STORE_URL: storeUrl, REQUEST_BUDGET_MS: '30000' };
-  const { replicas, auditLog } = await startReplicas({ dir, secrets, root, env: () => env }, owner);
+  const { replicas, auditLog } = await startReplicas({ dir, secrets, program, env: () => env }, owner);
   const clientOf = (id: string) => createApiClient(replicas.get(id)?.url ?? '', secrets.adminToken);
   const balancer = createBalancer(new Map(['pillar-api-1', 'pillar-api-2'].map((id) => [id, clientOf(id)])));
   const system: Observed = {
@@ -55,11 +62,7 @@ export async function startInstallation(
     balancer,
     clientOf,
     upgradeNats: () => upgradeNats(nats, secrets),
-    /** A process that starts from now on is of the Colonnade in this folder. */
-    async select(version: string): Promise<void> {
-      await rm(root);
-      await symlink(version, root);
-    },
+    select,
   };
 }
 

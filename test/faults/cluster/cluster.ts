@@ -30,7 +30,7 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
   const { nats, redis, servers, leaders, env } = await startServers(dir, secrets, owner);
   await makeStreams(dir, secrets, nats.urls);
   const { replicas, auditLog } = await startReplicas(
-    { dir, secrets, root: CHECKOUT, env: (id) => ({ ...env, KMS_STATE_DIR: path.join(dir, id) }) },
+    { dir, secrets, env: (id) => ({ ...env, KMS_STATE_DIR: path.join(dir, id) }) },
     owner,
   );
   const witness = owner.adopt(await connectWitness(nats.urls), (one) => one.close());

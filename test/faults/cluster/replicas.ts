@@ -9,7 +9,7 @@ import { waitFor } from '../../support/wait-for.ts';
 export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
 
 /** In the order of docs/upgrade.md. */
-const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
+export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
 /** These services have one process that works, and one that waits and is not ready. */
 const WITH_STANDBY: ReadonlySet<string> = new Set(['audit-sink', 'hook-runner']);
 
@@ -18,19 +18,19 @@ type Env = Record<string, string>;
 type ReplicaOptions = {
   dir: string;
   secrets: InstallationSecrets;
-  /** The folder of Colonnade from which they start. */
-  root: string;
+  /** The file that starts a service; that of this checkout unless given. */
+  program?: (name: ProgramName) => string;
   /** Where a process finds NATS, Redis and the store. `id` is such as `pillar-api-2`. */
   env(id: string): Env;
 };
 
 /** Earlier releases run from their sources. */
-const programIn = (root: string, name: ProgramName): string =>
+export const programIn = (root: string, name: ProgramName): string =>
   root === CHECKOUT ? programOf(name) : path.join(root, PROGRAMS[name]);
 
 /** Starts two processes of each service, and waits until they are ready. `owner` stops them. */
 export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposableStack) {
-  const { dir, secrets, root } = options;
+  const { dir, secrets, program = programOf } = options;
   await mkdir(path.join(dir, 'logs'));
   const auditLog = path.join(dir, 'audit', 'audit.log');
   const replicas = new Map<string, ServiceProcess>();
@@ -38,7 +38,7 @@ export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposa
     for (const id of [`${name}-1`, `${name}-2`]) {
       const service = await startService({
         name,
-        main: programIn(root, name),
+        main: program(name),
         portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
         logFile: path.join(dir, 'logs', `${id}.log`),
         env: {
