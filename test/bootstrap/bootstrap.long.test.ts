@@ -5,6 +5,7 @@ import { copyFile, mkdir, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
+import { soakTest } from '../support/generated-cases.ts';
 import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
@@ -50,29 +51,32 @@ async function run(
 }
 
 describe('the bootstrap', () => {
-  it('keeps everything in the checkout when the home cannot be written, and starts again without a network', async () => {
-    await using dir = await tempDir('bootstrap');
-    await copyCheckout(dir.path);
-    // A folder below a file: not even root can make it.
-    const env = { ...newcomersEnv(), HOME: path.join(dir.path, 'package.json', 'home') };
-    const start = (more: NodeJS.ProcessEnv) =>
-      run('npm', ['start', '--', '--help'], dir.path, { ...env, ...more });
+  soakTest(
+    'keeps everything in the checkout when the home cannot be written, and starts again without a network',
+    async () => {
+      await using dir = await tempDir('bootstrap');
+      await copyCheckout(dir.path);
+      // A folder below a file: not even root can make it.
+      const env = { ...newcomersEnv(), HOME: path.join(dir.path, 'package.json', 'home') };
+      const start = (more: NodeJS.ProcessEnv) =>
+        run('npm', ['start', '--', '--help'], dir.path, { ...env, ...more });
 
-    const first = await start({});
-    assert.equal(first.code, 0, first.stderr);
-    assert.match(first.stdout, /--once/);
-    assert.match(first.stderr, /packages of the workspace: done in [\d.]+ s/);
-    const cache = await readdir(path.join(dir.path, '.colonnade', 'cache'));
-    assert.ok(cache.some((name) => name.startsWith('pnpm-')));
-    assert.deepEqual(
-      cache.filter((name) => /partial|lock/.test(name)),
-      [],
-    );
+      const first = await start({});
+      assert.equal(first.code, 0, first.stderr);
+      assert.match(first.stdout, /--once/);
+      assert.match(first.stderr, /packages of the workspace: done in [\d.]+ s/);
+      const cache = await readdir(path.join(dir.path, '.colonnade', 'cache'));
+      assert.ok(cache.some((name) => name.startsWith('pnpm-')));
+      assert.deepEqual(
+        cache.filter((name) => /partial|lock/.test(name)),
+        [],
+      );
 
-    const second = await start(offline);
-    assert.equal(second.code, 0, second.stderr);
-    assert.equal(second.stderr, '', 'a second start has nothing to prepare');
-  });
+      const second = await start(offline);
+      assert.equal(second.code, 0, second.stderr);
+      assert.equal(second.stderr, '', 'a second start has nothing to prepare');
+    },
+  );
 
   it('says what failed, where and what to do, and counts a test run that could not begin', async () => {
     await using dir = await tempDir('bootstrap');

@@ -11,11 +11,16 @@ function groupOf(example: string) {
   return /^(?:colonnade )?tls |tls-rotator/u.test(example) ? 'withKubernetes' : 'onOneStack';
 }
 
-/** On a stack, the long run takes the first example of each command. The soak run takes them all. */
-const chosen = COMMANDS.flatMap(({ examples }) =>
+/**
+ * A command of one request has no other test, so the long run takes its first example.
+ * The other commands have steps in packages/cli/test. The soak run takes all examples.
+ */
+const chosen = COMMANDS.flatMap(({ examples, calls }) =>
   examples
     .map(([line]) => line)
-    .filter((line, index) => isSoakTest || index === 0 || groupOf(line) === 'onHosts'),
+    .filter(
+      (line, index) => isSoakTest || (index === 0 && calls !== undefined) || groupOf(line) === 'onHosts',
+    ),
 );
 
 export const { onHosts = [], withKubernetes = [], onOneStack = [] } = Object.groupBy(chosen, groupOf);

@@ -95,6 +95,7 @@ describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2
 
   for (const example of onOneStack) test(example, () => type(example));
 
+  if (withKubernetes.length === 0) return;
   describe('with Kubernetes', { skip: withoutKube }, () => {
     before(() => addKubernetes(owned, world.stack));
     for (const example of withKubernetes) test(example, () => type(example));

@@ -13,7 +13,7 @@ import { packageFiles } from '../../packages/deploy/src/release-files.ts';
 import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
-import { isSoakTest } from '../support/generated-cases.ts';
+import { soakTest } from '../support/generated-cases.ts';
 import { tempDir } from '../support/temp.ts';
 import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';
@@ -118,10 +118,9 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
 
   // npm builds the package in the same way as for git+https.
-  if (isSoakTest)
-    test('installs from git+file', async () => {
-      await install('file', `git+file://${repository}`);
-    });
+  soakTest('installs from git+file', async () => {
+    await install('file', `git+file://${repository}`);
+  });
 
   test('installs from git+https', async () => {
     const authority = await makeAuthority(dir, 'ca');

@@ -12,6 +12,7 @@ describe('selectFiles', () => {
     dir = await tempDir('select');
     const files = {
       'test/quick.test.ts': `import { fc } from './support/${'property'}.ts';`,
+      'scripts/varied.long.test.ts': `${'soakTest'}('a variation', () => {});`,
       'services/a/b.test.ts': '',
       'services/a/b.long.test.ts': '',
       'services/a/b.soak.test.ts': '',
@@ -26,7 +27,7 @@ describe('selectFiles', () => {
 
   it('takes the everyday tests, or the long ones, and each file once', async () => {
     assert.deepEqual(await select(), ['test/quick.test.ts', 'services/a/b.test.ts']);
-    assert.deepEqual(await select('--long'), ['services/a/b.long.test.ts']);
+    assert.deepEqual(await select('--long'), ['services/a/b.long.test.ts', 'scripts/varied.long.test.ts']);
   });
 
   it('takes a long test too when its file or its folder is named', async () => {
@@ -35,8 +36,12 @@ describe('selectFiles', () => {
     assert.deepEqual(await select('--long', 'services'), ['services/a/b.long.test.ts']);
   });
 
-  it('takes the soak tests, and the tests that generate cases, for the soak run', async () => {
-    assert.deepEqual(await select('--soak'), ['test/quick.test.ts', 'services/a/b.soak.test.ts']);
+  it('takes the soak tests, and the tests that have generated cases or variations, for the soak run', async () => {
+    assert.deepEqual(await select('--soak'), [
+      'test/quick.test.ts',
+      'services/a/b.soak.test.ts',
+      'scripts/varied.long.test.ts',
+    ]);
     assert.deepEqual(await select('--soak', 'services'), ['services/a/b.soak.test.ts']);
     assert.deepEqual(await select('services/a/b.soak.test.ts'), ['services/a/b.soak.test.ts']);
   });

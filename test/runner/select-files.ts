@@ -12,8 +12,8 @@ export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 /** A test that needs more time than each change can give it: many faults, every version, real waiting times. */
 export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
 
-/** A file that generates cases imports a seed or a number of cases. */
-const GENERATES_CASES = /\/support\/(?:seed|property|fuzz)\.ts'|\bgeneratedCases\(/u;
+/** A file that does more in the soak run imports a seed, or has generated cases or variations. */
+const DOES_MORE = /\/support\/(?:seed|property|fuzz)\.ts'|\b(?:generatedCases|soakTest)\(/u;
 
 /**
  * The test files to run, relative to the checkout.
@@ -33,7 +33,7 @@ export async function selectFiles(root: string, { paths, suite }: RunOptions): P
   const belongs = {
     everyday: (file: string) => (isSoak(file) ? isNamed(file) : !isLong(file) || paths.length > 0),
     long: isLong,
-    soak: (file: string) => isSoak(file) || GENERATES_CASES.test(readFileSync(path.join(root, file), 'utf8')),
+    soak: (file: string) => isSoak(file) || DOES_MORE.test(readFileSync(path.join(root, file), 'utf8')),
   };
   const candidates = [...all].filter(belongs[suite]);
   if (paths.length === 0) return candidates;

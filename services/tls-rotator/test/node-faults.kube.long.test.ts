@@ -3,6 +3,7 @@ import { readFile, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
+import { soakTest } from '../../../test/support/generated-cases.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import { PLAIN_USER } from '../../../test/support/kube-nodes/node-files.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
@@ -146,7 +147,7 @@ describe('what goes wrong on nodes', {
     for (const node of [one, two]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
   });
 
-  test('a folder that cannot be written to stops the rollout there, and a retry goes on', async () => {
+  soakTest('a folder that cannot be written to stops the rollout there, and a retry goes on', async () => {
     const before = await Promise.all([pids(one), pids(two)]);
     await one.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
     await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
@@ -184,7 +185,7 @@ describe('what goes wrong on nodes', {
     await rotated();
   });
 
-  test('one that comes back with neither CA is left to a person, and no other is touched', async () => {
+  soakTest('one that comes back with neither CA is left to a person, and no other is touched', async () => {
     const text = await readFile(one.file(MANIFEST), 'utf8');
     const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
     const command = pod.spec.containers[0]?.command ?? [];
@@ -215,20 +216,23 @@ describe('what goes wrong on nodes', {
     await replaceManifest(one, text);
   });
 
-  test('a node that is down from the start holds up every other, and all are rotated once it is there', async () => {
-    await rotator[Symbol.asyncDispose]();
-    const before = await pids(one);
-    const ca = await plane.caOn(one);
-    const served = await plane.cluster.textsOf('shop');
-    await two.kill();
-    await plane.cluster.setSecret('ingress', plane.newMaterial('sixth'));
-    rotator = await startRotator(plane.kubeconfig, plane.env);
-    await untilMessage('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
-    assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
-    assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
-    assert.deepEqual(await plane.cluster.textsOf('shop'), served);
-    await two.start();
-    await rotated();
-    assert.notEqual(await pids(one), before);
-  });
+  soakTest(
+    'a node that is down from the start holds up every other, and all are rotated once it is there',
+    async () => {
+      await rotator[Symbol.asyncDispose]();
+      const before = await pids(one);
+      const ca = await plane.caOn(one);
+      const served = await plane.cluster.textsOf('shop');
+      await two.kill();
+      await plane.cluster.setSecret('ingress', plane.newMaterial('sixth'));
+      rotator = await startRotator(plane.kubeconfig, plane.env);
+      await untilMessage('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
+      assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
+      assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
+      assert.deepEqual(await plane.cluster.textsOf('shop'), served);
+      await two.start();
+      await rotated();
+      assert.notEqual(await pids(one), before);
+    },
+  );
 });

@@ -1,2 +1,0 @@
-// Adds the installation from git+file.
-import './package.long.test.ts';
