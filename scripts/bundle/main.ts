@@ -33,7 +33,7 @@ const LOAD_ON_DEMAND: Plugin = {
   },
 };
 
-const PLUGINS = [BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND];
+const PLUGINS = [DIRECT_IMPORTS, BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND];
 
 type File = readonly [name: string, content: string | Uint8Array];
 
@@ -87,7 +87,7 @@ const libraries = ON_DEMAND.map(({ name, library, user }) => {
   return [name, createRequire(manifest).resolve(library)];
 });
 const bundles = await Promise.all([
-  bundle({ colonnade }, { keepNames: false, plugins: [DIRECT_IMPORTS, ...PLUGINS] }),
+  bundle({ colonnade }, { keepNames: false }),
   bundle({ ...services, ...WORKERS }),
   bundle(Object.fromEntries(libraries), { plugins: [] }),
 ]);

@@ -73,3 +73,11 @@ test('deploy refuses an archive that differs from its checksum, and warns of one
     message: /does not have the checksum/u,
   });
 });
+
+// They cost a fifth of a start. A package that uses them needs `"sideEffects": false`, or all its users get them.
+test('only the command and pillar-api have the schemas of all HTTP operations', () => {
+  const programs = globSync('colonnade/lib/*.js', { cwd: dir.path })
+    .filter((file) => readUnwrapped(file).includes('POST /pillars/list'))
+    .map((file) => path.basename(file).split('.')[0]);
+  assert.deepEqual(programs.sort(), ['colonnade', 'pillar-api']);
+});
