@@ -6,7 +6,7 @@ npm run test:soak [-- PATH ...]
 
   npm test           the everyday tests
   npm run test:long  the files named *.long.test.ts: clusters, outages, upgrades, browsers
-  npm run test:soak  the files named *.soak.test.ts, and all cases of the tests that generate them, from a fresh seed
+  npm run test:soak  the files named *.soak.test.ts, all variations, and all generated cases, from a fresh seed
 
   PATH    a test file, a folder, a part of a path or a glob. npm test -- PATH runs the long tests there too
   --help  prints this
