@@ -147,7 +147,7 @@ describe('what goes wrong on nodes', {
     for (const node of [one, two]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
   });
 
-  soakTest('a folder that cannot be written to stops the rollout there, and a retry goes on', async () => {
+  test('a folder that cannot be written to stops the rollout there, and a retry goes on', async () => {
     const before = await Promise.all([pids(one), pids(two)]);
     await one.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
     await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
@@ -216,23 +216,20 @@ describe('what goes wrong on nodes', {
     await replaceManifest(one, text);
   });
 
-  soakTest(
-    'a node that is down from the start holds up every other, and all are rotated once it is there',
-    async () => {
-      await rotator[Symbol.asyncDispose]();
-      const before = await pids(one);
-      const ca = await plane.caOn(one);
-      const served = await plane.cluster.textsOf('shop');
-      await two.kill();
-      await plane.cluster.setSecret('ingress', plane.newMaterial('sixth'));
-      rotator = await startRotator(plane.kubeconfig, plane.env);
-      await untilMessage('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
-      assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
-      assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
-      assert.deepEqual(await plane.cluster.textsOf('shop'), served);
-      await two.start();
-      await rotated();
-      assert.notEqual(await pids(one), before);
-    },
-  );
+  test('a node that is down from the start holds up every other, and all are rotated once it is there', async () => {
+    await rotator[Symbol.asyncDispose]();
+    const before = await pids(one);
+    const ca = await plane.caOn(one);
+    const served = await plane.cluster.textsOf('shop');
+    await two.kill();
+    await plane.cluster.setSecret('ingress', plane.newMaterial('sixth'));
+    rotator = await startRotator(plane.kubeconfig, plane.env);
+    await untilMessage('APIServersRotated', 'False RollingOut', /waiting for the API server of node-2/u);
+    assert.equal((await plane.cluster.status('common')).nodes?.[1]?.phase, 'Unreachable');
+    assert.deepEqual([await pids(one), await plane.caOn(one)], [before, ca]);
+    assert.deepEqual(await plane.cluster.textsOf('shop'), served);
+    await two.start();
+    await rotated();
+    assert.notEqual(await pids(one), before);
+  });
 });

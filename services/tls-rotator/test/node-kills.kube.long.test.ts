@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { soakTest } from '../../../test/support/generated-cases.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { createRandom } from '../../../test/support/random.ts';
@@ -125,52 +124,42 @@ describe('a rotator that is killed as a process', {
     );
   });
 
-  soakTest(
-    'and whose apiServerOIDC is switched off before the next one comes, has its node finished all the same',
-    async () => {
-      const next = plane.newMaterial('third');
-      const before = await pids();
-      await plane.cluster.setSecret('ingress', next);
-      await killAfter('node-1 write');
-      await plane.cluster.change('common', { apiServerOIDC: { enabled: false } });
-      await start();
-      await waitFor('the journal to go', async () => !(await journals())[0]?.includes('journal'), LIMIT);
-      await ready();
-      const now = await pids();
-      assert.notEqual(now[0], before[0], 'it was written, so it was restarted');
-      assert.equal(now[1], before[1], 'no other was begun');
-      await plane.cluster.change('common', { apiServerOIDC: { enabled: true } });
-      await waitFor(
-        'the other',
-        async () => (await plane.caOn(two)).startsWith(next['ca.crt'].trim()),
-        LIMIT,
-      );
-      await ready();
-    },
-  );
+  test('and whose apiServerOIDC is switched off before the next one comes, has its node finished all the same', async () => {
+    const next = plane.newMaterial('third');
+    const before = await pids();
+    await plane.cluster.setSecret('ingress', next);
+    await killAfter('node-1 write');
+    await plane.cluster.change('common', { apiServerOIDC: { enabled: false } });
+    await start();
+    await waitFor('the journal to go', async () => !(await journals())[0]?.includes('journal'), LIMIT);
+    await ready();
+    const now = await pids();
+    assert.notEqual(now[0], before[0], 'it was written, so it was restarted');
+    assert.equal(now[1], before[1], 'no other was begun');
+    await plane.cluster.change('common', { apiServerOIDC: { enabled: true } });
+    await waitFor('the other', async () => (await plane.caOn(two)).startsWith(next['ca.crt'].trim()), LIMIT);
+    await ready();
+  });
 
-  soakTest(
-    'and whose IngressTLS is deleted while its node is away, lets it go once the node is finished',
-    async () => {
-      await plane.cluster.setSecret('ingress', plane.newMaterial('fourth'));
-      await killAfter('node-1 write');
-      await one.kill();
-      await start();
-      await waitFor(
-        'it to be known as away',
-        async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Unreachable',
-        LIMIT,
-      );
-      await plane.cluster.removeIngress('common');
-      await waitFor(
-        'the deletion to wait',
-        async () => (await rotator.log()).some(({ msg }) => String(msg).startsWith('deletion waits')),
-        LIMIT,
-      );
-      assert.ok(await plane.cluster.ingressThere('common'));
-      await one.start();
-      await waitFor('its end', async () => !(await plane.cluster.ingressThere('common')), LIMIT);
-      assert.doesNotMatch((await journals())[0] ?? '', /journal/u);
-    },
-  );
+  test('and whose IngressTLS is deleted while its node is away, lets it go once the node is finished', async () => {
+    await plane.cluster.setSecret('ingress', plane.newMaterial('fourth'));
+    await killAfter('node-1 write');
+    await one.kill();
+    await start();
+    await waitFor(
+      'it to be known as away',
+      async () => (await plane.cluster.status('common')).nodes?.[0]?.phase === 'Unreachable',
+      LIMIT,
+    );
+    await plane.cluster.removeIngress('common');
+    await waitFor(
+      'the deletion to wait',
+      async () => (await rotator.log()).some(({ msg }) => String(msg).startsWith('deletion waits')),
+      LIMIT,
+    );
+    assert.ok(await plane.cluster.ingressThere('common'));
+    await one.start();
+    await waitFor('its end', async () => !(await plane.cluster.ingressThere('common')), LIMIT);
+    assert.doesNotMatch((await journals())[0] ?? '', /journal/u);
+  });
 });

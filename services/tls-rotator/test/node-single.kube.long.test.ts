@@ -3,7 +3,6 @@ import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipWithoutKube } from '../../../test/support/find-kube.ts';
-import { soakTest } from '../../../test/support/generated-cases.ts';
 import { skipWithoutNodes } from '../../../test/support/kube-nodes/network.ts';
 import type { TestNode } from '../../../test/support/kube-nodes/nodes.ts';
 import { kubectlFor } from '../../../test/support/kubectl.ts';
@@ -120,27 +119,24 @@ describe('a control plane of one API server, which is the one the rotator talks 
     await waitFor('a token with a new key', () => plane.takesFreshToken(node), LIMIT);
   });
 
-  soakTest(
-    'is reached through OpenSSH where only the authority of its host certificate is pinned',
-    async () => {
-      const [authority, host] = ['host-authority', 'host_ed25519'].map((name) => path.join(node.dir, name));
-      runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${authority}`);
-      runTool('ssh-keygen', '-q', '-s', `${authority}`, '-h', '-I', 'one', '-n', node.address, `${host}.pub`);
-      await appendFile(path.join(node.dir, 'sshd_config'), `HostCertificate ${host}-cert.pub\n`);
-      await node.kill();
-      await node.start();
-      await waitFor('it to be ready', () => plane.isReady(node), LIMIT);
-      const pin = `@cert-authority * ${await readFile(`${authority}.pub`, 'utf8')}`;
-      await plane.cluster.setSecret('colonnade', { known_hosts: pin }, 'tls-rotator-known-hosts');
-      const before = await pid();
-      const next = plane.newMaterial('by certificate');
-      await plane.cluster.setSecret('ingress', next);
-      await waitFor('the Secret', () => served(next['tls.crt']), LIMIT);
-      await until('True Rotated');
-      assert.notEqual(await pid(), before);
-      assert.ok((await plane.caOn(node)).startsWith(next['ca.crt'].trim()));
-    },
-  );
+  test('is reached through OpenSSH where only the authority of its host certificate is pinned', async () => {
+    const [authority, host] = ['host-authority', 'host_ed25519'].map((name) => path.join(node.dir, name));
+    runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${authority}`);
+    runTool('ssh-keygen', '-q', '-s', `${authority}`, '-h', '-I', 'one', '-n', node.address, `${host}.pub`);
+    await appendFile(path.join(node.dir, 'sshd_config'), `HostCertificate ${host}-cert.pub\n`);
+    await node.kill();
+    await node.start();
+    await waitFor('it to be ready', () => plane.isReady(node), LIMIT);
+    const pin = `@cert-authority * ${await readFile(`${authority}.pub`, 'utf8')}`;
+    await plane.cluster.setSecret('colonnade', { known_hosts: pin }, 'tls-rotator-known-hosts');
+    const before = await pid();
+    const next = plane.newMaterial('by certificate');
+    await plane.cluster.setSecret('ingress', next);
+    await waitFor('the Secret', () => served(next['tls.crt']), LIMIT);
+    await until('True Rotated');
+    assert.notEqual(await pid(), before);
+    assert.ok((await plane.caOn(node)).startsWith(next['ca.crt'].trim()));
+  });
 
   test('keeps the CA of what is served, also where a source comes and goes half-way', async () => {
     await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
