@@ -262,6 +262,11 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     );
     assert.match(await job(apply.script, MAIN_BRANCH), /^0 /u);
     assert.equal((await received('web-1')).nginx?.user, 'nginx');
+
+    await run('repository untrust main --ci estate-plan');
+    assert.match(await job([login, 'colonnade plan estate'], { project_id: '42' }), /^4 /u);
+    await run('repository trust main --ci estate-plan --may plan');
+    assert.match(await job([login, 'colonnade plan estate'], { project_id: '42' }), /^0 /u);
   });
 
   test("GitHub's jobs fetch their token, comment the plan, and apply", async () => {
