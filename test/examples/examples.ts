@@ -12,8 +12,8 @@ function groupOf(example: string) {
 }
 
 /**
- * A command of one request has no other test, so the long run takes its first example.
- * The other commands have steps in packages/cli/test. The soak run takes all examples.
+ * A command that sends only one request needs no other test, so the long run takes its first example.
+ * packages/cli/test/table.test.ts says what tests the other commands. The soak run takes all examples.
  */
 const chosen = COMMANDS.flatMap(({ examples, calls }) =>
   examples

@@ -1,4 +1,4 @@
-// Runs the examples of every command's help against real servers: plain ones in this process, the others in bash.
+// Runs the examples that examples.ts chooses against real servers: plain ones in this process, the others in bash.
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -95,6 +95,7 @@ describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2
 
   for (const example of onOneStack) test(example, () => type(example));
 
+  // Only the soak run has such examples.
   if (withKubernetes.length === 0) return;
   describe('with Kubernetes', { skip: withoutKube }, () => {
     before(() => addKubernetes(owned, world.stack));

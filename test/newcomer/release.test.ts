@@ -74,7 +74,7 @@ test('deploy refuses an archive that differs from its checksum, and warns of one
   });
 });
 
-// They cost a fifth of a start. A package that uses them needs `"sideEffects": false`, or all its users get them.
+// These schemas cost a fifth of a start. A package that imports them passes them on, unless it says `"sideEffects": false`.
 test('only the command and pillar-api have the schemas of all HTTP operations', () => {
   const programs = globSync('colonnade/lib/*.js', { cwd: dir.path })
     .filter((file) => readUnwrapped(file).includes('POST /pillars/list'))

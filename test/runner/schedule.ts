@@ -17,7 +17,7 @@ export async function runSideBySide(
   const cores = Math.max(2, availableParallelism());
   const running = new Set<Promise<void>>();
   for (const file of files) {
-    // Short files end before a watch does, so only the file beyond the cores fills their pauses.
+    // A watch starts anew whenever a file ends, so it misses the pauses of short files. The extra file fills those.
     while (running.size > cores) {
       const idleCores = await Promise.race([countIdleCores(), ...running]);
       if ((idleCores ?? 0) >= SPARE_CORES && running.size < MOST_FILES_A_CORE * cores) break;

@@ -47,7 +47,7 @@ describe('the table of commands', () => {
       run.add(name);
     // These need several people: test/review runs them.
     run.add('proposal get').add('proposal approve');
-    // test/examples runs the example of each command of one request, which is enough for it.
+    // test/examples runs each command that sends only one request.
     for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));
     assert.deepEqual([...run].sort(), names.toSorted());
   });
