@@ -9,53 +9,53 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Prometheus cannot reach {{ $labels.instance }}."
-          runbook: docs/troubleshooting.md#a-service-does-not-start
+          runbook: docs/operate/troubleshooting.md#a-service-does-not-start
       - alert: ApiFails
         expr: sum(rate(colonnade_api_http_requests_total{status=~"5.."}[5m])) > 0.1
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "pillar-api answers with errors."
-          runbook: docs/troubleshooting.md#http
+          runbook: docs/operate/troubleshooting.md#http
       - alert: EventsWait
         expr: max(colonnade_api_outbox_oldest_age_seconds) > 60
         labels: { severity: warning }
         annotations:
           summary: "NATS takes no events. Changes go on, but hooks and generations wait."
-          runbook: docs/troubleshooting.md#nats
+          runbook: docs/operate/troubleshooting.md#nats
       - alert: NoMerger
         expr: absent(colonnade_merger_redis_usable == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "No merger serves the Salt masters."
-          runbook: docs/outages.md
+          runbook: docs/operate/outages.md
       - alert: MergesFail
         expr: sum(rate(colonnade_merger_requests_total{code=~"unavailable|kms_unavailable|overloaded|expired|late|internal|lost"}[5m])) > 0
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "Salt masters get errors instead of pillars."
-          runbook: docs/troubleshooting.md#salt-shows-colonnade_
+          runbook: docs/operate/troubleshooting.md#salt-shows-colonnade_
       - alert: RedisUnusable
         expr: colonnade_merger_redis_usable == 0
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} cannot use Redis. Its log names the setting or the fault."
-          runbook: docs/troubleshooting.md#salt-shows-colonnade_
+          runbook: docs/operate/troubleshooting.md#salt-shows-colonnade_
       - alert: KeyringFails
         expr: increase(colonnade_kms_keyring_faults_total[10m]) > 10
         labels: { severity: critical }
         annotations:
           summary: "crypto-kms cannot read or rotate its keyring."
-          runbook: docs/keys.md
+          runbook: docs/security/keys.md
       - alert: RotateKey
         expr: max(colonnade_kms_key_encryptions) > 1e9
         labels: { severity: warning }
         annotations:
           summary: "A key has encrypted over a billion values."
-          runbook: docs/keys.md#encryptions-of-one-key
+          runbook: docs/security/keys.md#encryptions-of-one-key
       - alert: HookFails
         expr: >-
           increase(colonnade_hooks_total{status=~"error|killed|unknown"}[15m]) > 0
@@ -64,14 +64,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A hook of {{ $labels.event }} failed."
-          runbook: docs/troubleshooting.md#hook-runner
+          runbook: docs/operate/troubleshooting.md#hook-runner
       - alert: NoHookRunner
         expr: absent(colonnade_hook_runner_leads == 1)
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "No hook-runner runs hooks and generations."
-          runbook: docs/troubleshooting.md#hook-runner
+          runbook: docs/operate/troubleshooting.md#hook-runner
       - alert: GenerationFails
         expr: >-
           increase(colonnade_generations_total{status="failed"}[15m]) > 0
@@ -80,32 +80,32 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A generation failed."
-          runbook: docs/generations.md#failures
+          runbook: docs/optional/generations.md#failures
       - alert: CertificateExpires
         expr: colonnade_tls_certificate_expiry_seconds - time() < 21 * 86400
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.ingresstls }} expires within 21 days."
-          runbook: docs/tls-rotation.md
+          runbook: docs/optional/tls-rotation.md
       - alert: TokenExpires
         expr: max by (token) (colonnade_api_token_expiry_seconds)
         labels: { severity: warning }
         annotations:
           summary: "The token {{ $labels.token }} expires within 14 days."
-          runbook: docs/access.md#create-and-revoke-a-token
+          runbook: docs/security/access.md#create-and-revoke-a-token
       - alert: TlsRotationNeedsYou
         expr: colonnade_tls_condition{type="Degraded"} == 1
         labels: { severity: critical }
         annotations:
           summary: "The rotation of {{ $labels.ingresstls }} waits for a person."
-          runbook: docs/troubleshooting.md#tls-rotation
+          runbook: docs/operate/troubleshooting.md#tls-rotation
       - alert: TlsRotationStuck
         expr: colonnade_tls_condition{type="Ready"} == 0
         for: 1h
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.ingresstls }} has been paused or unfinished for an hour."
-          runbook: docs/tls-rotation.md#status
+          runbook: docs/optional/tls-rotation.md#status
       - alert: NoTlsRotator
         # Only where one has run: tls-rotator is optional.
         expr: count(last_over_time(colonnade_tls_leader[1d])) unless sum(colonnade_tls_leader) > 0
@@ -113,7 +113,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "No tls-rotator leads, so no certificate is rotated."
-          runbook: docs/troubleshooting.md#tls-rotation
+          runbook: docs/operate/troubleshooting.md#tls-rotation
   - name: colonnade-audit
     rules:
       - alert: KubernetesDropsAuditEvents
@@ -121,57 +121,57 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The kube-apiserver {{ $labels.instance }} has dropped audit events. Import its own log."
-          runbook: docs/audit.md#fill-a-gap
+          runbook: docs/security/audit.md#fill-a-gap
       - alert: AuditRecordLost
         expr: increase(colonnade_audit_dropped_total[15m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.service }} gave up audit records that NATS did not take."
-          runbook: docs/troubleshooting.md#nats
+          runbook: docs/operate/troubleshooting.md#nats
       - alert: AuditRefusesRequests
         expr: increase(colonnade_audit_rejected_total[5m]) > 0
         labels: { severity: critical }
         annotations:
           summary: "Requests get 503 because they cannot be recorded."
-          runbook: docs/troubleshooting.md#nats
+          runbook: docs/operate/troubleshooting.md#nats
       - alert: AuditPolicyRefused
         expr: increase(colonnade_audit_policy_loads_total{outcome="refused"}[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "An audit policy was refused. The policy before it stays in force."
-          runbook: docs/audit.md#the-policy
+          runbook: docs/security/audit.md#the-policy
       - alert: AuditBackendFails
         expr: colonnade_audit_sink_failing == 1
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "The audit {{ $labels.backend }} takes no records."
-          runbook: docs/troubleshooting.md#the-audit-log
+          runbook: docs/operate/troubleshooting.md#the-audit-log
       - alert: AuditNoWriter
         expr: absent(colonnade_audit_sink_file_writer == 1)
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: "No audit-sink writes the audit log."
-          runbook: docs/troubleshooting.md#the-audit-log
+          runbook: docs/operate/troubleshooting.md#the-audit-log
       - alert: AuditBacklog
         expr: colonnade_audit_sink_backlog_ratio >= 0.7
         labels: { severity: warning }
         annotations:
           summary: "The backlog is near its limit. Then records skip the webhook, or the stream is full."
-          runbook: docs/audit.md#if-the-webhook-is-down
+          runbook: docs/security/audit.md#if-the-webhook-is-down
       - alert: AuditGap
         expr: increase(colonnade_audit_sink_gaps_total[1h]) > 0
         labels: { severity: critical }
         annotations:
           summary: "The audit {{ $labels.backend }} will never get some records."
-          runbook: docs/troubleshooting.md#the-audit-log
+          runbook: docs/operate/troubleshooting.md#the-audit-log
       - alert: AuditDeadLetter
         expr: increase(colonnade_audit_sink_events_total{outcome="dead"}[1h]) > 0
         labels: { severity: warning }
         annotations:
           summary: "An audit record became a dead letter."
-          runbook: docs/audit.md#dead-letters
+          runbook: docs/security/audit.md#dead-letters
   # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.
   - name: colonnade-health
     rules:
@@ -181,123 +181,123 @@ groups:
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "{{ $labels.about }} does not answer pillar-api."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: MasterIsSilent
         expr: max by (about) (colonnade_health_problem{check="silent_master"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The master {{ $labels.about }} has stopped asking for pillars."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: DiskFills
         expr: max by (about) (colonnade_health_problem{check="disk"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The disk of {{ $labels.about }} is nearly full."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: BackupIsOld
         expr: max by (about) (colonnade_health_problem{check="backup"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The last backup of the {{ $labels.about }} is over a week old."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: StreamIsMissing
         expr: max by (about) (colonnade_health_problem{check="provisioned"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "NATS lacks {{ $labels.about }}."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: NatsStoresNothing
         expr: max by (about) (colonnade_health_problem{check="storing"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "NATS stores nothing in {{ $labels.about }}."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: StreamFills
         expr: max by (about) (colonnade_health_problem{check="stream"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The stream {{ $labels.about }} is nearly full."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: CopiesAreLost
         expr: max by (about) (colonnade_health_problem{check="copies"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Streams lack their copy on {{ $labels.about }}."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: ReaderIsBehind
         expr: max by (about) (colonnade_health_problem{check="reader"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The reader {{ $labels.about }} has stopped, or is far behind."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: InboxFills
         expr: max by (about) (colonnade_health_problem{check="inbox"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The inbox of {{ $labels.about }} is nearly full."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: SubscriberHasDeadLetters
         expr: max by (about) (colonnade_health_problem{check="dead_letters"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "{{ $labels.about }} has dead letters."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: WebhookFails
         expr: max by (about) (colonnade_health_problem{check="webhook"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The webhook of {{ $labels.about }} gets no events."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: EventHooksFail
         expr: max by (about) (colonnade_health_problem{check="failed_events"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Events are {{ $labels.about }}, because their hooks failed."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: ReferencesAreBroken
         expr: max by (about) (colonnade_health_problem{check="references"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Broken references keep {{ $labels.about }} from their pillars."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: EmergencyIsUnacknowledged
         expr: max by (about) (colonnade_health_problem{check="emergency"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "Nobody has acknowledged the write in an emergency {{ $labels.about }}."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: GeneratedValueIsOverdue
         expr: max by (about) (colonnade_health_problem{check="generated"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "A generated value of {{ $labels.about }} is overdue."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: OwnCertificateExpires
         expr: max by (about) (colonnade_health_problem{check="own_certificate"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The certificate {{ $labels.about }} expires within 14 days."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: MasterTokenExpires
         expr: max by (about) (colonnade_health_problem{check="master_token"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "The token {{ $labels.about }} expires within 14 days."
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks

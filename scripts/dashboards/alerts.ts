@@ -14,7 +14,7 @@ export function withHealthAlerts(rules: string): string {
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
           summary: "${summary.replace('@', '{{ $labels.about }}')}"
-          runbook: docs/monitoring.md#what-health-checks
+          runbook: docs/operate/monitoring.md#what-health-checks
 `,
     );
   return `${written}${MARK}  - name: colonnade-health\n    rules:\n${added.join('')}`;

@@ -15,7 +15,7 @@ export function commandsPage(): string {
   const variables = Object.entries(ENVIRONMENT).map(([name, meaning]) => [code(name), meaning]);
   return page(
     'Commands',
-    '`colonnade COMMAND --help` shows the options and examples of a command. [The command line](../command-line.md) explains profiles, output and how a pillar is named.',
+    '`colonnade COMMAND --help` shows the options and examples of a command. [The command line](../pillars/command-line.md) explains profiles, output and how a pillar is named.',
     ...Object.entries(TASKS).flatMap(([task, words]) => [
       `## ${task}`,
       table(

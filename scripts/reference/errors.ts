@@ -19,7 +19,7 @@ export function errorsPage(): string {
   });
   return page(
     'Error codes',
-    'Every part of Colonnade uses these codes. HTTP has them in `code` of the problem document (`application/problem+json`), NATS in the header `Nats-Service-Error`. A Salt master shows them as `COLONNADE_…` ([remedies](../troubleshooting.md#salt-shows-colonnade_)).',
+    'Every part of Colonnade uses these codes. HTTP has them in `code` of the problem document (`application/problem+json`), NATS in the header `Nats-Service-Error`. A Salt master shows them as `COLONNADE_…` ([remedies](../operate/troubleshooting.md#salt-shows-colonnade_)).',
     'An answer with “try again” may succeed later without a change. Wait for `Retry-After` where the answer has it.',
     table(['code', 'meaning', 'HTTP', 'try again', 'exit code of `colonnade`'], rows),
   );

@@ -5,7 +5,7 @@ import { page } from './markdown.ts';
 export function hooksPage(): string {
   return page(
     'Events of hooks',
-    'Each event has a folder in `HOOKS_DIR`. [Hooks](../hooks.md) has the rules for all of them.',
+    'Each event has a folder in `HOOKS_DIR`. [Hooks](../optional/hooks.md) has the rules for all of them.',
     ...HOOK_EVENT_NAMES.flatMap((name) => [
       `## ${name}`,
       describeEvent(name),

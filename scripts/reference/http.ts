@@ -45,14 +45,14 @@ export function httpPage(): string {
   );
   return page(
     'HTTP operations',
-    '[HTTP API](../http-api.md) has first requests and what holds for all operations. `/docs` of a running pillar-api shows each operation with an example and its answer. *Audit* names the verb and the resource that an [audit policy](../audit.md#the-policy) matches.',
+    '[HTTP API](http-api.md) has first requests and what holds for all operations. `/docs` of a running pillar-api shows each operation with an example and its answer. *Audit* names the verb and the resource that an [audit policy](../security/audit.md#the-policy) matches.',
     'Without a token, everybody may ask for `/healthz`, `/readyz`, `/openapi.json`, `/docs`, `/console/`, `/sign-in`, `/.well-known/openid-configuration` and `/.well-known/jwks.json`. `GET /metrics` needs `metrics:read`.',
     '## Permissions',
     table(
       ['permission', 'roles'],
       PERMISSIONS.map((permission) => [code(permission), rolesWith(permission).join(', ')]),
     ),
-    'Only [workloads](../identities.md) have the permissions `identity:…` and `event:…`.',
+    'Only [workloads](../optional/identities.md) have the permissions `identity:…` and `event:…`.',
     ...sections,
   );
 }

@@ -27,7 +27,7 @@ export function metricsPage(): string {
   ]);
   return page(
     'Metrics',
-    'Each service shows its metrics to Prometheus at `/metrics`, with the label `service`, beside those of its Node.js process. [Monitoring](../monitoring.md) has alert rules.',
+    'Each service shows its metrics to Prometheus at `/metrics`, with the label `service`, beside those of its Node.js process. [Monitoring](../operate/monitoring.md) has alert rules.',
     ...sections,
   );
 }

@@ -15,7 +15,7 @@ export type Row = {
   /** Why the goal is out of reach; told where it is not met. */
   reason?: string;
   note?: string;
-  /** The share of each process, for docs/capacity.md. */
+  /** The share of each process, for docs/operate/capacity.md. */
   parts?: Readonly<Record<string, number>>;
 };
 

@@ -26,7 +26,7 @@ import { isRefused } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 /**
- * What docs/security.md says the nkey of each user reaches, written down by hand: whatever is not here must be refused. The other
+ * What docs/security/security.md says the nkey of each user reaches, written down by hand: whatever is not here must be refused. The other
  * test of rights holds the server to the rights that are computed; this one holds those to what is promised.
  */
 type Reach = {

@@ -1,4 +1,4 @@
-// The life of an installation in Kubernetes, by the commands of docs/backup.md. Each test goes on from the one before.
+// The life of an installation in Kubernetes, by the commands of docs/operate/backup.md. Each test goes on from the one before.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';

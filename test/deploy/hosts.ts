@@ -36,7 +36,7 @@ async function onAll(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<
   await Promise.all(steps);
 }
 
-/** Three or more empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/install.md asks for. */
+/** Three or more empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/operate/install.md asks for. */
 export async function startHosts(count = 3): Promise<Hosts> {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('hosts')).path;

@@ -1,4 +1,4 @@
-// The life of an installation, by the commands of docs/install.md, docs/backup.md and `--help`.
+// The life of an installation, by the commands of docs/operate/install.md, docs/operate/backup.md and `--help`.
 // Each test goes on from the one before.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';

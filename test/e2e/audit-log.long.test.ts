@@ -51,13 +51,13 @@ describe('the audit log of a whole Colonnade', () => {
   });
 });
 
-describe('the example of docs/audit.md', () => {
+describe('the example of docs/security/audit.md', () => {
   let stack: TestStack;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
   const owned = new AsyncDisposableStack();
   before(async () => {
     const dir = owned.use(await tempDir('audit-example'));
-    const [policy] = await yamlOf('docs/audit.md');
+    const [policy] = await yamlOf('docs/security/audit.md');
     const auditPolicyFile = path.join(dir.path, 'policy.yaml');
     await writeFile(auditPolicyFile, policy ?? '');
     webhook = owned.use(await startWebhook());

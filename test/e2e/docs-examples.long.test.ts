@@ -15,14 +15,41 @@ import { areGenerationsIdle } from './generations-idle.ts';
  * later page of its row shows.
  */
 const ROWS = [
-  'why concepts command-line exposure git effects troubleshooting sealed-bridge upgrade history audit security access salt-master generations rudder hooks keys',
-  'values secrets minions http-api import-export policies tasks',
-  'generated identities schemas monitoring protection',
-].map((row) => row.split(' ').map((name) => `${name}.md`));
+  [
+    'start/why',
+    'start/concepts',
+    'pillars/command-line',
+    'security/exposure',
+    'pillars/git',
+    'pillars/effects',
+    'operate/troubleshooting',
+    'salt/sealed-bridge',
+    'operate/upgrade',
+    'pillars/history',
+    'security/audit',
+    'security/security',
+    'security/access',
+    'salt/salt-master',
+    'optional/generations',
+    'optional/rudder',
+    'optional/hooks',
+    'security/keys',
+  ],
+  [
+    'pillars/values',
+    'pillars/secrets',
+    'pillars/minions',
+    'reference/http-api',
+    'pillars/import-export',
+    'optional/policies',
+    'optional/tasks',
+  ],
+  ['pillars/generated', 'optional/identities', 'pillars/schemas', 'operate/monitoring', 'pillars/protection'],
+].map((row) => row.map((name) => `${name}.md`));
 
 const withoutMongod = await skipWithoutMongod();
 
-/** A new installation with the sample estate, and a terminal as docs/command-line.md sets it up. */
+/** A new installation with the sample estate, and a terminal as docs/pillars/command-line.md sets it up. */
 async function openSample(owned: AsyncDisposableStack): Promise<{ world: TestStack; reader: Reader }> {
   const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
   const { dir, redis } = world.stack;
@@ -39,7 +66,7 @@ describe('the examples of the pages', { timeout: 1_200_000 }, () => {
       await using owned = new AsyncDisposableStack();
       const { reader } = await openSample(owned);
       // Below that heading, the blocks are hooks, which hooks-docs.long.test.ts runs.
-      const above = (page: string) => (page === 'hooks.md' ? { above: '## Events' } : {});
+      const above = (page: string) => (page === 'optional/hooks.md' ? { above: '## Events' } : {});
       for (const page of pages) await t.test(page, () => followPage(page, { ...reader, ...above(page) }));
     });
   }
@@ -50,14 +77,14 @@ describe('the examples of the pages', { timeout: 1_200_000 }, () => {
     await t.test('salt-box.md', { skip: withoutMongod }, async () => {
       const from = `'${(await startSaltBox(owned)).replace('/?', '/saltbox?')}'`;
       await privateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
-      await followPage('salt-box.md', {
+      await followPage('optional/salt-box.md', {
         ...reader,
         adapt: (command, run) => run(command.replace('mongodb://db-1:27017/saltbox', from)),
       });
     });
     await world.stack.kms.kill('SIGTERM');
-    await t.test('outages.md', () => followPage('outages.md', reader));
+    await t.test('outages.md', () => followPage('operate/outages.md', reader));
     await world.stack.api.kill('SIGTERM');
-    await t.test('stores.md', () => followPage('stores.md', reader));
+    await t.test('stores.md', () => followPage('operate/stores.md', reader));
   });
 });

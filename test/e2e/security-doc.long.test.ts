@@ -4,7 +4,7 @@ import path from 'node:path';
 import { test } from 'node:test';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
-const text = await readFile(path.join(checkout, 'docs', 'security.md'), 'utf8');
+const text = await readFile(path.join(checkout, 'docs', 'security', 'security.md'), 'utf8');
 
 function rowsBelow(heading: string): string[][] {
   const section = text.split(`## ${heading}\n`)[1]?.split('\n## ')[0] ?? '';

@@ -35,7 +35,7 @@ const SECRETS = [
 type Made = { pid: string; pillarenv: string };
 const PLAIN = 'a plain message of the day';
 
-/** Parts of a whole installation in the wrong hands; what docs/security.md says of them. */
+/** Parts of a whole installation in the wrong hands; what docs/security/security.md says of them. */
 describe('who has stolen', () => {
   let stack: TestStack;
   let m1: MasterCredentials;
@@ -254,7 +254,7 @@ describe('who has stolen', () => {
   });
 });
 
-/** As docs/keys.md says it. */
+/** As docs/security/keys.md says it. */
 function backUp(from: string, to: string): void {
   const db = new DatabaseSync(from, { readOnly: true });
   try {

@@ -31,7 +31,7 @@ const exchange = stack.exchange ?? assert.fail();
 const { admin, register } = outsideOf(stack);
 const types = [{ type: 'order.placed' }];
 
-const page = await readFile(here('../../docs/events.md'), 'utf8');
+const page = await readFile(here('../../docs/optional/events.md'), 'utf8');
 const codeIn = (language: string) =>
   Array.from(page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')), ([, block]) => block).join(
     '\n',
@@ -46,13 +46,13 @@ async function buildExample(name: string, source?: string): Promise<string> {
   return await buildGo(dir);
 }
 
-test('the commands of docs/events.md print what the page shows', async () => {
+test('the commands of docs/optional/events.md print what the page shows', async () => {
   await using cli = await bundledCli(environmentOf(world));
   await openShell(cli);
-  await followPage('events.md', { cwd: stack.dir, env: cli.env });
+  await followPage('optional/events.md', { cwd: stack.dir, env: cli.env });
 });
 
-test('each program of docs/events.md receives what it has published', { skip }, async () => {
+test('each program of docs/optional/events.md receives what it has published', { skip }, async () => {
   const imports =
     '"context"; "fmt"; "os"; "time"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
   const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${codeIn('go')} }`;

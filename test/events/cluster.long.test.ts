@@ -15,7 +15,7 @@ import { outsideOf } from './world.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 
-/** The shipped configuration, set up as docs/events.md says, with the files of this folder. */
+/** The shipped configuration, set up as docs/optional/events.md says, with the files of this folder. */
 async function configureExchange(dir: string) {
   await promisify(execFile)(process.execPath, [cliProgram(), 'bus', 'exchange', '--dir', dir]);
   const authority = await makeAuthority(dir, 'ca');

@@ -56,7 +56,7 @@ test('each check of health has an alert, and a row in the manual that names it',
   const rules = read('infra/monitoring/alerts.yaml');
   assert.equal(rules, withHealthAlerts(rules), 'run npm run generate');
   for (const [check, { alert }] of Object.entries(HEALTH_CHECKS))
-    assert.ok(read('docs/monitoring.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
+    assert.ok(read('docs/operate/monitoring.md').includes(`| \`${check}\` | \`${alert}\` |`), check);
 });
 
 const skip =

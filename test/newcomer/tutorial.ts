@@ -8,7 +8,7 @@ import { followPage, type Printed, type Run } from '../support/transcript.ts';
 import { startAsUser } from './start-as-user.ts';
 
 /**
- * Follows docs/tutorial.md with a real Salt master and minion. Three things differ from the page: Salt comes from the
+ * Follows docs/start/tutorial.md with a real Salt master and minion. Three things differ from the page: Salt comes from the
  * tools cache, it listens on free ports, and the test holds the second terminal.
  * @param cwd an empty folder beside the package
  */
@@ -38,7 +38,7 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
     if (command.startsWith('kill ')) groups.push(...(await readSaltGroups(cwd)));
     return await run(command.replace('14505', publish).replace('14506', answers));
   }
-  await followPage('tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
+  await followPage('start/tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
 }
 
 /** The process groups of the daemons that run. */

@@ -1,4 +1,4 @@
-"""Encrypts values in the stored form of docs/secrets.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
+"""Encrypts values in the stored form of docs/pillars/secrets.md. Reads {key, kid, secrets: [{aad, json}]}, prints a list."""
 
 import base64
 import json

@@ -74,7 +74,7 @@ describe('moving a pillar tree', () => {
   };
 
   test('the commands of the page give each minion what Salt gave it', async () => {
-    const page = await readFile(path.join(root, 'docs', 'migrate.md'), 'utf8');
+    const page = await readFile(path.join(root, 'docs', 'salt', 'migrate.md'), 'utf8');
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, text]) => text ?? '');
     const lines = blocks.flatMap((text) => text.trim().split('\n'));
     assert.ok(lines.length >= 5);

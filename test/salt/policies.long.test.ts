@@ -52,13 +52,13 @@ describe(`policies and shared files on Salt ${version}`, {
     const { redisUser: username, redisPassword: password } = await world.addMaster('m1');
     for (const id of ['web', 'shop']) await estate.collection(id);
     await estate.minion('m1', 'web-1', ['web', 'shop']);
-    await sh(await example('policies.md'));
+    await sh(await example('optional/policies.md'));
     const identity = JSON.stringify({
       token: await enrolMaster(world, 'm1'),
       expires_at: Date.now() / 1000 + 900,
     });
     const { host, port } = world.stack.redis;
-    const [send = '', receive = ''] = (await example('shared-files.md')).split(/^(?=\/)/mu);
+    const [send = '', receive = ''] = (await example('optional/shared-files.md')).split(/^(?=\/)/mu);
     salt = owned.use(
       await startSalt({
         version,
@@ -165,7 +165,7 @@ describe(`policies and shared files on Salt ${version}`, {
       assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
       assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '290')), changes);
     }
-    await followPage('shared-files.md', {
+    await followPage('optional/shared-files.md', {
       cwd: home,
       env: {},
       async adapt(command) {

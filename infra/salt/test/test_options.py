@@ -92,7 +92,7 @@ class Options(ModuleCase):
         options = [*known._OPTIONS, *known._TLS_OPTIONS, *known._SENTINEL_OPTIONS, *known._BREAKER_OPTIONS]
         own = ["misconfigured", "redis_unavailable", "no_merger", "timeout", "circuit_open", "bad_reply", "internal"]
         codes = [f"COLONNADE_{code.upper()}" for code in [*MERGER_CODES, *own, "not_sealed"]]
-        troubleshooting = MODULE.parents[4].joinpath("docs", "troubleshooting.md").read_text()
+        troubleshooting = MODULE.parents[4].joinpath("docs", "operate", "troubleshooting.md").read_text()
         self.assertEqual([name for name in options if name not in readme], [])
         self.assertEqual([code for code in codes if code not in troubleshooting], [])
 

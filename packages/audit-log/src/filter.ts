@@ -18,7 +18,7 @@ const MAX_DEPTH = 512;
 
 /**
  * Applies a policy to an event that is already recorded. The policy can drop the event or reduce its level. An event
- * with a floor (see docs/audit.md) is never dropped.
+ * with a floor (see docs/security/audit.md) is never dropped.
  */
 export function filterBy(policy: PolicyEvaluator): EventFilter {
   return (event) => {

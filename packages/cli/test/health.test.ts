@@ -12,7 +12,7 @@ test('health names the next step for a problem, and still exits with 0', async (
   const problem = { urgency: 'now', title: 'The hook 20-cmdb failed', detail: 'exit code 1', run };
   const { code, text, notes } = await health([problem]);
   assert.equal(code, 0);
-  assert.match(notes, /colonnade hooks history --event pillar-changed\n.*docs\/monitoring\.md/u);
+  assert.match(notes, /colonnade hooks history --event pillar-changed\n.*docs\/operate\/monitoring\.md/u);
   assert.doesNotMatch(text, /to do/u);
   assert.equal((await health([problem], '--json')).notes, '');
   assert.equal((await health([])).notes, '');

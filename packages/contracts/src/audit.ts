@@ -32,7 +32,7 @@ export const AUDIT_API_VERSION = 'v1';
 export const AUDIT_TRUNCATED = 'audit.k8s.io/truncated';
 /** On a record of the bus: the user on whose behalf the service that asked did so, as that service says. */
 export const AUDIT_ON_BEHALF_OF = 'colonnade/on-behalf-of';
-/** Set to `true` on what is recorded whatever a policy says (docs/audit.md, "What is always recorded"), and on gaps. */
+/** Set to `true` on what is recorded whatever a policy says (docs/security/audit.md, "What is always recorded"), and on gaps. */
 export const AUDIT_FLOOR = 'colonnade/floor';
 /** Annotation: the id of the request's trace, while tracing is on. */
 export const AUDIT_TRACE_ID = 'colonnade/trace-id';

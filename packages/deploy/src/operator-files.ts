@@ -50,5 +50,5 @@ export function scrapeFile(site: Installation): string {
       static_configs: [{ targets: addressesOf(site, isApi ? 'proxy' : service) }],
     };
   });
-  return `${HEAD} docs/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
+  return `${HEAD} docs/operate/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;
 }

@@ -36,6 +36,6 @@ export function judgeSealing(metrics: string, nowMs: number): Finding[] {
     check: CHECK,
     ok: true,
     warning: true,
-    detail: `${master} sends unsealed requests, the last at ${new Date(atMs).toISOString()}: docs/sealed-bridge.md says how to seal them`,
+    detail: `${master} sends unsealed requests, the last at ${new Date(atMs).toISOString()}: docs/salt/sealed-bridge.md says how to seal them`,
   }));
 }

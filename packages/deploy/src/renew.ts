@@ -17,7 +17,8 @@ export function requireRenewable(
 ): void {
   for (const name of renewed) {
     const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
-    if (isOfRootKey(name)) throw refuse('a new root key opens no secret. docs/keys.md says how to change it');
+    if (isOfRootKey(name))
+      throw refuse('a new root key opens no secret. docs/security/keys.md says how to change it');
     if (/^masters(?:\/|$)/u.test(name))
       throw refuse('"colonnade deploy master" writes the files of a master');
     if (isAuthority(name) && name.endsWith('.crt'))

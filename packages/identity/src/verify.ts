@@ -41,7 +41,7 @@ type VerifyOptions<K extends VerifyKey = VerifyKey> = {
 };
 
 /**
- * A verifier for tokens of workloads (docs/identities.md).
+ * A verifier for tokens of workloads (docs/optional/identities.md).
  * @returns a function that throws ColonnadeError `unauthorized`, or `kms_unavailable` when there are no keys
  */
 export function createWorkloadVerifier(options: VerifyOptions): (token: string) => Promise<WorkloadIdentity> {

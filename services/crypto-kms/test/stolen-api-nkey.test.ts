@@ -46,7 +46,7 @@ import {
   withGrant,
 } from './support.ts';
 
-/** What a thief of pillar-api's NATS nkey can reach here, beside honest services. See docs/security.md. */
+/** What a thief of pillar-api's NATS nkey can reach here, beside honest services. See docs/security/security.md. */
 describe('a stolen nkey of pillar-api', () => {
   let kms: PreparedKms;
   let thief: Bus;

@@ -5,7 +5,7 @@ import { HOOK_EVENT_NAMES, type HookEventName } from './run/hook-events.ts';
 
 /** The folders this program brings along, each with an example that is off. */
 const SHIPPED = path.join(import.meta.dirname, '..', 'hooks.d');
-const SEE_RULES = 'For exit codes and the other rules of hooks, see `docs/hooks.md` of Colonnade.';
+const SEE_RULES = 'For exit codes and the other rules of hooks, see `docs/optional/hooks.md` of Colonnade.';
 
 /**
  * Makes the folders of events that are not there, as they are shipped and with a README. A folder that is there stays as it is, empty or not.

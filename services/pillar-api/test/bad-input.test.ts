@@ -8,7 +8,7 @@ import { type EstateReader, openSqliteReader, type PillarRecord } from '@colonna
 import { parseValue, type Value } from '@colonnade/value';
 import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
 
-/** One try of a line of the table in docs/http-api.md, in its words. */
+/** One try of a line of the table in docs/reference/http-api.md, in its words. */
 type Case = { row: string; status: number; code?: string; field?: string; send: () => Promise<ApiAnswer> };
 
 describe('bad input is refused whole, with the reason', () => {
@@ -342,8 +342,8 @@ describe('bad input is refused whole, with the reason', () => {
     }
   });
 
-  test('the table of docs/http-api.md has exactly these lines', async () => {
-    const text = await readFile(new URL('../../../docs/http-api.md', import.meta.url), 'utf8');
+  test('the table of docs/reference/http-api.md has exactly these lines', async () => {
+    const text = await readFile(new URL('../../../docs/reference/http-api.md', import.meta.url), 'utf8');
     const section = text.split('## What bad input gets')[1]?.split('\n## ')[0] ?? '';
     const lines = section.split('\n').filter((line) => /^\| .* \| \d{3} /u.test(line));
     const told = lines.map((line) => line.split(' | ').map((cell) => cell.replace(/^\| | \|$/gu, '').trim()));

@@ -14,7 +14,7 @@ import { plain, sendPlain, startWorld } from './support.ts';
 
 const run = promisify(execFile);
 
-/** As docs/keys.md says it: the store, then the state folder, while everything runs. */
+/** As docs/security/keys.md says it: the store, then the state folder, while everything runs. */
 async function backUp(world: { dir: string; storePath: string }, to: string): Promise<void> {
   await mkdir(to, { mode: 0o700 });
   using db = new DatabaseSync(world.storePath, { timeout: 30_000 });

@@ -180,7 +180,7 @@ async function finish(
   };
 }
 
-/** What an administrator makes before the first IngressTLS, as docs/tls-rotation.md says. */
+/** What an administrator makes before the first IngressTLS, as docs/optional/tls-rotation.md says. */
 async function setUp(cluster: Cluster, call: Call, plane: TestNodes, first: Material): Promise<void> {
   for (const name of ['ingress', 'dex', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', first, { type: 'kubernetes.io/tls' });

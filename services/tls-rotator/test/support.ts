@@ -31,7 +31,7 @@ const PATHS: Readonly<Record<string, (namespace: string) => string>> = {
   Deployment: (n) => `/apis/apps/v1/namespaces/${n}/deployments`,
 };
 
-/** As `kubectl apply -f` of the files that are shipped, in the order of docs/tls-rotation.md. */
+/** As `kubectl apply -f` of the files that are shipped, in the order of docs/optional/tls-rotation.md. */
 export async function applyManifests(call: Call): Promise<void> {
   for (const file of ['namespace.yaml', 'crd.yaml', 'rbac.yaml', 'deployment.yaml']) {
     for (const document of parseAllDocuments(await readFile(new URL(file, MANIFESTS), 'utf8'))) {

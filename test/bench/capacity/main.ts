@@ -1,10 +1,10 @@
-// Writes the tables of docs/capacity.md from the figures that `npm run bench` kept: node main.ts [FILE]
+// Writes the tables of docs/operate/capacity.md from the figures that `npm run bench` kept: node main.ts [FILE]
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { renderCapacity } from './tables.ts';
 
 const root = path.join(import.meta.dirname, '../../..');
-const page = path.join(root, 'docs/capacity.md');
+const page = path.join(root, 'docs/operate/capacity.md');
 
 try {
   const kept = readFileSync(process.argv[2] ?? path.join(root, '.colonnade/bench.json'), 'utf8');

@@ -8,7 +8,7 @@ import { waitFor } from '../../support/wait-for.ts';
 /** The folder of this version of Colonnade. */
 export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
 
-/** In the order of docs/upgrade.md. */
+/** In the order of docs/operate/upgrade.md. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
 /** These services have one process that works, and one that waits and is not ready. */
 const WITH_STANDBY: ReadonlySet<string> = new Set(['audit-sink', 'hook-runner']);

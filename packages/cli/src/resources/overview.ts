@@ -133,7 +133,7 @@ function nextSteps({ problems }: Answer<'GET /health'>): string[] {
   const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));
   return [
     ...[...events].map((event) => `see the runs of the hook: colonnade hooks history --event ${event}`),
-    'see docs/monitoring.md for what each check means, and docs/troubleshooting.md for remedies',
+    'see docs/operate/monitoring.md for what each check means, and docs/operate/troubleshooting.md for remedies',
   ];
 }
 

@@ -66,7 +66,7 @@ export const zTaskDetail = zTaskView.extend({
 });
 /**
  * A task that was just created. `identity` is its token, or null if its creator cannot have one made (see
- * docs/identities.md).
+ * docs/optional/identities.md).
  */
 export const zTaskCreated = zTaskDetail.extend({
   identity: zIdentityToken.nullable(),

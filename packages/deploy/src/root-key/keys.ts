@@ -47,7 +47,7 @@ export function findKeyId({ secrets, openedKeys }: Installation, name: RootKeyNa
   if (other === undefined) return id;
   throw new ColonnadeError(
     'misconfigured',
-    `the files ${secrets.path(name)}* are of two different keys: move those of the wrong key away. docs/root-key.md says how to change the key`,
+    `the files ${secrets.path(name)}* are of two different keys: move those of the wrong key away. docs/security/root-key.md says how to change the key`,
   );
 }
 

@@ -25,7 +25,7 @@ const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was
 export function checkRootKeys(site: Installation): void {
   const isProtected = site.description.root_key !== undefined;
   if (!isProtected && site.recoveryKey !== undefined)
-    throw refuse('--recovery-key needs "root_key" in the description: see docs/root-key.md');
+    throw refuse('--recovery-key needs "root_key" in the description: see docs/security/root-key.md');
   for (const name of rootKeysInUse(site)) {
     findKeyId(site, name);
     if (!isProtected) requirePlain(site, name);

@@ -109,7 +109,7 @@ export function openSnapshot(
   if (snapshot !== undefined) return snapshot;
   throw new ColonnadeError(
     'misconfigured',
-    'the state of crypto-kms does not decrypt: restore it as docs/keys.md says',
+    'the state of crypto-kms does not decrypt: restore it as docs/security/keys.md says',
   );
 }
 

@@ -180,7 +180,7 @@ function withTexts(operation: Operation, schema: Json): Json {
   return { ...schema, properties: Object.fromEntries(described) };
 }
 
-/** A body that is read as it arrives: text, whose records docs/import-export.md describes. */
+/** A body that is read as it arrives: text, whose records docs/pillars/import-export.md describes. */
 function streamOf(mediaTypes: readonly string[]): Json {
   return { requestBody: { required: true, content: textOf(mediaTypes) } };
 }

@@ -13,7 +13,7 @@ import { viewPillar } from './views.ts';
 
 /**
  * Another name or another target for a pillar, which keeps its pid and its history. A secret is sealed for its new
- * place, which takes the right to reveal it: see docs/security.md.
+ * place, which takes the right to reveal it: see docs/security/security.md.
  */
 export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
