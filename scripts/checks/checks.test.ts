@@ -118,6 +118,20 @@ describe('checkLinks', () => {
       'a.md: gone.test.ts: no such test',
     ]);
   });
+
+  it('finds missing pages and headings that a program or an alert names', async () => {
+    // Joined here, or the check would find these paths in this file.
+    const page = (name: string) => `docs/${name}`;
+    const files = {
+      [page('a.md')]: '## One\n',
+      'x.ts': `'see ${page('a.md#one')}, or ${page('b.md')}.'`,
+      'y.yaml': `runbook: ${page('a.md#two')}`,
+    };
+    assert.deepEqual(await withFiles(files, checkLinks), [
+      `x.ts: ${page('b.md')}: no such file`,
+      `y.yaml: ${page('a.md#two')}: no such heading`,
+    ]);
+  });
 });
 
 describe('checkMachinePaths', () => {

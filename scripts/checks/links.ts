@@ -1,7 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Links between Markdown files that lead nowhere, and tests they name that do not exist. */
+const SOURCE = /\.(?:tsx?|py|ya?ml|conf)$/u;
+
+/** Finds broken links in Markdown, tests that a page names but that do not exist, and missing pages that the code names. */
 export async function checkLinks(root: string, files: readonly string[]): Promise<string[]> {
   const pages = new Map<string, string>();
   for (const file of files.filter((name) => name.endsWith('.md'))) {
@@ -16,18 +18,24 @@ export async function checkLinks(root: string, files: readonly string[]): Promis
       .filter((name) => !known.has(name) && !tests.has(path.basename(name)))
       .map((name) => `${file}: ${name}: no such test`),
   );
+  const follow = (file: string, link: string, folder: string): string[] => {
+    const [to = '', heading] = link.split('#');
+    const target = to === '' ? file : path.posix.join(folder, to).replace(/\/$/u, '');
+    if (!known.has(target) && !folders.has(target)) return [`${file}: ${link}: no such file`];
+    const page = pages.get(target);
+    const isThere = heading === undefined || page === undefined || anchorsOf(page).has(heading);
+    return isThere ? [] : [`${file}: ${link}: no such heading`];
+  };
   const deadLinks = [...pages].flatMap(([file, text]) =>
     Array.from(text.matchAll(/\]\(([^)\s]+)\)/gu), ([, link = '']) => link)
       .filter((link) => !/^[a-z]+:/u.test(link))
-      .flatMap((link) => {
-        const [to = '', heading] = link.split('#');
-        const target = to === '' ? file : path.posix.join(path.posix.dirname(file), to).replace(/\/$/u, '');
-        if (!known.has(target) && !folders.has(target)) return [`${file}: ${link}: no such file`];
-        const page = pages.get(target);
-        const isThere = heading === undefined || page === undefined || anchorsOf(page).has(heading);
-        return isThere ? [] : [`${file}: ${link}: no such heading`];
-      }),
+      .flatMap((link) => follow(file, link, path.posix.dirname(file))),
   );
+  for (const file of files.filter((name) => SOURCE.test(name))) {
+    const text = await readFile(path.join(root, file), 'utf8');
+    for (const [link] of text.matchAll(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/gu))
+      deadLinks.push(...follow(file, link, '.'));
+  }
   return [...deadLinks, ...missingTests];
 }
 
