@@ -16,7 +16,11 @@ export type Host = {
   address: string;
   /** Runs a command over SSH, and returns its output. */
   sh(command: string): Promise<string>;
+  /** Starts the host, with its link up. */
   boot(): Promise<void>;
+  /** Takes the host off the network. Its processes keep running, its packets vanish, and no connection is closed. */
+  cutLink(): Promise<void>;
+  restoreLink(): Promise<void>;
   /** Kills every process at once, and erases the disk. */
   destroy(): Promise<void>;
 };
@@ -55,7 +59,10 @@ export async function startHosts(count = 3): Promise<Hosts> {
     const sh = async (command: string) =>
       (await run('ssh', [...ssh, address, command], { maxBuffer: 2 ** 26 })).stdout;
     let init: Child | undefined;
+    const cutLink = () => network.setLink(number, 'down');
+    const restoreLink = () => network.setLink(number, 'up');
     const boot = async () => {
+      await restoreLink();
       const script = [path.join(import.meta.dirname, 'host-init.sh'), root, programs, key, ...mounts];
       const args = [
         '-c',
@@ -88,7 +95,7 @@ export async function startHosts(count = 3): Promise<Hosts> {
       await run('sh', ['-c', REMOVE_CGROUP, name]);
       await rm(root, { recursive: true, force: true, maxRetries: 5 });
     };
-    return { address, sh, boot, destroy };
+    return { address, sh, boot, cutLink, restoreLink, destroy };
   };
   const all = [
     create(1),

@@ -12,6 +12,8 @@ export type Network = AsyncDisposable & {
   address(number: number): string;
   /** The name of that node's network namespace. */
   namespace(number: number): string;
+  /** Connects that node to the bridge, or disconnects it. */
+  setLink(number: number, state: 'up' | 'down'): Promise<void>;
 };
 
 /** Why there can be no nodes here, or false. */
@@ -38,6 +40,7 @@ export async function startNetwork(nodes: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
   const [bridge, base] = [`cb${tag}`, `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`];
   const namespace = (number: number) => `cn${tag}-${number}`;
+  const linkOf = (number: number) => `cv${tag}${number}`;
   const address = (number: number) => `${base}.${10 + number}`;
   const undo: (readonly string[])[] = [];
   const ip = async (...args: string[]) => void (await run('ip', args));
@@ -50,7 +53,7 @@ export async function startNetwork(nodes: number): Promise<Network> {
     await ip('addr', 'add', `${base}.1/24`, 'dev', bridge);
     await ip('link', 'set', bridge, 'up');
     for (let number = 1; number <= nodes; number += 1) {
-      const [name, link] = [namespace(number), `cv${tag}${number}`];
+      const [name, link] = [namespace(number), linkOf(number)];
       await ip('netns', 'add', name);
       undo.push(['netns', 'del', name]);
       await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
@@ -62,5 +65,6 @@ export async function startNetwork(nodes: number): Promise<Network> {
     await dispose();
     throw error;
   }
-  return { gateway: `${base}.1`, address, namespace, [Symbol.asyncDispose]: dispose };
+  const setLink: Network['setLink'] = (number, state) => ip('link', 'set', linkOf(number), state);
+  return { gateway: `${base}.1`, address, namespace, setLink, [Symbol.asyncDispose]: dispose };
 }
