@@ -59,7 +59,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
       ']);',
     ]);
   },
-  async 'services/pillar-api/src/resources/index.generated.ts'(folder) {
+  async 'services/pillar-api/src/routes/index.generated.ts'(folder) {
     const { imports, names } = await findExports(folder, sourcesIn(folder), (name) =>
       name.endsWith('Routes'),
     );

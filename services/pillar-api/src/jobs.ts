@@ -4,6 +4,7 @@ import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { untilAborted } from '@colonnade/service-kit';
 import { type Job, type JobTable, runTogether, startJob, startJobs } from '@colonnade/service-kit/jobs';
+import { closeExpired } from './approvals/draft.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
 import type { Changes } from './estate/changes/changes.ts';
@@ -14,7 +15,6 @@ import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
-import { closeExpired } from './proposals/draft.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
 import {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { secretFields, zImportReport, zProblem } from '@colonnade/contracts';
 import { z } from 'zod';
-import { allRoutes } from '../src/resources/index.generated.ts';
+import { allRoutes } from '../src/routes/index.generated.ts';
 
 /**
  * Fields of bodies that hold whatever somebody puts there, and are recorded at Request and RequestResponse: none of them is where a

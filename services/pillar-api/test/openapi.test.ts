@@ -17,7 +17,7 @@ import { z } from 'zod';
 import type { TestStack } from '../../../test/support/stack.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { buildOpenApi } from '../src/openapi/build.ts';
-import { allRoutes } from '../src/resources/index.generated.ts';
+import { allRoutes } from '../src/routes/index.generated.ts';
 import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { exampleSteps, type Step } from './examples.ts';
 import { plain, sendPlain } from './support.ts';

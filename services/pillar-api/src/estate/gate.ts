@@ -2,7 +2,7 @@ import type { Changed } from '@colonnade/audit';
 import type { ProposalView } from '@colonnade/contracts';
 import type { Clearance, Mutation, OutboxDraft, Proposed, RepositoryRecord } from '@colonnade/estate-store';
 
-// What writes know of protections. proposals/gate.ts decides.
+// What writes know of protections. approvals/gate.ts decides.
 
 /** The mutations and events of one change. */
 export type Write = { mutations: readonly Mutation[]; events: readonly OutboxDraft[] };

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
 import type { ApiTokenRecord, Clock, Mutation } from '@colonnade/estate-store';
 import { checkNewToken, longestTokenLifeS, readerRights, revealScopes } from '@colonnade/identity';
+import { makersOf } from '../approvals/people.ts';
 import {
   ended,
   grantKeyHex,
@@ -20,7 +21,6 @@ import { implement, type Route } from '../http/route.ts';
 import { isRetired } from '../identity/retired-token.ts';
 import { endSignIns } from '../identity/sign-ins.ts';
 import type { Kms } from '../kms/kms.ts';
-import { makersOf } from '../proposals/people.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 

@@ -1,12 +1,12 @@
 import { ColonnadeError, quantity, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { refuseOverlap } from '../git/ownership.ts';
+import { requireReading } from '../git/rights.ts';
 import { etagOf } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { refuseOverlap } from '../review/ownership.ts';
-import { requireReading } from '../review/rights.ts';
 import type { Parts } from './parts.ts';
 
 /** The services that open the store. */

@@ -11,16 +11,16 @@ import {
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { annotate } from '../estate/reasons.ts';
+import { applyFiles } from '../git/apply.ts';
+import { type PlanParts, planFiles } from '../git/plan.ts';
+import { addPresentMisfits } from '../git/present-misfits.ts';
+import { pullFiles } from '../git/pull.ts';
+import { openFiles } from '../git/read-files.ts';
+import { asApplier, asPlanner, requireReading } from '../git/rights.ts';
+import { createTurns } from '../git/turns.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
 import { settleAll } from '../minions/membership/settle.ts';
-import { applyFiles } from '../review/apply.ts';
-import { type PlanParts, planFiles } from '../review/plan.ts';
-import { addPresentMisfits } from '../review/present-misfits.ts';
-import { pullFiles } from '../review/pull.ts';
-import { openFiles } from '../review/read-files.ts';
-import { asApplier, asPlanner, requireReading } from '../review/rights.ts';
-import { createTurns } from '../review/turns.ts';
 import type { Parts } from './parts.ts';
 
 type Body = { stream: Readable; left: AbortSignal } | undefined;

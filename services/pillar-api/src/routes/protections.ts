@@ -1,13 +1,13 @@
 import { ColonnadeError, type zProtectionView } from '@colonnade/contracts';
 import type { ProtectionDraft, ProtectionRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { notesOnProtection } from '../approvals/notes.ts';
 import { isLive } from '../auth/api-token.ts';
 import { estateEvent } from '../estate/estate-events.ts';
 import { checkPut, etagOf } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
-import { notesOnProtection } from '../proposals/notes.ts';
 import type { Parts } from './parts.ts';
 
 /** Protections: what some minions get changes only with approvals. */

@@ -9,7 +9,7 @@ import { type EstateStore, HeldError, type Pass, type ProtectionRecord } from '@
 import { type Asked, presentAsked } from '../estate/asked.ts';
 import { type Attempt, type Gate, type Keep, Waiting } from '../estate/gate.ts';
 import { annotate } from '../estate/reasons.ts';
-import { isTrustedToApply } from '../review/rights.ts';
+import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';
 import { draftProposal, propose } from './draft.ts';
 import { nameOf, nameUnder, type Person, personOf } from './people.ts';

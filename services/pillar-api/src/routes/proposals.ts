@@ -1,15 +1,10 @@
 import { AUDIT_DIGEST, AUDIT_PROPOSAL, ColonnadeError, type ProposalPlan } from '@colonnade/contracts';
-import type { Principal } from '../auth/authenticate.ts';
-import { whileRaced } from '../estate/estate.ts';
-import { annotate, presentReason } from '../estate/reasons.ts';
-import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
-import { type InputOf, implement, type Route } from '../http/route.ts';
-import { applyProposal, isMet } from '../proposals/apply.ts';
-import { describeChanges } from '../proposals/describe.ts';
-import { annotateHeld } from '../proposals/gate.ts';
-import { notesOnProposal } from '../proposals/notes.ts';
-import { nameOf, nameUnder, personOf } from '../proposals/people.ts';
-import { notOpen, type Planned, planProposal } from '../proposals/plan.ts';
+import { applyProposal, isMet } from '../approvals/apply.ts';
+import { describeChanges } from '../approvals/describe.ts';
+import { annotateHeld } from '../approvals/gate.ts';
+import { notesOnProposal } from '../approvals/notes.ts';
+import { nameOf, nameUnder, personOf } from '../approvals/people.ts';
+import { notOpen, type Planned, planProposal } from '../approvals/plan.ts';
 import {
   endProposal,
   isWaiting,
@@ -17,7 +12,7 @@ import {
   putProposal,
   readProposal,
   viewProposal,
-} from '../proposals/proposal.ts';
+} from '../approvals/proposal.ts';
 import {
   isAuthor,
   type Reviewer,
@@ -26,8 +21,13 @@ import {
   refuseApply,
   refuseApproval,
   refuseClose,
-} from '../proposals/rights.ts';
-import { createTurns } from '../review/turns.ts';
+} from '../approvals/rights.ts';
+import type { Principal } from '../auth/authenticate.ts';
+import { whileRaced } from '../estate/estate.ts';
+import { annotate, presentReason } from '../estate/reasons.ts';
+import { createTurns } from '../git/turns.ts';
+import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
+import { type InputOf, implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;

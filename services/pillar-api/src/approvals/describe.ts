@@ -4,9 +4,9 @@ import { canonicalText, fromPlain, type Value } from '@colonnade/value';
 import { outlineOf, writeReference } from '@colonnade/value/outline';
 import { collectionAfter, pidOf, pillarAfter } from '../effects/mutated.ts';
 import { schemaForm } from '../estate/schema-form.ts';
+import { type Compared, changeRows } from '../git/change-rows.ts';
+import { collectionForm, pillarForm } from '../git/file-form.ts';
 import { keyOf, type MinionKey } from '../minions/reach.ts';
-import { type Compared, changeRows } from '../review/change-rows.ts';
-import { collectionForm, pillarForm } from '../review/file-form.ts';
 
 type Store = Pick<
   EstateStore,

@@ -8,7 +8,7 @@ import { runForced } from '../estate/force.ts';
 import type { Content, Write } from '../estate/gate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { findScopesOfAuthority } from '../generated/rotate-authority.ts';
-import { digestOf } from '../review/report.ts';
+import { digestOf } from '../git/report.ts';
 import { findHeld } from './gate.ts';
 import { withMemberships } from './memberships.ts';
 import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './people.ts';
