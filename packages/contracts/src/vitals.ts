@@ -24,6 +24,13 @@ export const zVitals = z.object({
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
   /** Only hook-runner sends this. It counts the events whose hooks failed: those it still retries, and those it gave up. */
   failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
+  /**
+   * Only hook-runner sends this, since 0.4.0; an earlier one answers only while it leads. `can_lead` is false for a standby
+   * that could not take over now. `hooks_digest` covers the names and contents of its enabled hooks.
+   */
+  hook_runner: z
+    .object({ role: z.enum(['leader', 'standby']), can_lead: z.boolean(), hooks_digest: z.string() })
+    .optional(),
   /** Only a merger sends this. It says why the merger cannot answer on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
 });
@@ -31,5 +38,8 @@ export type Vitals = z.infer<typeof zVitals>;
 
 /** The part of the vitals that a service hands to the bus. */
 export type OwnVitals = Partial<
-  Pick<Vitals, 'disks' | 'certificates' | 'master_tokens' | 'served' | 'failed_events' | 'salt_box_fault'>
+  Pick<
+    Vitals,
+    'disks' | 'certificates' | 'master_tokens' | 'served' | 'failed_events' | 'hook_runner' | 'salt_box_fault'
+  >
 >;

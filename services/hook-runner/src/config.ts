@@ -1,4 +1,5 @@
 import { auditPolicySettings } from '@colonnade/audit';
+import { ColonnadeError } from '@colonnade/contracts';
 import {
   busSettings,
   byteCount,
@@ -7,6 +8,7 @@ import {
   listOf,
   logSettings,
   milliseconds,
+  oneOf,
   opsSettings,
   optionalSetting,
   plainText,
@@ -79,6 +81,9 @@ export const hookRunnerSettings = {
     help: 'Copy the history to the stream `HOOK_HISTORY`, and fill a new state folder from it. `colonnade deploy` creates that stream',
     default: 'false',
   }),
+  failover: optionalSetting('HOOKS_FAILOVER', oneOf(['first', 'standby']), {
+    help: 'For runners on several hosts: `first` on one, `standby` on the others. Needs `HOOKS_HISTORY_COPY`. `colonnade deploy` sets it',
+  }),
   ...auditPolicySettings,
   ...busSettings('hook-runner'),
   ...opsSettings(8086),
@@ -92,5 +97,10 @@ export type HookRunnerConfig = ConfigOf<typeof hookRunnerSettings>;
 
 /** @throws ColonnadeError `misconfigured` naming every fault */
 export function readHookRunnerConfig(env: Readonly<Record<string, string | undefined>>): HookRunnerConfig {
-  return readConfig(hookRunnerSettings, env);
+  const config = readConfig(hookRunnerSettings, env);
+  if (config.failover === undefined || config.historyCopy) return config;
+  throw new ColonnadeError(
+    'misconfigured',
+    'HOOKS_FAILOVER needs HOOKS_HISTORY_COPY=true, because a standby takes over from that copy',
+  );
 }

@@ -60,6 +60,7 @@ export async function createHookRunner(
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
   const lead = async (store: RunStore, lost: AbortSignal) => {
+    if (config.failover === 'standby') return await untilAborted(stop.taking);
     if (config.historyCopy) await restoreHistory(bus, store, telemetry);
     await runHooksOf(config, bus, { store, auditor, telemetry, env }, stopWith(stop, lost));
   };

@@ -21,6 +21,7 @@ for (const [name, changes, message] of [
   ['nothing at once', { HOOKS_CONCURRENCY: '0' }, /HOOKS_CONCURRENCY/u],
   ['a history shorter than the stream', { HOOKS_HISTORY_DAYS: '7' }, /HOOKS_HISTORY_DAYS/u],
   ['output without bound', { HOOKS_OUTPUT_BYTES: '1048577' }, /HOOKS_OUTPUT_BYTES/u],
+  ['a standby without the copy', { HOOKS_FAILOVER: 'standby' }, /needs HOOKS_HISTORY_COPY=true/u],
 ] as const) {
   test(`${name} is refused`, () => {
     assert.throws(
