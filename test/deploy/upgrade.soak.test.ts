@@ -1,16 +1,16 @@
-// An installation of the last release, in the hands of this one. Each test goes on from the one before.
+// An installation of release 0.2, in the hands of this one. Each test goes on from the one before.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { installRelease, RELEASES } from '../upgrade/release.ts';
 import type { Host } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 
-describe('four hosts that the last release installed', {
+describe('four hosts that release 0.2 installed', {
   skip: await skipWithoutSite(),
   timeout: 5_400_000,
 }, () => {
@@ -23,7 +23,7 @@ describe('four hosts that the last release installed', {
     site = await startSite(4);
     ({ operator } = site);
     [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
-    const release = await installRelease(LAST_RELEASE);
+    const release = await installRelease(RELEASES['0.2']);
     await describeAs({ release: 'last.tar.gz' });
     await operator.run(`last() { '${process.execPath}' '${release}/.colonnade/cli/colonnade.cjs' "$@"; }
 export COLONNADE_CACHE='${release}/..' HOME='${process.env.HOME}'

@@ -9,7 +9,7 @@ import { copyLibrary } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
 import { stackForTests } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { installRelease, RELEASES } from '../upgrade/release.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
@@ -30,7 +30,7 @@ test('exported trees are right for new minions, and fit what the last release ex
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
   }
   await copyLibrary(folder.path);
-  const release = await installRelease(LAST_RELEASE);
+  const release = await installRelease(RELEASES['0.2']);
   const python = await ensureVenv(
     'salt-3008',
     await readRequirements(path.join(here, 'requirements-3008.txt')),

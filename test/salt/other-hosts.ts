@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { CHECKOUT } from '../faults/cluster/replicas.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
-import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+import { installRelease, RELEASES } from '../upgrade/release.ts';
 import { MINION, type Scene, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };
@@ -28,9 +28,9 @@ export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
     assert.equal(pillar.db_password, SECRET, String(pillar._errors));
 }
 
-/** The mergers have a key. The module of the last release works as before, and never ignores `bridge_key`. */
+/** The mergers have a key. The module of release 0.2 works as before, and never ignores `bridge_key`. */
 export async function checkOldModule(scene: Scene): Promise<void> {
-  const release = await installRelease(LAST_RELEASE);
+  const release = await installRelease(RELEASES['0.2']);
   const plain = await compileOn(scene, { id: 'old', release, isSealed: false });
   assert.equal(plain.db_password, SECRET, String(plain._errors));
   const sealed = await compileOn(scene, { id: 'old', release, isSealed: true });

@@ -4,8 +4,8 @@ import { installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers
 import { CHECKOUT } from '../faults/cluster/replicas.ts';
 
 /** The commits of the releases from which an upgrade must work. */
-export const LAST_RELEASE = 'daa8fcdb';
-export const OLDEST_RELEASE = '6d49384';
+export const RELEASES = { '0.1': '6d49384', '0.2': 'daa8fcdb', '0.3': 'f66832f7' } as const;
+export const LAST_RELEASE = RELEASES['0.3'];
 
 /**
  * Installs a release from this repository's history into the tools cache, once.

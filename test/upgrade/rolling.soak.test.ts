@@ -1,6 +1,8 @@
-import { LAST_RELEASE, OLDEST_RELEASE } from './release.ts';
+import { LAST_RELEASE, RELEASES } from './release.ts';
 import { testRollingUpgrade } from './rolling.ts';
 
 testRollingUpgrade(LAST_RELEASE, 'mongo');
-testRollingUpgrade(OLDEST_RELEASE, 'sqlite');
-testRollingUpgrade(OLDEST_RELEASE, 'mongo');
+for (const version of ['0.2', '0.1'] as const) {
+  testRollingUpgrade(RELEASES[version], 'sqlite');
+  testRollingUpgrade(RELEASES[version], 'mongo');
+}

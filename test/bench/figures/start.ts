@@ -7,18 +7,18 @@ import { writeRelease } from '../../../packages/deploy/src/release-files.ts';
 import { ensureBundle } from '../../../scripts/bootstrap/bundle.mjs';
 import { startAsUser } from '../../newcomer/start-as-user.ts';
 import { tempDir } from '../../support/temp.ts';
-import { installRelease, LAST_RELEASE } from '../../upgrade/release.ts';
+import { installRelease, RELEASES } from '../../upgrade/release.ts';
 import { against, type Figure } from '../figure.ts';
 import { interleave } from '../measure.ts';
 
 const IDLE_MS = 10_000;
 const COMMANDS = 10;
-const EARLIER = `\`npm start\` of commit ${LAST_RELEASE}`;
+const EARLIER = `\`npm start\` of commit ${RELEASES['0.2']}`;
 
 /** The installed package: its start, its idle services, and one command. */
 export const start: Figure = {
   name: 'start',
-  about: 'a warm start and idle memory beside the last release, and one command beside bare Node.js',
+  about: 'a warm start and idle memory beside release 0.2, and one command beside bare Node.js',
   async measure({ repeats }) {
     // Both sides compile as they do for a user.
     delete process.env.NODE_COMPILE_CACHE;
@@ -27,7 +27,7 @@ export const start: Figure = {
     await ensureBundle();
     writeRelease(path.join(ours.path, 'package'));
     const program = path.join(ours.path, 'package', 'scripts', 'colonnade.mjs');
-    const earlierProgram = path.join(await installRelease(LAST_RELEASE), 'scripts', 'run.mjs');
+    const earlierProgram = path.join(await installRelease(RELEASES['0.2']), 'scripts', 'run.mjs');
     const starts = await interleave(repeats, {
       ours: () => measureStart(program, ours.path),
       earlier: () => measureStart(earlierProgram, earlier.path),

@@ -6,12 +6,12 @@ import { copyStore, openMongoStore, openSqliteStore } from '@colonnade/estate-st
 import { assertProblem, plain, sendPlain, startWorld } from '../../services/pillar-api/test/support.ts';
 import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
 import { tempDir } from '../support/temp.ts';
-import { installRelease, LAST_RELEASE } from './release.ts';
+import { installRelease, RELEASES } from './release.ts';
 
-const release = await installRelease(LAST_RELEASE);
+const release = await installRelease(RELEASES['0.2']);
 const earlier = await import(path.join(release, 'packages/estate-store/src/index.ts'));
 
-test('the last release refuses an estate with reviews, and its copy, until they are disabled', async () => {
+test('release 0.2 refuses an estate with reviews, and its copy, until they are disabled', async () => {
   await using dir = await tempDir('reviews');
   const [file, copy] = [path.join(dir.path, 'estate.sqlite'), path.join(dir.path, 'copy.sqlite')];
   await using store = await openSqliteStore({ path: file });
@@ -30,7 +30,7 @@ test('the last release refuses an estate with reviews, and its copy, until they 
 });
 
 for (const kind of ['SQLite', 'MongoDB'] as const) {
-  test(`the last release's pillar-api blocks reviews, and writes nothing once they are enabled, on ${kind}`, {
+  test(`release 0.2's pillar-api blocks reviews, and writes nothing once they are enabled, on ${kind}`, {
     skip: kind === 'MongoDB' && (await skipWithoutMongo()),
     timeout: 300_000,
   }, async () => {

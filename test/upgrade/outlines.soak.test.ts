@@ -13,11 +13,11 @@ import {
 } from '@colonnade/contracts';
 import { fixedKeys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
-import { installRelease, LAST_RELEASE } from './release.ts';
+import { installRelease, RELEASES } from './release.ts';
 
 // The release's own code meets a stored outline. Our keyring answers for crypto-kms.
 
-const release = await installRelease(LAST_RELEASE);
+const release = await installRelease(RELEASES['0.2']);
 const load = (file: string) => import(path.join(release, 'services', file));
 
 const keys = fixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
@@ -40,7 +40,7 @@ function answerEach<T>(answer: (item: T) => unknown) {
 
 const open = answerEach(({ enc }: { enc: Value }) => openValue(keys, aad, enc));
 
-test("the last release's merger refuses an outline, and delivers no part of it", async () => {
+test("release 0.2's merger refuses an outline, and delivers no part of it", async () => {
   const { openSecrets } = await load('pillar-merger/src/open-secrets.ts');
   const who = { token: 't', master: 'm1', minionId: 'web-1' };
   const merge = (value: Value) =>
@@ -49,7 +49,7 @@ test("the last release's merger refuses an outline, and delivers no part of it",
   await assert.rejects(merge(outline), { code: 'kms_refused' });
 });
 
-test("the last release's rewrap leaves an outline as it is, and reports it", async () => {
+test("release 0.2's rewrap leaves an outline as it is, and reports it", async () => {
   const { rewrapRows } = await load('pillar-api/src/secrets/rewrap/step.ts');
   const rewrap = answerEach(
     ({ context: _, ...wrapping }: Parameters<typeof rewrapDek>[2] & { context: unknown }) =>

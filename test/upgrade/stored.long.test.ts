@@ -1,0 +1,99 @@
+// One data folder passes from the last release to this checkout and back. Each test continues from the one before.
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { startAsUser } from '../newcomer/start-as-user.ts';
+import { cliProgram } from '../support/bundles.ts';
+import { skipWithout } from '../support/servers.ts';
+import { tempDir } from '../support/temp.ts';
+import { installRelease, LAST_RELEASE } from './release.ts';
+
+const released = path.join(await installRelease(LAST_RELEASE), 'lib/colonnade.cjs');
+
+/** Shell functions: `old` is the released CLI, and `as_lead` runs a command with the approver's token. */
+const PRELUDE = `old() { '${process.execPath}' '${released}' "$@"; }
+as_lead() { (export COLONNADE_TOKEN_FILE=lead/token; "$@"); }
+commit() { git add estate; git -c user.name=test -c user.email=test@example.com commit --quiet --message "$1"; }`;
+
+const FILL = `old master create east >/dev/null
+old collection create web; old collection create prod
+old minion set east web-1.example --collection web
+old minion set east db-1.example --collection prod
+old ca create internal --names '*.svc.example'
+cat > app.yaml <<'END'
+workers: 16
+connections: !ref app:workers
+password: !secret correct horse
+admin: !generate {type: password}
+tls: !generate {type: certificate, ca: internal, names: [app.svc.example]}
+END
+old pillar create app --collection web --value-file app.yaml
+old pillar create db --collection prod --as yaml --value '{port: 5432}'
+old token create lead --role viewer --save lead
+old review enable
+echo '{type: object, properties: {workers: {type: integer}}}' > schema.yaml
+old schema set app --collection web --schema schema.yaml
+old repository create main --collection web
+git init --quiet .; old pull estate --repository main; commit 'Pull the estate'; old apply estate
+old protection set prod --collection prod --approver lead
+old pillar set db --collection prod --field port --value 5433 --propose --reason 'Move the port' || [ $? = 9 ]
+old proposal list --json | jq -r '.items[0].id' > proposal
+as_lead old proposal approve "$(cat proposal)" --yes`;
+
+/** Reads every kind of stored record, secrets included. */
+const readAll = (cli: string) => `for field in password admin tls; do
+  ${cli} pillar reveal app --collection web --field $field
+done
+${cli} ca list --json | jq -c '.items[] | [.name, .bundle]'
+${cli} schema list --json | jq -c '.items[].schema'
+${cli} protection list --json | jq -c '.items[] | [.name, .approvers]'`;
+
+describe(`a data folder of ${LAST_RELEASE}`, {
+  skip: await skipWithout('nats', 'redis'),
+  timeout: 900_000,
+}, () => {
+  let dir: Awaited<ReturnType<typeof tempDir>>;
+  let stored: string;
+
+  async function start(program: string) {
+    const started = await startAsUser(program, dir.path, ['--empty']);
+    return { ...started, shell: (lines: string) => started.shell(`${PRELUDE}\n${lines}`) };
+  }
+
+  before(async () => {
+    dir = await tempDir('stored');
+    await using earlier = await start(released);
+    await earlier.shell(FILL);
+    stored = await earlier.shell(readAll('old'));
+    assert.match(stored, /correct horse.*BEGIN CERTIFICATE.*integer.*lead/su);
+  });
+  after(() => dir?.[Symbol.asyncDispose]());
+
+  test('opens whole in this version, and the released CLI still works with it', async () => {
+    await using current = await start(cliProgram());
+    assert.equal(await current.shell(readAll('colonnade')), stored);
+    await current.shell('colonnade plan estate --check; old health --json');
+
+    await current.shell('old proposal apply "$(cat proposal)"');
+    assert.match(await current.shell('old pillar get db --collection prod'), /5433/u);
+    const held = await current.shell(
+      'old pillar set db --collection prod --field port --value 5434 2>&1 || echo "exit $?"',
+    );
+    assert.match(held, /--propose.*exit 5/su);
+    await current.shell(`old pillar set db --collection prod --field port --value 5434 --propose --reason Again || [ $? = 9 ]
+old proposal list --json | jq -r '.items[] | select(.state == "open") | .id' > proposal`);
+
+    const planned = await current.shell(`sed -i 's/workers: 16/workers: 32/' estate/collections/web.yaml
+commit 'Add workers'; old plan estate; old apply estate`);
+    assert.match(planned, /app:connections +16 -> 32/u);
+  });
+
+  test('opens in the release again, with what this version wrote', async () => {
+    await using earlier = await start(released);
+    assert.equal(await earlier.shell(readAll('old')), stored);
+    await earlier.shell(
+      'old plan estate --check; as_lead old proposal approve "$(cat proposal)" --apply --yes',
+    );
+    assert.match(await earlier.shell('old pillar get db --collection prod'), /5434/u);
+  });
+});
