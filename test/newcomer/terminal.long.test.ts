@@ -19,6 +19,13 @@ async function linesOfReadme(): Promise<string> {
   return block.replaceAll('npx . ', `${command} `);
 }
 
+test('the plan in the README is the one that the tutorial runs', async () => {
+  const read = (file: string) => readFile(path.join(checkout, file), 'utf8');
+  const [, plan] = /^```console\n(.+?)^```$/msu.exec(await read('README.md')) ?? [];
+  assert.ok(plan !== undefined, 'the README shows a plan');
+  assert.ok((await read('docs/start/tutorial.md')).includes(plan), 'copy the plan from the tutorial');
+});
+
 test('what the README says of a terminal runs as written, beside npm start', {
   timeout: 300_000,
 }, async () => {
