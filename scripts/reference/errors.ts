@@ -1,9 +1,21 @@
 import { exitCodeOf } from '../../packages/cli/src/errors.ts';
+import { ERROR_REASONS } from '../../packages/contracts/src/error-reasons.ts';
 import { ColonnadeError, ERROR_CODES } from '../../packages/contracts/src/errors.ts';
 import { PROBLEMS } from '../../services/pillar-api/src/http/problem.ts';
 import { code, commentsOf, page, table } from './markdown.ts';
 
 const source = new URL('../../packages/contracts/src/errors.ts', import.meta.url);
+const reasonsSource = new URL('error-reasons.ts', source);
+
+function reasonsTable(): string {
+  const meanings = commentsOf(reasonsSource, Object.keys(ERROR_REASONS));
+  const rows = Object.entries(ERROR_REASONS).map(([name, fields]) => [
+    code(name),
+    meanings.get(name) ?? '',
+    Object.keys(fields).map(code).join(', '),
+  ]);
+  return table(['reason', 'meaning', 'fields of `details`'], rows);
+}
 
 export function errorsPage(): string {
   const meanings = commentsOf(source, ERROR_CODES);
@@ -22,5 +34,10 @@ export function errorsPage(): string {
     'Every part of Colonnade uses these codes. HTTP has them in `code` of the problem document (`application/problem+json`), NATS in the header `Nats-Service-Error`. A Salt master shows them as `COLONNADE_…` ([remedies](../operate/troubleshooting.md#salt-shows-colonnade_)).',
     'An answer with “try again” may succeed later without a change. Wait for `Retry-After` where the answer has it.',
     table(['code', 'meaning', 'HTTP', 'try again', 'exit code of `colonnade`'], rows),
+    '## Reasons',
+    'One code can have several causes, so a problem document may also have a `reason`, and `details` that belong to that reason. Both are stable. Use them instead of matching the text in `detail`, which is written for people and may be reworded. With `--json`, the CLI prints the problem document on standard error.',
+    'Later releases add reasons and fields, and releases before 0.4.0 send neither. If the reason is absent or unknown to you, fall back on the code.',
+    reasonsTable(),
+    '`protections` is a list of strings, and every other field is a string. `summary` is the message without its advice about flags or requests, for clients that offer neither.',
   );
 }

@@ -10,6 +10,7 @@ import {
   kmsMac,
   LIMITS,
   mergerExplain,
+  missing,
   startCall,
 } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
@@ -37,7 +38,7 @@ describe('a service on the bus', () => {
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test', maxInFlight: 20 }, [
       route(kmsMac, async ({ sha256_hex }) => {
         handled += 1;
-        if (sha256_hex.startsWith('ee')) throw new ColonnadeError('forbidden', 'not for you');
+        if (sha256_hex.startsWith('ee')) throw new ColonnadeError('forbidden', 'not for you', missing('é\n'));
         if (sha256_hex.startsWith('ff')) throw new Error('plaintext-of-a-secret');
         if (sha256_hex.startsWith('bb')) frozenMs += 300;
         if (sha256_hex.startsWith('dd')) await mayAnswer.promise;
@@ -78,10 +79,12 @@ describe('a service on the bus', () => {
     await assert.rejects(Promise.race([ask(), later().then(later)]), /no service answers/u);
   });
 
-  test('an error keeps its code; an unexpected one says nothing of its cause', async () => {
+  test('an error keeps its code and reason; an unexpected one says nothing of its cause', async () => {
     await assert.rejects(api.request(kmsMac, { sha256_hex: `ee${HEX.slice(2)}` }, startCall(AMPLE_MS)), {
       code: 'forbidden',
       message: 'not for you',
+      reason: 'missing',
+      details: { kind: 'é\n' },
     });
     await assert.rejects(
       api.request(kmsMac, { sha256_hex: `ff${HEX.slice(2)}` }, startCall(AMPLE_MS)),

@@ -4,7 +4,6 @@ import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { markerOf, withState } from '@colonnade/value/outline';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
-import { withoutForce } from '../../packages/console/app/lib/refusals.ts';
 import { describeDeed } from '../../packages/console/app/screens/activity/deeds.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
 
@@ -67,16 +66,6 @@ test('a reference whose target changes is told by its path', () => {
     fields: [{ path: '', value, is_secret: false, from: [] }],
   });
   assert.equal(showChange(whole(16n), whole(2n)), '16 → 2');
-});
-
-test('a refusal suggests no flag of the command', () => {
-  for (const [kept = '', advice] of [
-    ['Nothing was written. Mend these first', ', or write anyway with --force (?force=true)'],
-    ['Nothing was written', '. To write anyway, add --force (?force=true)'],
-    ['change fewer pillars at once', '. --force skips the check of references, but not that of schemas'],
-    ['there is no pillar --force', ''],
-  ])
-    assert.equal(withoutForce(kept + advice), kept);
 });
 
 function tell(request: string, more: Partial<Parameters<typeof describeDeed>[0]> = {}): string {

@@ -1,4 +1,11 @@
-export { type ApiAnswer, type ApiClient, type ApiClientOptions, createApiClient } from './api-client.ts';
+export {
+  type ApiAnswer,
+  type ApiClient,
+  type ApiClientOptions,
+  createApiClient,
+  NoAnswer,
+  RefusedRequest,
+} from './api-client.ts';
 export type { Answer, Body, Item, OperationOf, Params, Query, Request } from './operations.ts';
 export { ETAG_PATHS, FORCEABLE, REVIEWABLE } from './traits.generated.ts';
 export { type Api, createApi, ProposalWaits, type ReviewWay } from './typed-client.ts';

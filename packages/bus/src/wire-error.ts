@@ -5,13 +5,18 @@ import {
   type ErrorCode,
   encode,
   isErrorCode,
+  type Reasoned,
+  readReason,
+  reasonOf,
   zWireError,
 } from '@colonnade/contracts';
-import { errors, type MsgHdrs } from '@nats-io/transport-node';
+import { headers as createHeaders, errors, type MsgHdrs } from '@nats-io/transport-node';
 
 /** The micro protocol's headers: a number, and the stable code as text. */
 const HEADER_CODE = 'Nats-Service-Error-Code';
 const HEADER_ERROR = 'Nats-Service-Error';
+/** The reason and details, as percent-encoded JSON. Releases before 0.4.0 reject extra fields in the body. */
+const HEADER_REASON = 'Colonnade-Error-Reason';
 
 const CLIENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
   'bad_request',
@@ -40,13 +45,24 @@ export function errorBody(error: ColonnadeError): Uint8Array {
   return encode(zWireError, { code: error.code, message: clipText(error.message, 2048) });
 }
 
+export function errorHeaders(error: ColonnadeError): MsgHdrs {
+  const headers = createHeaders();
+  if (error.reason) headers.set(HEADER_REASON, encodeURIComponent(JSON.stringify(reasonOf(error))));
+  return headers;
+}
+
+function readReasonHeader(headers: MsgHdrs | undefined): Reasoned | undefined {
+  const text = headers?.get(HEADER_REASON);
+  return text ? readReason(JSON.parse(decodeURIComponent(text))) : undefined;
+}
+
 /** The error a server answered with, or undefined when the answer is none. */
 export function readWireError(headers: MsgHdrs | undefined, data: Uint8Array): ColonnadeError | undefined {
   const text = headers?.get(HEADER_ERROR);
   if (!text && !headers?.get(HEADER_CODE)) return undefined;
   try {
     const body = decode(zWireError, data);
-    return new ColonnadeError(body.code as ErrorCode, body.message);
+    return new ColonnadeError(body.code as ErrorCode, body.message, readReasonHeader(headers));
   } catch {
     return new ColonnadeError(
       text !== undefined && isErrorCode(text) ? text : 'internal',

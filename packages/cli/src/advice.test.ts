@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inferReason } from '@colonnade/api-client/legacy-reasons';
 import { ColonnadeError, ERROR_CODES, type ErrorCode } from '@colonnade/contracts';
 import { adviceFor } from './advice.ts';
 import { loadCommands } from './commands.ts';
@@ -8,8 +9,13 @@ import { refusal, usageError } from './errors.ts';
 const COMMANDS = await loadCommands();
 
 const hasCommand = (words: string) => COMMANDS.some(({ path }) => path.join(' ') === words);
+/** Only the reason reaches the advice, never the message that it was inferred from. */
 const ofApi = (command: string, code: ErrorCode, message = '') =>
-  adviceFor(new ColonnadeError(code, message), { command, isOfApi: true, hasCommand });
+  adviceFor(new ColonnadeError(code, 'reworded', inferReason(message)), {
+    command,
+    isOfApi: true,
+    hasCommand,
+  });
 
 test('advice fits its error, or is left out', () => {
   assert.equal(ofApi('generation run', 'conflict'), undefined);

@@ -1,4 +1,5 @@
-import type { ColonnadeError, ErrorCode } from '@colonnade/contracts';
+import { NoAnswer, RefusedRequest } from '@colonnade/api-client';
+import { type ColonnadeError, detailsOf, type ErrorCode, type ErrorReason } from '@colonnade/contracts';
 import { Refusal } from './errors.ts';
 
 /** Where an error happened. */
@@ -20,8 +21,10 @@ const ofApi =
   (_, { isOfApi }) =>
     isOfApi ? advice : otherwise;
 const help = ({ command }: Circumstances) => `see ${`colonnade ${command}`.trim()} --help`;
-const seeList: Advice = ({ message }, { hasCommand }) => {
-  const [, kind] = /\bno such (?:parent )?(\w+)/u.exec(message) ?? [];
+const isOfSignIn = (error: ColonnadeError) =>
+  error instanceof RefusedRequest && error.path.startsWith('/sign-in');
+const seeList: Advice = (error, { hasCommand }) => {
+  const kind = detailsOf(error, 'missing')?.kind;
   return hasCommand(`${kind} list`) ? `see which there are: colonnade ${kind} list` : undefined;
 };
 const SEE_LOG = 'the log of the service has the details, under the id of the request';
@@ -38,17 +41,15 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   method_not_allowed:
     'check that the address is that of pillar-api, and that it is not older than this command',
   unsupported_media_type: undefined,
-  unauthorized: ({ message }, { isOfApi }) =>
-    isOfApi && !message.includes(' /sign-in')
+  unauthorized: (error, { isOfApi }) =>
+    isOfApi && !isOfSignIn(error)
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
-  forbidden({ message }, { isOfApi, command }) {
+  forbidden(error, { isOfApi, command }) {
     // No role makes an approver.
     if (command.startsWith('proposal ')) return undefined;
-    if (!isOfApi || message.includes(' /sign-in')) return undefined;
-    // The minion is refused, whatever role the caller has.
-    if (message.endsWith('not meant for this minion')) return SEE_ENVS;
-    return /needs an API token/u.test(message)
+    if (!isOfApi || isOfSignIn(error)) return undefined;
+    return error.reason === 'needs_api_token'
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
   },
@@ -56,29 +57,9 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   unknown_minion: '"colonnade minion list" shows all minions',
   unknown_master: '"colonnade master list" shows all masters',
   already_exists: ofApi('change the existing one, or choose another name'),
-  conflict({ message }, { command, id = 'ID' }) {
-    if (/is not a secret/u.test(message))
-      return {
-        'pillar replace':
-          '"colonnade pillar set" changes its value; "colonnade pillar seal" makes it a secret',
-        'pillar reveal': '"colonnade pillar get" shows its value',
-      }[command];
-    if (command === 'minion delete' && /has pillars/u.test(message))
-      return `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" names them`;
-    if (command !== 'collection delete') return undefined;
-    if (/has pillars/u.test(message))
-      return `delete or move them; "colonnade collection get ${id}" names them`;
-    if (/has members/u.test(message))
-      return `remove them; "colonnade minion list --collection ${id}" names them`;
-    return /has children/u.test(message)
-      ? 'delete or move them; "colonnade collection list" names them'
-      : undefined;
-  },
+  conflict: undefined,
   precondition_required: undefined,
-  precondition_failed: ({ message }) =>
-    message.endsWith('propose again')
-      ? undefined
-      : 'it has changed since it was read: look at it again, then repeat the command',
+  precondition_failed: 'it has changed since it was read: look at it again, then repeat the command',
   idempotency_mismatch: undefined,
   duplicate: undefined,
   in_flight: REPEAT,
@@ -103,24 +84,46 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
     'NATS is down, or a stream is full: see "colonnade status"',
     'check the address of NATS, the nkey of its user "operator", and that it runs',
   ),
-  unavailable({ message }, { isOfApi }) {
+  unavailable(error, { isOfApi }) {
     if (isOfApi) return SEE_STATUS;
-    if (/\(.*the proxy/u.test(message)) return 'check HTTPS_PROXY, or add the host to NO_PROXY';
-    if (/\(\w*(?:UNABLE_TO_|SELF_SIGNED)\w*\)/u.test(message))
-      return 'name the CA of its certificate in COLONNADE_CA_FILE, or with "login --ca-file"';
-    return message.startsWith('pillar-api does not answer')
-      ? 'check its address, and that it runs'
-      : undefined;
+    if (!(error instanceof NoAnswer)) return undefined;
+    if (error.obstacle === 'proxy') return 'check HTTPS_PROXY, or add the host to NO_PROXY';
+    return error.obstacle === 'certificate'
+      ? 'name the CA of its certificate in COLONNADE_CA_FILE, or with "login --ca-file"'
+      : 'check its address, and that it runs';
   },
   misconfigured: (error, where) => (where.isOfApi || error instanceof Refusal ? undefined : help(where)),
   internal: ofApi(SEE_LOG),
 };
 
+/** A reason listed here overrides the advice for its code. */
+const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
+  in_use(error, { command, id = 'ID' }) {
+    const ways: Record<string, string> = {
+      'minion delete: pillars': `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" names them`,
+      'collection delete: pillars': `delete or move them; "colonnade collection get ${id}" names them`,
+      'collection delete: members': `remove them; "colonnade minion list --collection ${id}" names them`,
+      'collection delete: children': 'delete or move them; "colonnade collection list" names them',
+    };
+    return ways[`${command}: ${detailsOf(error, 'in_use')?.obstacle}`];
+  },
+  not_secret: (_, { command }) =>
+    ({
+      'pillar replace': '"colonnade pillar set" changes its value; "colonnade pillar seal" makes it a secret',
+      'pillar reveal': '"colonnade pillar get" shows its value',
+    })[command],
+  raced: REPEAT,
+  outdated: undefined,
+  foreign_pillarenv: SEE_ENVS,
+  event_type_refused: undefined,
+  event_stream_full: undefined,
+  exchange_down:
+    'start or restart the nats-server of the exchange; "colonnade health" shows whether it answers',
+};
+
 /** What a person can do about an error, beyond what its message says. Undefined: nothing fits. */
 export function adviceFor(error: ColonnadeError, where: Circumstances): string | undefined {
-  if (/the service may not publish it|^the stream \w+ is full for /u.test(error.message)) return undefined;
-  if (error.message.endsWith('the exchange does not answer'))
-    return 'start or restart the nats-server of the exchange; "colonnade health" shows whether it answers';
-  const advice = ADVICE[error.code];
+  const { code, reason } = error;
+  const advice = reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE[code];
   return typeof advice === 'function' ? advice(error, where) : advice;
 }

@@ -84,6 +84,13 @@ export function refusal(message: string): ColonnadeError {
   return new Refusal('misconfigured', message);
 }
 
+/** A `not_found` whose message already says what the user probably meant. */
+export class NotFoundWithHint extends ColonnadeError {
+  constructor(message: string) {
+    super('not_found', message);
+  }
+}
+
 /** For the `catch` of work on a file that a person named. The function that it gives throws ColonnadeError `misconfigured`. */
 export function refuseFile(file: string, what = 'cannot be read'): (thrown: NodeJS.ErrnoException) => never {
   return ({ code, message }) => {

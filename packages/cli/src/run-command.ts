@@ -1,6 +1,7 @@
 import { ProposalWaits } from '@colonnade/api-client';
-import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
+import { ColonnadeError, type ErrorCode, reasonOf } from '@colonnade/contracts';
 import { loadCommands } from './commands.ts';
+import { NotFoundWithHint } from './errors.ts';
 import { tellProposed } from './review.ts';
 import type { Session } from './session.ts';
 import { closest } from './terminal/closest.ts';
@@ -20,12 +21,13 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
     const isOfCollection = code === 'unprocessable' && /collection|parent/u.test(field ?? '');
     const isMissing = MISSING.includes(code) || isOfCollection;
     const hint =
-      isMissing && !/did you mean|deleted/u.test(message)
+      isMissing && !(thrown instanceof NotFoundWithHint)
         ? await hintFor(session, parsed, isOfCollection ? 'collection' : undefined)
         : undefined;
     if (hint === undefined) throw thrown;
     throw new ColonnadeError(code, `${message}; ${hint}`, {
       ...(field === undefined ? {} : { field }),
+      ...reasonOf(thrown),
       cause,
     });
   }

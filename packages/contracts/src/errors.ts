@@ -1,3 +1,5 @@
+import type { ErrorDetails, ErrorReason, Reasoned } from './error-reasons.ts';
+
 /**
  * Every error code Colonnade uses between its parts. Stable: clients may switch on them.
  * HTTP puts the code into the problem document, NATS into the micro error header, Redis into the reply.
@@ -91,7 +93,7 @@ export type ErrorOptions = {
   field?: string;
   /** Foreign text for the caller to read, such as a hook's output. It may hold anything, so it is never recorded. */
   said?: string | undefined;
-};
+} & (Reasoned | { reason?: undefined; details?: undefined });
 
 /** The one error class of Colonnade. Its message is safe to show: it never holds a secret or a stored value. */
 export class ColonnadeError extends Error {
@@ -99,18 +101,41 @@ export class ColonnadeError extends Error {
   readonly code: ErrorCode;
   readonly field: string | undefined;
   readonly said: string | undefined;
+  /** Refines the code. An error that rewords its `cause` inherits the cause's reason and details. */
+  readonly reason: ErrorReason | undefined;
+  readonly details: Reasoned['details'];
 
   constructor(code: ErrorCode, message: string, options: ErrorOptions = {}) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.code = code;
     this.field = options.field;
     this.said = options.said;
+    const source =
+      options.reason === undefined && options.cause instanceof ColonnadeError ? options.cause : options;
+    this.reason = source.reason;
+    this.details = source.details;
   }
 
   /** True when the same request may succeed later without being changed. */
   get retryable(): boolean {
     return RETRYABLE.has(this.code);
   }
+}
+
+/** The details of an error that has this reason, or undefined for anything else. */
+export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): ErrorDetails<R> | undefined {
+  if (!(thrown instanceof ColonnadeError) || thrown.reason !== reason) return undefined;
+  return (thrown.details ?? {}) as ErrorDetails<R>;
+}
+
+/** The reason and details of an error, as options for another one. */
+export function reasonOf({ reason, details }: ColonnadeError): Reasoned | undefined {
+  return reason && ({ reason, details } as Reasoned);
+}
+
+/** The options of an error about a record that does not exist. */
+export function missing(kind: string, field?: string): ErrorOptions {
+  return { reason: 'missing', details: { kind }, field };
 }
 
 export function isErrorCode(text: unknown): text is ErrorCode {

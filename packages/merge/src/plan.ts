@@ -49,7 +49,9 @@ export function planMerge(
   const listed = policy === 'trust' ? undefined : master.envs;
   const { envs, scopes } = resolveScopes(request.pillarenv, minion, tree, listed);
   if (findForbiddenEnv(envs, { master, minion, tree, task: view.task, nowMs }, policy) !== undefined) {
-    throw new ColonnadeError('forbidden', 'the pillarenv is not meant for this minion');
+    throw new ColonnadeError('forbidden', 'the pillarenv is not meant for this minion', {
+      reason: 'foreign_pillarenv',
+    });
   }
   return { kind: 'merged', envs, scopes, merged: mergeScopes(scopes, view.scope) };
 }

@@ -376,6 +376,8 @@ describe('the estate over HTTP', () => {
     });
     assertProblem(kept, 409, 'conflict');
     assert.match(String(plain(kept).detail), /has pillars: GET \/collections\/found names/u);
+    const inUse = { kind: 'collection', obstacle: 'pillars', summary: 'the collection has pillars' };
+    assert.deepEqual([plain(kept).reason, plain(kept).details], ['in_use', inUse]);
     const refused = await sendPlain(world.admin, 'POST', '/pillars/list', { tgt_type: 'collection' });
     assert.match(String(plain(refused).detail), /^tgt_type: must be .*GET \/collections\/\{id\}/u);
   });

@@ -174,6 +174,7 @@ describe('the minions a pillar reaches', () => {
     const refused = await world.admin.send('DELETE', `/pillars/${db.pid}`, undefined, headers);
     assertProblem(refused, 409, 'conflict');
     assert.match(String(plain(refused).detail), /app:host for m2\/web-1: .*--force/u);
+    assert.equal(plain(refused).reason, 'breaks_references');
     assert.equal(await broken(), undefined);
     await world.admin.call('DELETE', `/pillars/${db.pid}?force=true`, undefined, headers);
     assert.ok((await auditRecords(world.bus)).some(({ annotations }) => annotations?.['colonnade/forced']));

@@ -5,6 +5,7 @@ import {
   type FormerPlace,
   LIMITS,
   type mergerExplain,
+  missing,
   type Origin,
   type PastScope,
   quantity,
@@ -108,9 +109,11 @@ function explainKey(
 /** @throws ColonnadeError `bad_request` */
 function requireCollections(view: EstateView, collections: readonly string[]): void {
   if (collections.every((id) => view.tree().get(id) !== undefined)) return;
-  throw new ColonnadeError('bad_request', 'collections: there is no such collection', {
-    field: 'collections',
-  });
+  throw new ColonnadeError(
+    'bad_request',
+    'collections: there is no such collection',
+    missing('collection', 'collections'),
+  );
 }
 
 function originOf(record: PillarRecord): Origin {

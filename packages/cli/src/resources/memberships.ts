@@ -4,7 +4,7 @@ import { ColonnadeError, plural, quantity } from '@colonnade/contracts';
 import { fitsGlob } from '@colonnade/estate-files';
 import { changeAsRead } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { showTable, textOf } from '../terminal/answers.ts';
 import { closest } from '../terminal/closest.ts';
@@ -134,11 +134,10 @@ async function selectMinions(
     const found = byId.has(pattern) ? [pattern] : known.filter((id) => fitsGlob(pattern, id));
     if (found.length > 0) return found;
     const near = closest(pattern, known);
-    const hint = near === undefined ? '' : `; did you mean ${near}?`;
-    throw new ColonnadeError(
-      'not_found',
-      `no minion of ${master} matches ${pattern}, so nothing was changed${hint}`,
-    );
+    const why = `no minion of ${master} matches ${pattern}, so nothing was changed`;
+    throw near === undefined
+      ? new ColonnadeError('not_found', why)
+      : new NotFoundWithHint(`${why}; did you mean ${near}?`);
   });
   return [...new Set(chosen)].flatMap((id) => byId.get(id) ?? []);
 }

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Api, Item } from '@colonnade/api-client';
 import { ColonnadeError, parseEnv } from '@colonnade/contracts';
 import type { OptionSpec } from '../command.ts';
-import { usageError } from '../errors.ts';
+import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Place } from '../terminal/answers.ts';
 
 /** Names the target of a pillar. */
@@ -106,7 +106,7 @@ export async function resolvePid(
   const why = `there is no pillar of this name on ${describe(target)}`;
   if (last === undefined) throw new ColonnadeError('not_found', why);
   const deleted = `${last.by} deleted it at ${last.at} (pid ${last.pid})`;
-  throw new ColonnadeError('not_found', `${why}: ${deleted}; "colonnade pillar restore" brings it back`);
+  throw new NotFoundWithHint(`${why}: ${deleted}; "colonnade pillar restore" brings it back`);
 }
 
 /** Deleted pillars of a name, the last deletion first. An older pillar-api knows none. */
@@ -143,8 +143,7 @@ async function refuseName(api: Api, name: string): Promise<void> {
     );
   if (found.length === 0) return;
   const more = typeof page?.next_cursor === 'string' ? ['…'] : [];
-  throw new ColonnadeError(
-    'not_found',
+  throw new NotFoundWithHint(
     `"${name}" is the name of a pillar, not a pid; add where it is:\n    ${[...found, ...more].join('\n    ')}`,
   );
 }

@@ -1,9 +1,9 @@
+import { inferReason } from '@colonnade/api-client/legacy-reasons';
 import { type OperationOf, type Request, toHttpRequest } from '@colonnade/api-client/operations';
-import type { OperationName, Permission, Problem } from '@colonnade/contracts';
+import type { ErrorDetails, ErrorReason, OperationName, Permission, Problem } from '@colonnade/contracts';
 import { orderedText, parseValue, type Value } from '@colonnade/value/json';
 import { signal } from '@preact/signals';
 import type { z } from 'zod';
-import { withoutForce } from '../lib/refusals.ts';
 
 /** Unlike an answer on the wire, it has the API's own integers as numbers. */
 export type Answer<N extends OperationName> = z.output<OperationOf<N>['answer']>;
@@ -15,14 +15,24 @@ export class ApiError extends Error {
   readonly requestId: string | undefined;
   readonly field: string | undefined;
   readonly code: Problem['code'] | undefined;
+  readonly reason: string | undefined;
+  readonly details: Problem['details'];
 
-  constructor(status: number, message: string, requestId?: string, field?: string, code?: Problem['code']) {
+  constructor(status: number, message: string, problem: Partial<Problem> = {}) {
     super(message);
     this.status = status;
-    this.requestId = requestId;
-    this.field = field;
-    this.code = code;
+    this.requestId = problem.instance?.replace('urn:uuid:', '');
+    this.field = problem.field;
+    this.code = problem.code;
+    this.reason = problem.reason;
+    this.details = problem.details;
   }
+}
+
+/** The details of a refusal that has this reason, or undefined for anything else. */
+export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): ErrorDetails<R> | undefined {
+  if (!(thrown instanceof ApiError) || thrown.reason !== reason) return undefined;
+  return (thrown.details ?? {}) as ErrorDetails<R>;
 }
 
 /** The only place that holds a token. Without one, requests rely on the cookie. */
@@ -92,14 +102,11 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   );
   if (response.ok) return response;
   if (response.status === 401 && user.peek()) forgetUser('Your token has ended or was revoked.');
-  const { detail, instance, field, code }: Partial<Problem> = await response.json().catch(() => ({}));
-  throw new ApiError(
-    response.status,
-    withoutForce(detail ?? `HTTP status ${response.status}`),
-    instance?.replace('urn:uuid:', ''),
-    field,
-    code,
-  );
+  const sent: Partial<Problem> = await response.json().catch(() => ({}));
+  const { detail = `HTTP status ${response.status}` } = sent;
+  const problem: Partial<Problem> = sent.reason === undefined ? { ...sent, ...inferReason(detail) } : sent;
+  // The summary leaves out advice about flags and requests, which a console user cannot follow.
+  throw new ApiError(response.status, String(problem.details?.summary ?? detail), problem);
 }
 
 /** Whether a request failed with this HTTP status. */

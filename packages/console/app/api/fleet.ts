@@ -34,9 +34,7 @@ export function changeCollection(
 /** @throws as `write`, 412 if there is a newer version */
 export async function deleteCollection(seen: Collection, reason = ''): Promise<void> {
   const subject = subjectOf(seen);
-  await write('DELETE /collections/:id', exactly(seen), subject, reason)
-    .catch(ifChanged(subject))
-    .catch(withoutRequests);
+  await write('DELETE /collections/:id', exactly(seen), subject, reason).catch(ifChanged(subject));
 }
 
 /** Sets the membership rule, or removes it. @throws as `write`, 412 if there is a newer version */
@@ -105,11 +103,4 @@ function ifOutdated(message: string): (thrown: unknown) => never {
 function outdated(message: string): ApiError {
   refresh();
   return new ApiError(412, message);
-}
-
-/** The API ends the refusal of a deletion with a request that would list the obstacles. */
-function withoutRequests(thrown: unknown): never {
-  if (!hasStatus(thrown, 409)) throw thrown;
-  const { message, requestId } = thrown as ApiError;
-  throw new ApiError(409, message.replace(/: GET .*$/su, ''), requestId);
 }

@@ -2,7 +2,7 @@
 import type { Request } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
-import { type Answer, ApiError, call, withReason } from './client.ts';
+import { type Answer, call, detailsOf, withReason } from './client.ts';
 import { findOwner } from './owner.ts';
 import { mayOverride } from './protections.ts';
 
@@ -62,9 +62,9 @@ export async function write<N extends OperationName>(
   try {
     return await send(first);
   } catch (thrown) {
-    const [hold, names] = readHold(thrown);
-    if (hold === undefined || names === undefined) throw thrown;
-    const protections = names.split(', ');
+    const { protections } = detailsOf(thrown, 'held') ?? {};
+    if (protections === undefined) throw thrown;
+    const hold = `this change is held by the protection${protections.length === 1 ? '' : 's'} ${protections.join(', ')}`;
     const held = { protections, mayOverride: await mayOverride(protections) };
     const reply = await ask({ subject, repository, held, reason: first.reason }, hold);
     const answer = await send(reply);
@@ -95,12 +95,6 @@ export function ifProposed(act: (id: string, saved?: string) => unknown): (throw
     if (!(thrown instanceof Proposed)) throw thrown;
     act(thrown.id, thrown.saved);
   };
-}
-
-/** The first sentence of a refusal by protections, and their names. Only its text has them. */
-function readHold(thrown: unknown): (string | undefined)[] {
-  const isHeld = thrown instanceof ApiError && thrown.status === 409 && thrown.field === 'protection';
-  return (isHeld && /^.*?held by the protections? (.+?)(?=\. |$)/u.exec(thrown.message)) || [];
 }
 
 /** @throws Error with the text `refusal` if the user cancels */

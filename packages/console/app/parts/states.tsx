@@ -1,7 +1,7 @@
 import { escapeInvisible } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { ApiError, hasStatus, user } from '../api/client.ts';
+import { ApiError, detailsOf, hasStatus, user } from '../api/client.ts';
 import { isPassing, type Loaded, RETRY_S } from '../api/load.ts';
 import { listRoles } from '../lib/roles.ts';
 import { Button } from './controls.tsx';
@@ -103,10 +103,9 @@ export function ActionError({ error }: { error: Error | undefined }) {
 
 /** The API lists the roles that have a permission. To an editor of one collection, that reads as if they had it. */
 function causeOf(error: Error): string {
-  const [, permission, here] =
-    /^this needs the permission (\S+)( here)? \(roles: /u.exec(error.message) ?? [];
+  const { permission, place } = detailsOf(error, 'needs_right') ?? {};
   if (permission === undefined) return escapeInvisible(error.message);
-  return `you lack the permission ${permission} ${here ? 'here' : 'for the whole estate'}`;
+  return `you lack the permission ${permission} ${place === 'target' ? 'here' : 'for the whole estate'}`;
 }
 
 function RequestId({ error }: { error: Error }) {

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { int } from '../codec.ts';
+import { zErrorDetails } from '../error-reasons.ts';
 import { ERROR_CODES } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 
@@ -50,6 +51,9 @@ export const zProblem = z.strictObject({
   /** What a hook wrote that refused it. */
   said: secretField(z.string()).optional(),
   code: z.enum(ERROR_CODES),
+  /** Not an enum, because later releases add reasons. */
+  reason: z.string().optional(),
+  details: zErrorDetails.optional(),
   /** `urn:uuid:` and the id of the request, which is also its Audit-ID. */
   instance: z.string(),
   /** The id of the request's trace, while tracing is on. */

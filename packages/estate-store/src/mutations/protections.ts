@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts/basics';
+import { ColonnadeError, missing } from '@colonnade/contracts/basics';
 import type { ProposalRecord, ProtectionRecord } from '../records/records.ts';
 import { checkExpect } from '../rules/expect.ts';
 import { requireReviews } from './reviews.ts';
@@ -28,9 +28,9 @@ export const protectionMutations: Handlers<ProtectionMutation> = {
     checkExpect('protection', found, expect);
     const { collection, via } = record;
     if (collection !== undefined && (await rows.getTick('collections', collection)) === undefined)
-      throw new ColonnadeError('not_found', 'no such collection', { field: 'collection' });
+      throw new ColonnadeError('not_found', 'no such collection', missing('collection', 'collection'));
     if (via !== undefined && (await rows.getTick('repositories', via)) === undefined)
-      throw new ColonnadeError('not_found', 'no such repository', { field: 'via' });
+      throw new ColonnadeError('not_found', 'no such repository', missing('repository', 'via'));
     await rows.put('protections', { ...record, createdTick: found?.createdTick ?? tick, tick });
   },
 

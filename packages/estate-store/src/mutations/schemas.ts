@@ -1,4 +1,4 @@
-import { ColonnadeError, collectionEnv, LIMITS } from '@colonnade/contracts/basics';
+import { ColonnadeError, collectionEnv, LIMITS, missing } from '@colonnade/contracts/basics';
 import type { SchemaRecord } from '../records/records.ts';
 import { checkExpect } from '../rules/expect.ts';
 import { keepFormer } from './former.ts';
@@ -52,6 +52,7 @@ async function deleteSchema(tx: Tx, found: SchemaRecord): Promise<void> {
 async function changeScope(tx: Tx, { collectionId }: SchemaDraft): Promise<void> {
   if (collectionId === undefined) return tx.change('scope:base');
   const collection = await tx.rows.get('collections', collectionId);
-  if (collection === undefined) throw new ColonnadeError('not_found', 'there is no such collection');
+  if (collection === undefined)
+    throw new ColonnadeError('not_found', 'there is no such collection', missing('collection'));
   tx.change(`scope:${collectionEnv(collectionId, collection.owner)}`);
 }

@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
+import { ColonnadeError, LIMITS, missing } from '@colonnade/contracts/basics';
 import type { CollectionRecord } from '../records/records.ts';
 
 /** What an adapter finds out about the place a collection is put in; asked for only when it has a parent. */
@@ -18,7 +18,7 @@ export function checkTreePlace(
   place: TreePlace,
 ): void {
   if (place.parent === undefined && record.parentId !== record.id) {
-    throw new ColonnadeError('not_found', 'no such parent collection', { field: 'parentId' });
+    throw new ColonnadeError('not_found', 'no such parent collection', missing('collection', 'parentId'));
   }
   if (place.isBelowItself) {
     throw new ColonnadeError('conflict', 'the collection would be below itself', { field: 'parentId' });

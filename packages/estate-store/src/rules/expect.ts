@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts/basics';
+import { ColonnadeError, missing } from '@colonnade/contracts/basics';
 
 /**
  * Checks a record's tick against what the caller expects of it.
@@ -13,7 +13,7 @@ export function checkExpect(
     if (found !== undefined) throw new ColonnadeError('already_exists', `the ${what} exists`);
     return;
   }
-  if (found === undefined) throw new ColonnadeError('not_found', `no such ${what}`);
+  if (found === undefined) throw new ColonnadeError('not_found', `no such ${what}`, missing(what));
   if (expect !== undefined && expect !== found.tick) {
     throw new ColonnadeError('precondition_failed', `the ${what} has changed meanwhile`);
   }
@@ -37,6 +37,9 @@ export function checkUnchanged(isUnchanged: boolean): void {
 /** A record that others depend on is not deleted. @throws ColonnadeError conflict that names them */
 export function checkFree(what: string, hanging: Readonly<Record<string, boolean>>): void {
   for (const [name, isThere] of Object.entries(hanging)) {
-    if (isThere) throw new ColonnadeError('conflict', `the ${what} has ${name}`);
+    if (!isThere) continue;
+    const summary = `the ${what} has ${name}`;
+    const details = { kind: what, obstacle: name.replace(/^an? /u, '').replaceAll(' ', '_'), summary };
+    throw new ColonnadeError('conflict', summary, { reason: 'in_use', details });
   }
 }

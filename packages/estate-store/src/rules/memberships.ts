@@ -1,5 +1,5 @@
 import { quantity } from '@colonnade/contracts';
-import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
+import { ColonnadeError, LIMITS, missing } from '@colonnade/contracts/basics';
 import type { MinionRecord } from '../records/records.ts';
 
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
@@ -48,7 +48,7 @@ export function checkMembershipsKnown(
   collections: readonly string[],
   isThere: (id: string) => boolean,
 ): void {
-  const missing = collections.findIndex((id) => !isThere(id));
-  if (missing < 0) return;
-  throw new ColonnadeError('not_found', 'no such collection', { field: `collections.${missing}` });
+  const absent = collections.findIndex((id) => !isThere(id));
+  if (absent < 0) return;
+  throw new ColonnadeError('not_found', 'no such collection', missing('collection', `collections.${absent}`));
 }

@@ -2,6 +2,7 @@ import {
   ColonnadeError,
   collectionEnv,
   minionEnv,
+  missing,
   parseEnv,
   type ResolvedTarget,
 } from '@colonnade/contracts/basics';
@@ -40,7 +41,8 @@ export function checkCollectionTarget(
   { tgtId, pillarenv }: ResolvedTarget,
   found: { owner: string } | undefined,
 ): void {
-  if (found === undefined) throw new ColonnadeError('not_found', 'no such collection', { field: 'tgtId' });
+  if (found === undefined)
+    throw new ColonnadeError('not_found', 'no such collection', missing('collection', 'tgtId'));
   if (pillarenv === collectionEnv(tgtId, found.owner)) return;
   throw new ColonnadeError(
     'conflict',

@@ -30,7 +30,11 @@ export class HeldError extends ColonnadeError {
 
   constructor(protections: readonly string[]) {
     const who = protections.length === 1 ? 'the protection' : 'the protections';
-    super('conflict', `this change is held by ${who} ${protections.join(', ')}`, { field: 'protection' });
+    super('conflict', `this change is held by ${who} ${protections.join(', ')}`, {
+      field: 'protection',
+      reason: 'held',
+      details: { protections: [...protections] },
+    });
     this.protections = protections;
   }
 }

@@ -1,4 +1,11 @@
-import { ColonnadeError, LIMITS, taskEnv, taskTemplateEnv, zUserSub } from '@colonnade/contracts/basics';
+import {
+  ColonnadeError,
+  LIMITS,
+  missing,
+  taskEnv,
+  taskTemplateEnv,
+  zUserSub,
+} from '@colonnade/contracts/basics';
 import type { TaskRecord, TaskState, TaskTargets } from '../records/records.ts';
 
 const AFTER: Readonly<Record<TaskState, readonly TaskState[]>> = {
@@ -50,7 +57,8 @@ export function checkTaskFor(
   draft: TaskTargets,
   has: { template: boolean; minion: (at: number) => boolean; collection: (at: number) => boolean },
 ): void {
-  if (!has.template) throw new ColonnadeError('not_found', 'no such template', { field: 'templateId' });
+  if (!has.template)
+    throw new ColonnadeError('not_found', 'no such template', missing('template', 'templateId'));
   const minion = draft.minions.findIndex((_, at) => !has.minion(at));
   if (minion >= 0) {
     throw new ColonnadeError('unknown_minion', 'the master has no such minion', {
@@ -59,7 +67,11 @@ export function checkTaskFor(
   }
   const collection = draft.collections.findIndex((_, at) => !has.collection(at));
   if (collection < 0) return;
-  throw new ColonnadeError('not_found', 'no such collection', { field: `collections.${collection}` });
+  throw new ColonnadeError(
+    'not_found',
+    'no such collection',
+    missing('collection', `collections.${collection}`),
+  );
 }
 
 /** @throws ColonnadeError bad_request (nobody, somebody twice, too many, an end that is none) | not_found (template) */
@@ -79,7 +91,7 @@ export function checkTaskCopy(
     );
   }
   if (!isOver && !hasTemplate) {
-    throw new ColonnadeError('not_found', 'no such template', { field: 'templateId' });
+    throw new ColonnadeError('not_found', 'no such template', missing('template', 'templateId'));
   }
 }
 
@@ -88,7 +100,7 @@ export function checkTaskTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   found: { state: TaskState; isNew?: boolean } | undefined,
 ): void {
-  if (found === undefined) throw new ColonnadeError('not_found', 'no such task', { field: 'tgtId' });
+  if (found === undefined) throw new ColonnadeError('not_found', 'no such task', missing('task', 'tgtId'));
   if (isEndState(found.state) && found.isNew !== true)
     throw new ColonnadeError('conflict', 'the task has ended');
   if (pillarenv !== taskEnv(tgtId)) throw wrongEnv('task');
@@ -99,7 +111,7 @@ export function checkTemplateTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   isThere: boolean,
 ): void {
-  if (!isThere) throw new ColonnadeError('not_found', 'no such template', { field: 'tgtId' });
+  if (!isThere) throw new ColonnadeError('not_found', 'no such template', missing('template', 'tgtId'));
   const prefix = taskTemplateEnv(tgtId, '');
   if (!pillarenv.startsWith(prefix) || !zUserSub.safeParse(pillarenv.slice(prefix.length)).success) {
     throw wrongEnv('template');

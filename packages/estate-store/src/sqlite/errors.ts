@@ -1,4 +1,5 @@
-import { ColonnadeError, type ErrorCode } from '@colonnade/contracts/basics';
+import type { Reasoned } from '@colonnade/contracts';
+import { ColonnadeError, type ErrorCode, reasonOf } from '@colonnade/contracts/basics';
 import { HeldError } from '../rules/protection.ts';
 
 /** Primary result codes of SQLite (https://sqlite.org/rescode.html) that say: not now, or not with this file. */
@@ -73,19 +74,25 @@ export type ErrorMessage = {
   message: string;
   field: string | undefined;
   cause: string | undefined;
-  /** The protections of a `HeldError`. */
-  heldBy: readonly string[] | undefined;
+  why: Reasoned | undefined;
 };
 
 export function packError(thrown: unknown): ErrorMessage {
-  const { code, message, field, cause } = toStoreError(thrown);
-  const heldBy = thrown instanceof HeldError ? thrown.protections : undefined;
-  return { code, message, field, heldBy, cause: cause instanceof Error ? cause.message : undefined };
+  const error = toStoreError(thrown);
+  const { code, message, field, cause } = error;
+  return {
+    code,
+    message,
+    field,
+    why: reasonOf(error),
+    cause: cause instanceof Error ? cause.message : undefined,
+  };
 }
 
 export function unpackError(packed: ErrorMessage): ColonnadeError {
-  if (packed.heldBy !== undefined) return new HeldError(packed.heldBy);
+  if (packed.why?.reason === 'held') return new HeldError(packed.why.details.protections);
   return new ColonnadeError(packed.code, packed.message, {
+    ...packed.why,
     ...(packed.field === undefined ? {} : { field: packed.field }),
     ...(packed.cause === undefined ? {} : { cause: new Error(packed.cause) }),
   });

@@ -102,6 +102,7 @@ async function prepare(
       throw new ColonnadeError(
         'conflict',
         'the CA has taken another step since; close the proposal, and propose again',
+        { reason: 'outdated' },
       );
   }
 }

@@ -66,6 +66,7 @@ export function createGate(store: EstateStore, keep: Keep): Gate {
       : 'Only users that a protection trusts may do this; "colonnade protection list" names them';
     throw new ColonnadeError('conflict', `${outcome.message}. Nothing was written. ${how}`, {
       field: 'protection',
+      cause: outcome,
     });
   }
 

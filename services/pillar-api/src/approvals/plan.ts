@@ -50,7 +50,7 @@ export async function planProposal(
     // The store's words for staged changes speak of an import.
     const what = content.staged === undefined ? held.message : 'one of its records is another now';
     const why = `the estate has changed since the proposal was made (${what}); close it, and propose again`;
-    const problem = new ColonnadeError('precondition_failed', why);
+    const problem = new ColonnadeError('precondition_failed', why, { reason: 'outdated' });
     return {
       clock,
       content,

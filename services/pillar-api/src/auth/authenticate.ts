@@ -164,7 +164,9 @@ async function ofIssuer(
     ...rightsOf(identity, store),
     granted: async () => {
       const how = 'ask an admin to create one with POST /tokens';
-      throw new ColonnadeError('forbidden', `this needs an API token of your own, not the issuer's: ${how}`);
+      throw new ColonnadeError('forbidden', `this needs an API token of your own, not the issuer's: ${how}`, {
+        reason: 'needs_api_token',
+      });
     },
   };
 }
@@ -184,7 +186,9 @@ function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Princi
     wholeRoles: [],
     access: { whole: permissions, scoped: [], checks: { count: 0 }, tree: store },
     granted: async () => {
-      throw new ColonnadeError('forbidden', 'this needs an API token, not the identity of a workload');
+      throw new ColonnadeError('forbidden', 'this needs an API token, not the identity of a workload', {
+        reason: 'needs_api_token',
+      });
     },
   };
 }

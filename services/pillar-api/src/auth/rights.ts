@@ -20,7 +20,11 @@ export function requirePermission(held: ReadonlySet<Permission>, wanted: Permiss
   if (held.has(wanted)) return;
   const who = rolesWith(wanted);
   const how = who === '' ? 'no role has it; use the identity token of a workload' : `roles: ${who}`;
-  throw new ColonnadeError('forbidden', `this needs the permission ${wanted} (${how})`);
+  const details = { permission: wanted, place: 'estate' };
+  throw new ColonnadeError('forbidden', `this needs the permission ${wanted} (${how})`, {
+    reason: 'needs_right',
+    details,
+  });
 }
 
 /**
@@ -58,7 +62,10 @@ export async function requireOn(
     if (roles.some((role) => isInScope(role, permission, target, idsOf(target, branch)))) return;
   }
   const why = `this needs the permission ${permission} here (roles: ${rolesWith(permission)}); the caller's roles are for other targets, collections or names`;
-  throw new ColonnadeError('forbidden', why);
+  throw new ColonnadeError('forbidden', why, {
+    reason: 'needs_right',
+    details: { permission, place: 'target' },
+  });
 }
 
 /**

@@ -52,15 +52,17 @@ export function createWriteCheck(store: Store, references: ReferenceCache, schem
     if (!firstBroken && fitting === undefined) return;
     const { broken, misfits } = await findEffects(store, references, mutations, { firstBroken, ...fitting });
     if (firstBroken && broken.length > 0) {
-      const advice = 'Nothing was written. Mend these first, or write anyway with --force (?force=true)';
-      throw new ColonnadeError(
-        'conflict',
-        `this would break references: ${describeBroken(broken)}. ${advice}`,
-      );
+      const summary = `this would break references: ${describeBroken(broken)}. Nothing was written. Mend these first`;
+      throw new ColonnadeError('conflict', `${summary}, or write anyway with --force (?force=true)`, {
+        reason: 'breaks_references',
+        details: { summary },
+      });
     }
     if (misfits === undefined) return;
     const advice = 'Nothing was written. Mend the values, or change the schema';
-    throw new ColonnadeError('unprocessable', `${describeMisfits(misfits)}. ${advice}`);
+    throw new ColonnadeError('unprocessable', `${describeMisfits(misfits)}. ${advice}`, {
+      reason: 'breaks_schema',
+    });
   };
 }
 

@@ -222,8 +222,11 @@ function createPause(signal: AbortSignal | undefined): () => Promise<void> {
     turnEndMs = performance.now() + TURN_MS;
     if (turnEndMs < endMs) return;
     const why = 'comparing the pillars of all minions took more than a minute';
-    const advice =
-      'change fewer pillars at once. --force skips the check of references, but not that of schemas';
-    throw new ColonnadeError('unavailable', `${why}; ${advice}`);
+    const summary = `${why}; change fewer pillars at once`;
+    const advice = '--force skips the check of references, but not that of schemas';
+    throw new ColonnadeError('unavailable', `${summary}. ${advice}`, {
+      reason: 'check_timed_out',
+      details: { summary },
+    });
   };
 }

@@ -1,7 +1,9 @@
 import {
   ColonnadeError,
   collectionTarget,
+  type ErrorOptions,
   minionTarget,
+  missing,
   type PillarCreate,
   type ResolvedTarget,
   ROOT_TGT_ID,
@@ -74,7 +76,7 @@ async function resolveCollection(estate: Lookup, asked: Asked): Promise<Resolved
   refuseFields(asked, ['minion_id', 'master']);
   const id = oneId(asked, 'collection_id', zCollectionId);
   const collection = await estate.getCollection(id);
-  if (collection === undefined) throw refuse('collection_id', 'no such collection');
+  if (collection === undefined) throw refuse('collection_id', 'no such collection', missing('collection'));
   return collectionTarget(id, collection.owner);
 }
 
@@ -86,7 +88,7 @@ async function requireTgtId(
   refuseFields(asked, ['minion_id', 'master', 'collection_id']);
   const id = asked.tgt_id;
   if (id === undefined) throw refuse('tgt_id', `a ${asked.tgt_type} pillar needs it`);
-  if ((await find(id)) === undefined) throw refuse('tgt_id', `no such ${what}`);
+  if ((await find(id)) === undefined) throw refuse('tgt_id', `no such ${what}`, missing(what));
   return id;
 }
 
@@ -112,6 +114,6 @@ function refuseFields(asked: Asked, fields: readonly (keyof Asked)[]): void {
   if (found !== undefined) throw refuse(found, `does not belong to a ${asked.tgt_type} pillar`);
 }
 
-function refuse(field: string, why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+function refuse(field: string, why: string, options?: ErrorOptions): ColonnadeError {
+  return new ColonnadeError('unprocessable', `${field}: ${why}`, { ...options, field });
 }

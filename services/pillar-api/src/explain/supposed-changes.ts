@@ -2,7 +2,9 @@ import {
   ColonnadeError,
   checkMergeOptions,
   ENC_MARKER,
+  type ErrorOptions,
   joinOutline,
+  missing,
   type PreviewChange,
   readOutline,
   type UnsavedChange,
@@ -54,7 +56,7 @@ export async function requireCollections(
 ): Promise<void> {
   for (const [index, id] of ids.entries()) {
     if ((await store.getCollection(id)) !== undefined) continue;
-    throw refuse(`collections.${index}`, 'no such collection');
+    throw refuse(`collections.${index}`, 'no such collection', missing('collection'));
   }
 }
 
@@ -101,8 +103,8 @@ function withoutSecrets(sent: Value): Value {
   });
 }
 
-export function refuse(field: string, why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+export function refuse(field: string, why: string, options?: ErrorOptions): ColonnadeError {
+  return new ColonnadeError('unprocessable', `${field}: ${why}`, { ...options, field });
 }
 
 /** The same error, with the position of the change it is about. */

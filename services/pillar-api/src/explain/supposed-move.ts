@@ -1,4 +1,4 @@
-import { ColonnadeError, type FormerPlace } from '@colonnade/contracts';
+import { ColonnadeError, type FormerPlace, missing } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { refuse } from './supposed-changes.ts';
 
@@ -15,9 +15,10 @@ export async function placeAfterMove(
   if (minion === undefined)
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   if ((await store.getCollection(movedId)) === undefined)
-    throw refuse('moved.collection_id', 'no such collection');
+    throw refuse('moved.collection_id', 'no such collection', missing('collection'));
   const above = parentId === null ? [] : await store.getBranch(parentId);
-  if (parentId !== null && above.length === 0) throw refuse('moved.parent_id', 'no such collection');
+  if (parentId !== null && above.length === 0)
+    throw refuse('moved.parent_id', 'no such collection', missing('collection'));
   if (above.some(({ id }) => id === movedId))
     throw refuse('moved.parent_id', 'a collection cannot stand below itself');
   const records = new Map(above.map((one) => [one.id, one]));

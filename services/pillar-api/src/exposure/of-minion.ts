@@ -1,4 +1,4 @@
-import { ColonnadeError, collectionEnv, LIMITS, minionEnv, readOutline } from '@colonnade/contracts';
+import { ColonnadeError, collectionEnv, LIMITS, minionEnv, missing, readOutline } from '@colonnade/contracts';
 import type {
   CollectionRecord,
   EstateStore,
@@ -29,7 +29,8 @@ type Reached = Map<string, boolean>;
 export async function findForMinion(store: Store, asked: Asked): Promise<Found> {
   const { master, id } = asked;
   const masters = await store.readStates('masters', master);
-  if (masters.length === 0) throw new ColonnadeError('not_found', 'there is no such master');
+  if (masters.length === 0)
+    throw new ColonnadeError('not_found', 'there is no such master', missing('master'));
   const states = await store.readStates('minions', `${master}/${id}`);
   if (states.length === 0 && asked.collections.length === 0) {
     const how = 'if it was deleted before its history began, name its former collections';

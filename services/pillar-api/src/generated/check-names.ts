@@ -38,6 +38,7 @@ export async function checkCertificateNames(
           throw new ColonnadeError(
             'conflict',
             `${what}. Nothing was written. To write anyway, add --force (?force=true)`,
+            { reason: 'breaks_certificates', details: { summary: `${what}. Nothing was written` } },
           );
         }
       }

@@ -63,11 +63,19 @@ export function toProblem(error: ColonnadeError, requestId: string): Problem {
     detail: error.message.toWellFormed(),
     said: error.said?.toWellFormed(),
     code: error.code,
+    reason: error.reason,
+    details: error.details && wellFormed(error.details),
     instance: `urn:uuid:${requestId}`,
     trace_id: currentTraceId(),
     field: error.field?.toWellFormed(),
     position: positionOf(error.cause),
   };
+}
+
+/** Details may repeat a clipped name, which can end in half a surrogate pair. */
+function wellFormed(details: object): Problem['details'] {
+  const repair = (value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value);
+  return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, repair(value)]));
 }
 
 function positionOf(cause: unknown): Problem['position'] {

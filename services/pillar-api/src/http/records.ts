@@ -1,4 +1,4 @@
-import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
@@ -44,7 +44,8 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
   /** @throws ColonnadeError `not_found` | `forbidden` */
   const find = async ({ principal, permission, params }: Asked<P>): Promise<R> => {
     const record = await read(params);
-    if (record === undefined) throw new ColonnadeError('not_found', `there is no such ${what}`);
+    if (record === undefined)
+      throw new ColonnadeError('not_found', `there is no such ${what}`, missing(what));
     if (target !== undefined) await requireOn(principal, permission, target(record));
     return record;
   };

@@ -1,5 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { type CollectionCreate, ColonnadeError, LIMITS, type ScopeTarget } from '@colonnade/contracts';
+import {
+  type CollectionCreate,
+  ColonnadeError,
+  detailsOf,
+  LIMITS,
+  missing,
+  type ScopeTarget,
+} from '@colonnade/contracts';
 import type { CollectionRecord, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
@@ -88,7 +95,8 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     implement('GET /collections/:id', async ({ principal, permission, params: { id } }) => {
       const branch = await estate.store.getBranch(id);
       const collection = branch.at(-1);
-      if (collection === undefined) throw new ColonnadeError('not_found', 'there is no such collection');
+      if (collection === undefined)
+        throw new ColonnadeError('not_found', 'there is no such collection', missing('collection'));
       await requireOn(principal, permission, itself(id));
       const isVisible = await selectOn(principal, permission);
       const above = branch.slice(0, -1).filter((one) => isVisible(itself(one.id)));
@@ -145,7 +153,11 @@ async function newCollection(
   if (parentId === undefined) return { id, name: body.name, parentId, owner: body.owner ?? principal.sub };
   const parent = await estate.store.getCollection(parentId);
   if (parent === undefined) {
-    throw new ColonnadeError('unprocessable', 'parent_id: no such collection', { field: 'parent_id' });
+    throw new ColonnadeError(
+      'unprocessable',
+      'parent_id: no such collection',
+      missing('collection', 'parent_id'),
+    );
   }
   if (body.owner !== undefined && body.owner !== parent.owner) {
     const why = 'owner: a collection has the owner of its parent; leave it out';
@@ -163,14 +175,13 @@ async function requireMove(principal: Principal, parentId: string | null | undef
 
 /** Says where to see what still uses the collection. */
 function asStillUsed(thrown: unknown, id: string): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.code !== 'conflict') return thrown;
-  const ways = Object.entries({
+  const ways: Record<string, string> = {
     children: 'GET /collections names them (parent_id)',
     members: `GET /minions?collection=${encodeURIComponent(id)} names them`,
     pillars: `GET ${pathOf(id)} names them`,
-  });
-  const [, where] = ways.find(([what]) => thrown.message.includes(what)) ?? [];
-  if (where === undefined) return thrown;
+  };
+  const where = ways[detailsOf(thrown, 'in_use')?.obstacle ?? ''];
+  if (where === undefined || !(thrown instanceof ColonnadeError)) return thrown;
   return new ColonnadeError('conflict', `${thrown.message}: ${where}`, { cause: thrown });
 }
 

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { type Call, ColonnadeError, LIMITS, type Workload } from '@colonnade/contracts';
+import { type Call, ColonnadeError, LIMITS, missing, type Workload } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
@@ -104,7 +104,8 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
     implement('DELETE /masters/:id/tokens/:jti', async (input) => {
       const { jti } = input.params;
       const { id, tokenIds } = await masters.find(input);
-      if (!tokenIds.includes(jti)) throw new ColonnadeError('not_found', 'the master has no such token');
+      if (!tokenIds.includes(jti))
+        throw new ColonnadeError('not_found', 'the master has no such token', missing('token'));
       // The KMS first: when the second step fails, the token is dead already and the call can be repeated.
       await kms.revokeIdentity(input.principal, jti, input.call);
       await changeTokens(estate, input.principal, id, (latest) =>
@@ -155,7 +156,8 @@ function changeTokens(
 /** @throws ColonnadeError `not_found` */
 export async function requireMaster(estate: Estate, id: string): Promise<MasterRecord> {
   const master = await estate.store.getMaster(id);
-  if (master === undefined) throw new ColonnadeError('not_found', 'there is no such master');
+  if (master === undefined)
+    throw new ColonnadeError('not_found', 'there is no such master', missing('master'));
   return master;
 }
 

@@ -269,7 +269,8 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       const unseal = pillars.change(async (pillar, { principal }: typeof input) => {
         await requireOn(principal, 'secret:reveal', pillar);
         refuseOutline(pillar);
-        if (!pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
+        if (!pillar.isSecret)
+          throw new ColonnadeError('conflict', 'this pillar is not a secret', { reason: 'not_secret' });
         const value = await openStored(kms, input, pillar);
         checkOpenValue(value);
         return withValue(pillar, value, false);
@@ -284,7 +285,9 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
         refuseOutline(pillar);
         if (!pillar.isSecret) {
           const how = `PUT /pillars/${pillar.pid} changes its value, POST /pillars/${pillar.pid}/seal makes it a secret`;
-          throw new ColonnadeError('conflict', `this pillar is not a secret: ${how}`);
+          throw new ColonnadeError('conflict', `this pillar is not a secret: ${how}`, {
+            reason: 'not_secret',
+          });
         }
         return withValue(pillar, await sealForStore(kms, input, pillar, input.body.value), true);
       }),
@@ -308,6 +311,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
         throw new ColonnadeError(
           'conflict',
           `this pillar is not a secret: GET /pillars/${pid} shows its value`,
+          { reason: 'not_secret' },
         );
       annotate({ [AUDIT_REVEALED_CLOCK]: String(clock) });
       const { field } = input.query;

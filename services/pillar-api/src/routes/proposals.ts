@@ -1,4 +1,10 @@
-import { AUDIT_DIGEST, AUDIT_PROPOSAL, ColonnadeError, type ProposalPlan } from '@colonnade/contracts';
+import {
+  AUDIT_DIGEST,
+  AUDIT_PROPOSAL,
+  ColonnadeError,
+  missing,
+  type ProposalPlan,
+} from '@colonnade/contracts';
 import { applyProposal, isMet } from '../approvals/apply.ts';
 import { describeChanges } from '../approvals/describe.ts';
 import { annotateHeld } from '../approvals/gate.ts';
@@ -47,7 +53,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     const record = await estate.store.getProposal(id);
     const proposal = record && readProposal(record);
     if (proposal === undefined || !isVisible(principal, proposal))
-      throw new ColonnadeError('not_found', 'there is no such proposal');
+      throw new ColonnadeError('not_found', 'there is no such proposal', missing('proposal'));
     annotate({ [AUDIT_PROPOSAL]: id });
     return {
       proposal,

@@ -1,4 +1,4 @@
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, missing } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import { userNameOf } from '@colonnade/identity';
 import { isRevocation, type Revoked, revocationRecord } from '../auth/revocations.ts';
@@ -39,7 +39,7 @@ export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: 
     implement('DELETE /revocations/:id', async ({ principal, params: { id } }) => {
       const record = await estate.store.getToken(id);
       if (record === undefined || !isRevocation(record))
-        throw new ColonnadeError('not_found', 'there is no such revocation');
+        throw new ColonnadeError('not_found', 'there is no such revocation', missing('revocation'));
       const mutations = [{ kind: 'token.delete', id, expect: record.tick }] as const;
       await estate.write({ by: principal.sub, mutations, events: [] });
       return {};

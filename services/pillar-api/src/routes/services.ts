@@ -1,5 +1,11 @@
 import { randomUUID } from 'node:crypto';
-import { ColonnadeError, ENROLMENT_LIFETIME_MAX_S, LIMITS, type Workload } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  ENROLMENT_LIFETIME_MAX_S,
+  LIMITS,
+  missing,
+  type Workload,
+} from '@colonnade/contracts';
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrust } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
@@ -129,7 +135,8 @@ function changeEnrolments(
 ): Promise<void> {
   return whileRaced(async () => {
     const latest = await store.getService(id);
-    if (latest === undefined) throw new ColonnadeError('not_found', 'there is no such service');
+    if (latest === undefined)
+      throw new ColonnadeError('not_found', 'there is no such service', missing('service'));
     const { tick: expect, ...before } = latest;
     const record = { ...before, enrolmentIds: change(latest) };
     await write({ by: sub, mutations: [{ kind: 'service.put', expect, record }], events: [] });

@@ -43,7 +43,7 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts
         throw new ColonnadeError(
           'bus_unavailable',
           'the subscription is saved, but the exchange does not answer',
-          { cause },
+          { cause, reason: 'exchange_down' },
         );
       });
       return { body: { ...shown, ...warned } };

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { ColonnadeError, type ScopeTarget } from '@colonnade/contracts';
+import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
@@ -121,7 +121,8 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
     }),
     implement('GET /tasks/template/:tpl_id/defaults', async ({ principal, params: { tpl_id } }) => {
       const template = await estate.store.getTemplate(tpl_id);
-      if (template === undefined) throw new ColonnadeError('not_found', 'there is no such template');
+      if (template === undefined)
+        throw new ColonnadeError('not_found', 'there is no such template', missing('template'));
       return { body: await viewSaved(principal, tpl_id) };
     }),
     // Sets those named, removes those listed, in one transaction. They are the caller's own, so there is no If-Match.

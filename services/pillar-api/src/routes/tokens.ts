@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { type Call, ColonnadeError, missing, restartCall } from '@colonnade/contracts';
 import type { ApiTokenRecord, Clock, Mutation } from '@colonnade/estate-store';
 import { checkNewToken, longestTokenLifeS, readerRights, revealScopes } from '@colonnade/identity';
 import { makersOf } from '../approvals/people.ts';
@@ -53,7 +53,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
     implement('DELETE /tokens/:id', async ({ principal, params: { id }, call }) => {
       const token = await estate.store.getToken(id);
       if (token === undefined || isRevocation(token) || isRetired(token))
-        throw new ColonnadeError('not_found', 'there is no such token');
+        throw new ColonnadeError('not_found', 'there is no such token', missing('token'));
       summarise(`user: ${token.sub}`);
       if (isSignIn(token)) await endSignIns({ estate, kms }, principal, [token], call);
       else await deleteToken({ estate, kms, signInSettings }, principal, token, call);

@@ -115,17 +115,17 @@ function unsetIn(event: SentEvent): Record<string, string> {
 
 /** An event that can never be taken as it is: it becomes a dead letter. */
 class EventRefusal extends ColonnadeError {
-  readonly reason: DeadLetterReason;
+  readonly deadLetter: DeadLetterReason;
 
-  constructor(reason: DeadLetterReason, code: ErrorCode, message: string, field: string) {
-    super(code, message, { field });
-    this.reason = reason;
+  constructor(deadLetter: DeadLetterReason, code: ErrorCode, message: string, field: string) {
+    super(code, message, deadLetter === 'type_refused' ? { field, reason: 'event_type_refused' } : { field });
+    this.deadLetter = deadLetter;
   }
 }
 
 /** Why a request to publish leaves a dead letter; undefined: it may well be taken later, or is no event's fault. */
 export function refusalReason(thrown: unknown): DeadLetterReason | undefined {
-  if (thrown instanceof EventRefusal) return thrown.reason;
+  if (thrown instanceof EventRefusal) return thrown.deadLetter;
   // A fault of the envelope: the body is no event at all.
   const isEnvelope = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
   return isEnvelope ? 'not_an_event' : undefined;

@@ -185,6 +185,7 @@ export class NoRoom extends ColonnadeError {
     super(
       'bus_unavailable',
       `the stream ${SERVICE_EVENTS_STREAM} is full for ${service}: ${why}. ${adviseMoreSpace('events')}`,
+      { reason: 'event_stream_full' },
     );
   }
 }

@@ -130,7 +130,10 @@ async function withExchange<T>(link: Link, work: (exchange: Exchange) => Promise
     return await work(connected(link));
   } catch (cause) {
     if (cause instanceof ColonnadeError) throw cause;
-    throw new ColonnadeError('bus_unavailable', 'the exchange does not answer', { cause });
+    throw new ColonnadeError('bus_unavailable', 'the exchange does not answer', {
+      cause,
+      reason: 'exchange_down',
+    });
   }
 }
 

@@ -1,5 +1,13 @@
 import { randomBytes, randomUUID } from 'node:crypto';
-import { ColonnadeError, LIMITS, type NamedValue, type TaskCreate, taskTarget } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  type ErrorOptions,
+  LIMITS,
+  missing,
+  type NamedValue,
+  type TaskCreate,
+  taskTarget,
+} from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { requireOn, requirePermission } from '../auth/rights.ts';
@@ -35,7 +43,7 @@ type TaskDrafts = {
 export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: number): Promise<TaskDrafts> {
   const { body, principal } = asked;
   const template = await deps.store.getTemplate(body.tpl_id);
-  if (template === undefined) throw refuse('tpl_id', 'no such template');
+  if (template === undefined) throw refuse('tpl_id', 'no such template', missing('template'));
   await requireOn(principal, 'estate:read', { tgtType: 'task_tpl', tgtId: template.id });
   const target = taskTarget(newTaskId(nowMs));
   await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: target.tgtId });
@@ -161,6 +169,6 @@ function tell(path: string, message: string, secrets: ReadonlySet<string>): stri
   return path === '' ? message : `${path} ${message}`;
 }
 
-function refuse(field: string, why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
+function refuse(field: string, why: string, options?: ErrorOptions): ColonnadeError {
+  return new ColonnadeError('unprocessable', `${field}: ${why}`, { ...options, field });
 }

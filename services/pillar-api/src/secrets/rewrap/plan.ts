@@ -1,4 +1,4 @@
-import { ColonnadeError, type kmsListKeys, PILLARS_KEY } from '@colonnade/contracts';
+import { ColonnadeError, type kmsListKeys, missing, PILLARS_KEY } from '@colonnade/contracts';
 import type { RewrapProgress } from '@colonnade/estate-store';
 import type { z } from 'zod';
 
@@ -13,7 +13,7 @@ export function sealsValues({ name }: Pick<Key, 'name'>): boolean {
 export function findKey(keys: readonly Key[], name: string): Key {
   const key = keys.find((one) => one.name === name);
   if (key !== undefined) return key;
-  throw new ColonnadeError('not_found', 'there is no such key: look at the list of keys');
+  throw new ColonnadeError('not_found', 'there is no such key: look at the list of keys', missing('key'));
 }
 
 /** The version that seals. */

@@ -1,0 +1,71 @@
+import { z } from 'zod';
+
+/** The message without its advice about flags or requests, for clients that offer neither. */
+const summary = z.string();
+
+/**
+ * The reasons that refine an error code, each with the fields of its `details`. Reasons and fields are stable, and
+ * later releases may add more. docs/reference/errors.md shows each reason with its comment.
+ */
+export const ERROR_REASONS = {
+  /** A record that the request names does not exist. `kind` is its type, such as `collection`. */
+  missing: { kind: z.string() },
+  /** The record cannot be deleted yet. `obstacle` says why, such as `pillars`, `members` or `children`. */
+  in_use: { kind: z.string(), obstacle: z.string(), summary },
+  /** The listed protections hold the change. Propose it instead. */
+  held: { protections: z.array(z.string()) },
+  /** Other writes kept changing the records that this one depends on. Nothing was written, so it is safe to repeat. */
+  raced: {},
+  /** The estate has changed since the proposal was made. Propose the change again. */
+  outdated: {},
+  /** The change would break a reference. `force` writes it anyway. */
+  breaks_references: { summary },
+  /** The change would give a certificate a name that its CA refuses. `force` writes it anyway. */
+  breaks_certificates: { summary },
+  /** The change would leave a merged pillar that violates a schema. */
+  breaks_schema: {},
+  /** Checking the change against all minions took too long. */
+  check_timed_out: { summary },
+  /** The caller lacks `permission`, either on this `target` or for the whole `estate`, as `place` says. */
+  needs_right: { permission: z.string(), place: z.string() },
+  /** The operation needs an API token, and the caller used another kind of credential. */
+  needs_api_token: {},
+  /** The operation only applies to secrets, and the pillar is a plain value. */
+  not_secret: {},
+  /** The minion may not use the requested pillarenv, whatever the caller's role. */
+  foreign_pillarenv: {},
+  /** The service is not allowed to publish events of this type. */
+  event_type_refused: {},
+  /** The event stream has no room for this service's events. */
+  event_stream_full: {},
+  /** The NATS server that delivers events to other services is not responding. */
+  exchange_down: {},
+} as const;
+
+export type ErrorReason = keyof typeof ERROR_REASONS;
+
+export type ErrorDetails<R extends ErrorReason> = {
+  -readonly [F in keyof (typeof ERROR_REASONS)[R]]: z.output<(typeof ERROR_REASONS)[R][F]>;
+};
+
+/** A reason together with the details that belong to it. */
+export type Reasoned = {
+  [R in ErrorReason]: keyof ErrorDetails<R> extends never
+    ? { reason: R; details?: undefined }
+    : { reason: R; details: ErrorDetails<R> };
+}[ErrorReason];
+
+/** The details of all reasons as one object, so that generated clients need no union that a new reason would break. */
+export const zErrorDetails = z
+  .strictObject(Object.assign({}, ...Object.values(ERROR_REASONS)) as Record<string, z.ZodType>)
+  .partial();
+
+/** Reads the reason of an error from another process. Unknown reasons and malformed details count as no reason. */
+export function readReason(sent: { reason?: unknown; details?: unknown }): Reasoned | undefined {
+  const { reason } = sent;
+  if (typeof reason !== 'string' || !Object.hasOwn(ERROR_REASONS, reason)) return undefined;
+  const fields = ERROR_REASONS[reason as ErrorReason];
+  if (Object.keys(fields).length === 0) return { reason } as Reasoned;
+  const { data } = z.object(fields).safeParse(sent.details);
+  return data && ({ reason, details: data } as unknown as Reasoned);
+}
