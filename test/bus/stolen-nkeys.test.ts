@@ -55,6 +55,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
       'merger.explain',
       'hooks.*',
       'audit-log.search',
+      'audit-log.search-copy',
       'tls.status',
     ],
     events: ['pillar.created', 'task.state_changed', 'estate.imported'],

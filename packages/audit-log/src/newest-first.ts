@@ -1,9 +1,11 @@
 import { hash } from 'node:crypto';
 import { stat } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { ColonnadeError } from '@colonnade/contracts';
+import { type AuditPosition, ColonnadeError, NEWEST } from '@colonnade/contracts';
 import { type LogPart, listReadable, readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, nextHead, parseRecord } from './journal.ts';
+import { hasReached, type Place, placeOf, positionAt } from './position.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
 import {
   appendStretch,
@@ -21,6 +23,7 @@ const BLOCK_BYTES = 128 * 1024;
 const COMPRESSED_BLOCK_BYTES = 16 * BLOCK_BYTES;
 /** Hosts' clocks differ: a record may be stored this long before the time it states. */
 const CLOCK_SKEW_MS = 300_000;
+const CATCH_UP_POLL_MS = 50;
 
 export type NewestSearch<T> = {
   /** What to keep of an event. Undefined: the event is not wanted. */
@@ -28,6 +31,9 @@ export type NewestSearch<T> = {
   limit: number;
   /** `next` of the page before. It stays valid when the log is rotated. */
   after?: string | undefined;
+  /** Where to continue if `after` is missing, or names no file of this log. */
+  position?: AuditPosition | undefined;
+  withPosition?: boolean | undefined;
   /** Epoch milliseconds. The search ends at records that are older. */
   sinceMs?: number | undefined;
   /** No further block is begun after this many milliseconds. */
@@ -43,6 +49,8 @@ export type NewestPage<T> = {
   /** The earliest time of all events that the page has passed, wanted or not. Empty: there was none. */
   oldest: string;
   next?: string;
+  /** On request: where another log of the stream can continue. Without `next`, only another log can have more. */
+  position?: AuditPosition;
 };
 
 type Header = {
@@ -50,8 +58,11 @@ type Header = {
   id: string;
   /** The chain's head at the start. A file without lines shares it with the next file. */
   head: string;
+  /** Whether the file begins with the first record of the stream. */
+  isStart: boolean;
 };
-type Part = Header & { log: string; journal: string; stretches: FileStretches | undefined };
+type File = Header & { log: string; journal: string };
+type Part = File & { stretches: FileStretches | undefined };
 type Listing = readonly (LogPart & { log: string })[];
 type Before = Pick<JournalRecord, 'end' | 'head'>;
 /** A record of the journal, between which bytes it stands there, and the record before it. */
@@ -64,13 +75,15 @@ type Line<T> = { item: T | undefined; at: string; isRoutine: boolean };
 /**
  * One page of the events of a JSON log, the newest first. It reads only as far back as the page needs.
  * @throws ColonnadeError `not_found` (no log, or a damaged file) | `unprocessable` (`after` names no file that is kept)
+ *   | `unavailable` (the log has not reached `position` yet)
  */
 export async function findNewest<T>(logPath: string, search: NewestSearch<T>): Promise<NewestPage<T>> {
   const deadlineMs = performance.now() + search.budgetMs;
   for (;;) {
     const listing = await listReadable(logPath);
-    const page = await readPage(listing, search, deadlineMs);
-    // Files are read by name, so after a rotation the page may lack the rest of a file.
+    const page = readPage(listing, search, deadlineMs);
+    await Promise.allSettled([page]);
+    // Files are read by name, so after a rotation the page may lack the rest of a file, or have failed.
     if (isDeepStrictEqual(listing, await listReadable(logPath))) return page;
   }
 }
@@ -80,11 +93,21 @@ async function readPage<T>(
   search: NewestSearch<T>,
   deadlineMs: number,
 ): Promise<NewestPage<T>> {
-  const { limit, after, sinceMs = 0, skip } = search;
+  const { limit, sinceMs = 0, skip } = search;
   const page: NewestPage<T> = { items: [], unverified: 0, oldest: '' };
-  for await (const { part, start, entries, skipped } of readBlocks(listing, after, skip?.known)) {
+  const files = await readHeaders(listing);
+  const journals = files.map(({ journal }) => journal);
+  const begin = await findBegin(files, search, deadlineMs);
+  const describe = async (place: Place): Promise<{ position?: AuditPosition }> =>
+    search.withPosition ? { position: (await positionAt(journals, place)) ?? NEWEST } : {};
+  const stopAt = async ({ id, journal }: Part, offset: number) => ({
+    ...page,
+    next: `${id}.${offset}`,
+    ...(await describe({ journal, offset })),
+  });
+  for await (const { part, start, entries, skipped } of readBlocks(files, begin, skip?.known)) {
     const newest = (skipped?.last ?? entries.at(-1)?.record)?.storedAtNs ?? 0n;
-    if (newest > 0n && Number(newest / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) break;
+    if (newest > 0n && Number(newest / 1_000_000n) < sinceMs - CLOCK_SKEW_MS) return page;
     page.oldest = earlierOf(page.oldest, skipped?.oldest ?? '');
     const withLines = entries.filter(({ record }) => record.kind !== 's');
     const verified = await readVerified(part.log, withLines, search);
@@ -94,43 +117,73 @@ async function readPage<T>(
       if (line === undefined) page.unverified += 1;
       else page.oldest = earlierOf(page.oldest, line.at);
       if (line?.item !== undefined) page.items.push(line.item);
-      if (page.items.length === limit) return { ...page, next: `${part.id}.${entry.from}` };
+      if (page.items.length === limit) return stopAt(part, entry.from);
     }
-    if (performance.now() > deadlineMs) return { ...page, next: `${part.id}.${start}` };
+    if (performance.now() > deadlineMs) return stopAt(part, start);
   }
-  return page;
+  const [first] = files;
+  if (!search.withPosition || first?.isStart) return page;
+  if (first === undefined || begin === undefined) return { ...page, position: search.position ?? NEWEST };
+  return { ...page, ...(await describe({ journal: first.journal, offset: 0 })) };
+}
+
+/** Where the page begins. Undefined if the log holds nothing that early. */
+async function findBegin(
+  files: readonly File[],
+  { after, position }: Pick<NewestSearch<unknown>, 'after' | 'position'>,
+  deadlineMs: number,
+): Promise<Place | undefined> {
+  const [, id, offset] = /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after ?? '') ?? [];
+  // The cursor of an earlier release names the head.
+  const named = files.findLast((file) => file.id === id || file.head === id);
+  if (named !== undefined) return { journal: named.journal, offset: Number(offset) };
+  if (after !== undefined && position === undefined)
+    throw new ColonnadeError('unprocessable', 'cursor: its file is not in the audit log; search again');
+  const journals = files.map(({ journal }) => journal);
+  const journal = journals.at(-1);
+  if (journal === undefined) return undefined;
+  if (position === undefined || position === NEWEST) return { journal, offset: Number.POSITIVE_INFINITY };
+  while (!(await hasReached(journals, position))) {
+    if (performance.now() > deadlineMs)
+      throw new ColonnadeError('unavailable', 'the audit log is still catching up; try again shortly');
+    await sleep(CATCH_UP_POLL_MS);
+  }
+  return placeOf(journals, position);
 }
 
 async function* readBlocks(
-  listing: Listing,
-  after: string | undefined,
+  files: readonly File[],
+  begin: Place | undefined,
   known: KnownStretches | undefined,
 ): AsyncGenerator<Block> {
-  let resume = after === undefined ? undefined : /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after);
-  for (const { log, journal } of listing.toReversed()) {
-    if (journal === undefined) continue;
-    const header = await readHeader(journal);
-    if (header === undefined) continue;
-    // The cursor of an earlier release names the head.
-    if (resume !== undefined && resume?.[1] !== header.id && resume?.[1] !== header.head) continue;
-    let end = Math.min((await stat(journal)).size, Number(resume?.[2] ?? Number.POSITIVE_INFINITY));
-    resume = undefined;
-    const stretches = known && (await openStretches(known, { log, journal }));
-    const part = { ...header, log, journal, stretches };
+  const count = files.findIndex(({ journal }) => journal === begin?.journal) + 1;
+  for (const file of files.slice(0, count).reverse()) {
+    let end = (await stat(file.journal)).size;
+    if (file.journal === begin?.journal) end = Math.min(end, begin.offset);
+    const part = { ...file, stretches: known && (await openStretches(known, file)) };
     while (end > 0) {
       const block = await readBlock(part, end);
       end = block.start;
       yield block;
     }
   }
-  if (resume !== undefined)
-    throw new ColonnadeError('unprocessable', 'cursor: its file is not in the audit log; search again');
+}
+
+/** The files that have a journal, oldest first. */
+async function readHeaders(listing: Listing): Promise<File[]> {
+  const files: File[] = [];
+  for (const { log, journal } of listing) {
+    const header = journal === undefined ? undefined : await readHeader(journal);
+    if (journal !== undefined && header !== undefined) files.push({ ...header, log, journal });
+  }
+  return files;
 }
 
 async function readHeader(journal: string): Promise<Header | undefined> {
   for await (const line of readRawLines(journal)) {
     const header = tryHeader(line);
-    return header && { id: hash('sha256', line.bytes, 'hex'), head: header.head };
+    const isStart = header?.seq === 0 && header.previous === '';
+    return header && { id: hash('sha256', line.bytes, 'hex'), head: header.head, isStart };
   }
   return undefined;
 }

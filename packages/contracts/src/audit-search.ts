@@ -59,6 +59,8 @@ export const auditSearch = defineEndpoint({
     /** Also answer `revealed` and `oldest`. An earlier pillar-api would refuse them. */
     with_revealed: z.boolean().optional(),
     with_notes: z.boolean().optional(),
+    /** Also answer `position`. */
+    with_position: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
@@ -72,5 +74,13 @@ export const auditSearch = defineEndpoint({
     /** Lines that were left out because they do not fit the hash chain. */
     unverified: int({ min: 0 }),
     next: z.string().optional(),
+    /** Where the other log can continue. Without `next`, this log has ended and the other may reach further back. */
+    position: z.string().optional(),
   }),
+});
+
+/** The same search, answered by the audit-sink that writes the copy of the log. */
+export const auditSearchCopy = defineEndpoint({
+  ...auditSearch,
+  subject: subjectOf('audit-log', 'search-copy'),
 });

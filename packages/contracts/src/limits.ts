@@ -102,6 +102,8 @@ export const LIMITS = {
   auditSearches: 8,
   /** Time after which a search of the audit log ends its page. */
   auditSearchMs: 1000,
+  /** Time without an answer after which a search also asks the other audit log of a cluster. */
+  auditSilenceMs: 2000,
   /** Characters of each text in a result of that search. */
   auditSearchChars: 256,
   /** Time before a certificate or token expires at which `colonnade health` warns. */

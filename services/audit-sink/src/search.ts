@@ -6,7 +6,16 @@ import {
   type Stretch,
 } from '@colonnade/audit-log';
 import { type Route, route } from '@colonnade/bus';
-import { auditSearch, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
+import {
+  auditSearch,
+  auditSearchCopy,
+  ColonnadeError,
+  formatPosition,
+  LIMITS,
+  parseAuditCursor,
+  parsePosition,
+  remainingMs,
+} from '@colonnade/contracts';
 import { LRUCache } from 'lru-cache';
 import type { AuditSinkConfig } from './config.ts';
 import { excludesRoutine, isFinished, isRoutine, notesOf, revealedBy, summarise } from './summarise.ts';
@@ -27,10 +36,10 @@ export function createKnownStretches(): KnownStretches {
 
 /** Answers pillar-api's searches of the log file. */
 export function searchRoute(
-  { logPath, logFormat }: Pick<AuditSinkConfig, 'logPath' | 'logFormat'>,
+  { logPath, logFormat, logCopy }: Pick<AuditSinkConfig, 'logPath' | 'logFormat' | 'logCopy'>,
   known: KnownStretches,
 ): Route {
-  return route(auditSearch, async (request, call) => {
+  return route(logCopy ? auditSearchCopy : auditSearch, async (request, call) => {
     if (logPath === '-' || logFormat !== 'json') {
       const how = 'audit-sink needs a file as AUDIT_LOG_PATH, and AUDIT_LOG_FORMAT=json';
       throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
@@ -58,6 +67,7 @@ export async function searchLog(
     name,
     with_revealed: withRevealed,
     with_notes: withNotes,
+    with_position: withPosition,
     ...query
   } = request;
   const matches = createMatcher({ ...query, auditID });
@@ -74,6 +84,13 @@ export async function searchLog(
   };
   const sinceMs = query.since === undefined ? undefined : Date.parse(query.since);
   const skip = known && excludesRoutine(kind, query.resource) ? { isRoutine, known } : undefined;
-  const { oldest, ...page } = await findNewest(logPath, { pick, limit, after, sinceMs, budgetMs, skip });
-  return withRevealed && oldest !== '' ? { ...page, oldest } : page;
+  const cursor = parseAuditCursor(after);
+  const begin = { after: cursor.place, position: parsePosition(cursor.position) };
+  const search = { ...begin, pick, limit, sinceMs, budgetMs, skip, withPosition };
+  const { oldest, position, ...page } = await findNewest(logPath, search);
+  return {
+    ...page,
+    ...(withRevealed && oldest !== '' && { oldest }),
+    ...(position && { position: formatPosition(position) }),
+  };
 }

@@ -47,8 +47,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const alerts: Alerts = createAlerts(bus, () => jobs.publishAlerts.wake());
   const telemetry = raisingAlerts(createTelemetry(logger, metrics), alerts);
   const known = createKnownStretches();
-  // Pages of one search must come from one log.
-  const routes = config.logCopy ? [] : [searchRoute(config, known)];
+  const routes = [searchRoute(config, known)];
   const readVitals = createVitalsReader({
     folders: config.logPath === '-' ? [] : [path.dirname(config.logPath)],
     certificateFiles: [config.ingestCertFile, config.ingestClientCaFile],

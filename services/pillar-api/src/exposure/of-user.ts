@@ -1,6 +1,7 @@
 import type { Bus } from '@colonnade/bus';
-import { auditSearch, type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
+import { type Call, ColonnadeError, LIMITS, remainingMs } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
+import { searchAudit } from '../audit/search.ts';
 import type { Finding } from './secrets.ts';
 import { type Reveal, traceUser } from './trace.ts';
 
@@ -51,7 +52,7 @@ async function readReveals(
     limit: STEP,
     ...(after && { after }),
   };
-  const page = await bus.request(auditSearch, asked, call).catch((thrown) => {
+  const page = await searchAudit(bus, asked, call).catch((thrown) => {
     // This installation has no log to search. Any other failure may pass, and must not look like a short list.
     if (thrown instanceof ColonnadeError && ['conflict', 'not_found'].includes(thrown.code)) return thrown;
     throw thrown;

@@ -1,4 +1,5 @@
-import { auditSearch, LIMITS } from '@colonnade/contracts';
+import { LIMITS } from '@colonnade/contracts';
+import { searchAudit } from '../audit/search.ts';
 import { listReferrers } from '../effects/referrers.ts';
 import { explainNow } from '../explain/explain.ts';
 import { reportHealth } from '../health/report.ts';
@@ -22,7 +23,7 @@ export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[
         ...(after === undefined ? {} : { after }),
         ...(notes === 'show' && { with_notes: true }),
       };
-      const { next, ...page } = await bus.request(auditSearch, asked, call);
+      const { next, ...page } = await searchAudit(bus, asked, call);
       return { body: { ...page, next_cursor: writeCursor(next) } };
     }),
     implement('GET /health', async ({ principal, call }) => ({

@@ -1,0 +1,104 @@
+// Two logs of one stream hold the same records in different files. A position names a record in terms that both share.
+import { stat } from 'node:fs/promises';
+import type { StreamPosition as Position } from '@colonnade/contracts';
+import { readRawLines, tryHeader } from './files.ts';
+import { type JournalRecord, parseRecord } from './journal.ts';
+
+/** A byte of a journal. */
+export type Place = { journal: string; offset: number };
+
+type Placed = JournalRecord & { offset: number };
+
+/**
+ * The position of the first record at or after a place. Undefined if the log has none yet.
+ * @param journals all journals of the log, oldest first
+ */
+export async function positionAt(journals: readonly string[], place: Place): Promise<Position | undefined> {
+  for (const journal of journals.slice(journals.indexOf(place.journal))) {
+    const record = await firstFrom(journal, journal === place.journal ? place.offset : 0);
+    if (record === undefined) continue;
+    let index = 0;
+    for await (const { offset } of readFrom(journal, await bisect(journal, ({ seq }) => seq < record.seq))) {
+      if (offset >= record.offset) break;
+      index += 1;
+    }
+    return { storedAtNs: record.storedAtNs, seq: record.seq, index };
+  }
+  return undefined;
+}
+
+/**
+ * Finds where the records that precede a position end. Undefined if the log begins after the position.
+ *
+ * Sequence numbers rise within a file, but start over when the stream is recreated. Times survive that, but can step
+ * back when another NATS server takes the lead. So the record itself is found by its number, and the time decides only
+ * if the file lacks the record.
+ * @param journals all journals of the log, oldest first
+ */
+export async function placeOf(journals: readonly string[], position: Position): Promise<Place | undefined> {
+  for (const journal of journals.toReversed()) {
+    const first = await firstFrom(journal, 0);
+    if (first === undefined || (first.seq > position.seq && first.storedAtNs >= position.storedAtNs))
+      continue;
+    const offset = await findLine(journal, position);
+    if (offset !== undefined) return { journal, offset };
+    if (first.storedAtNs < position.storedAtNs)
+      return { journal, offset: await bisect(journal, ({ storedAtNs }) => storedAtNs < position.storedAtNs) };
+  }
+  return undefined;
+}
+
+/** Whether the log has been written up to a position. If not, a search that resumed there would skip records. */
+export async function hasReached(journals: readonly string[], position: Position): Promise<boolean> {
+  const isEarlier = ({ seq, storedAtNs }: JournalRecord) =>
+    seq < position.seq && storedAtNs < position.storedAtNs;
+  for (const journal of journals.toReversed()) {
+    if (await firstFrom(journal, await bisect(journal, isEarlier))) return true;
+    if (await firstFrom(journal, 0)) return false;
+  }
+  // A log without records has nothing to catch up on if it begins after the position.
+  for await (const line of readRawLines(journals[0] ?? ''))
+    return (tryHeader(line)?.seq ?? 0) >= position.seq;
+  return false;
+}
+
+async function findLine(journal: string, { seq, storedAtNs, index }: Position): Promise<number | undefined> {
+  let left = index;
+  for await (const record of readFrom(journal, await bisect(journal, (one) => one.seq < seq))) {
+    if (record.seq !== seq || record.storedAtNs !== storedAtNs) break;
+    if (left === 0 || record.kind !== 'p') return record.offset;
+    left -= 1;
+  }
+  return undefined;
+}
+
+/** The offset of the first record that is not `isBefore`, or the size of the journal. */
+async function bisect(journal: string, isBefore: (record: JournalRecord) => boolean): Promise<number> {
+  let low = 0;
+  let high = (await stat(journal)).size;
+  let found = high;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    const record = await firstFrom(journal, middle);
+    if (record !== undefined && isBefore(record)) low = record.offset + 1;
+    else [high, found] = [middle, record?.offset ?? found];
+  }
+  return found;
+}
+
+async function firstFrom(journal: string, from: number): Promise<Placed | undefined> {
+  for await (const record of readFrom(journal, from)) return record;
+  return undefined;
+}
+
+/** The records that begin at or after a byte. Gap records are left out, because each log has its own. */
+async function* readFrom(journal: string, from: number): AsyncGenerator<Placed> {
+  const start = Math.max(0, from - 1);
+  let offset = start;
+  for await (const { bytes, ended } of readRawLines(journal, start)) {
+    // The first line is the header, or the rest of an earlier record.
+    const record = ended && offset > start ? parseRecord(bytes.toString('latin1')) : undefined;
+    if (record !== undefined && record.kind !== 'g') yield { ...record, offset };
+    offset += bytes.length + 1;
+  }
+}

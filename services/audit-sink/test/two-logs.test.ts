@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { formatAuditCursor } from '@colonnade/contracts';
+import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { fc } from '../../../test/support/property.ts';
+import { type SearchRequest, searchLog } from '../src/search.ts';
+import { openSearchedLog, type SearchedLog, type Sort } from './search-log.ts';
+
+const NO_HURRY_MS = 600_000;
+
+function readPage(log: SearchedLog, request: SearchRequest, budgetMs = NO_HURRY_MS) {
+  return searchLog(log.file, { ...request, with_position: true }, budgetMs, log.known);
+}
+
+function cursorOf({ next, position }: { next?: string | undefined; position?: string | undefined }): string {
+  return formatAuditCursor({ place: next, position, log: 'first', isLastLog: false });
+}
+
+const anySort = fc.constantFrom<Sort>('read', 'change', 'refused', 'begun', 'noEvent');
+const anyBatch = fc.record({
+  messages: fc.array(fc.oneof(anySort, fc.array(anySort, { minLength: 1, maxLength: 5 })), { maxLength: 6 }),
+  reads: fc.constantFrom(0, 0, 50),
+  rotates: fc.tuple(fc.boolean(), fc.boolean()),
+});
+const anyRequest = fc.constantFrom<SearchRequest>(
+  { kind: 'notable', limit: 1 },
+  { kind: 'change', limit: 2 },
+  { limit: 23 },
+);
+
+test('a search that changes logs on every page finds each record once, however the logs were rotated', async () => {
+  const anyBatches = fc.array(anyBatch, { minLength: 1, maxLength: 4 });
+  const property = fc.asyncProperty(anyBatches, anyRequest, async (batches, request) => {
+    await using first = await openSearchedLog();
+    await using copy = await openSearchedLog();
+    for (const { messages, reads, rotates } of batches) {
+      for (const [i, log] of [first, copy].entries()) {
+        await log.write([...messages, ...Array<Sort>(reads).fill('read')]);
+        if (rotates[i]) await log.rotate();
+      }
+    }
+    const { items: expected } = await readPage(first, { ...request, limit: 500 });
+    let page = await readPage(first, request);
+    const found = [...page.items];
+    for (let turn = 1; page.next !== undefined && found.length <= expected.length; turn += 1) {
+      page = await readPage(turn % 2 === 1 ? copy : first, { ...request, after: cursorOf(page) });
+      found.push(...page.items);
+    }
+    assert.deepEqual(found, expected);
+  });
+  await fc.assert(property, { numRuns: generatedCases(300) });
+});
+
+test('a log that has not reached the position refuses to continue, instead of skipping records', async () => {
+  await using first = await openSearchedLog();
+  await using copy = await openSearchedLog();
+  await first.write(['change', 'change', 'change']);
+  const request = { limit: 9, after: cursorOf(await readPage(first, { limit: 1 })) };
+  await assert.rejects(readPage(copy, request, 0), { code: 'unavailable' });
+  await copy.write(['change']);
+  await assert.rejects(readPage(copy, request, 0), { code: 'unavailable' });
+  const [page] = await Promise.all([readPage(copy, request), copy.write(['change', 'change'])]);
+  assert.deepEqual(
+    page.items.map(({ audit_id: id }) => id),
+    ['2', '1'],
+  );
+});
+
+test('a cursor with a malformed position is refused', async () => {
+  await using log = await openSearchedLog();
+  for (const after of ['~1.x.0~first', '~1.1.0~third', '~'])
+    await assert.rejects(readPage(log, { limit: 1, after }), { code: 'unprocessable' });
+});

@@ -1,0 +1,142 @@
+import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
+import path from 'node:path';
+import { after, before, test } from 'node:test';
+import type { Bus } from '@colonnade/bus';
+import { type ApiClient, createApiClient, type ServiceProcess, startService } from '@colonnade/embedded';
+import { fromPlain } from '@colonnade/value';
+import { eventOf, publishList, readIds } from '../../services/audit-sink/test/support.ts';
+import { type ApiWorld, plain, startWorld } from '../../services/pillar-api/test/support.ts';
+import { CHECKOUT, programIn } from '../faults/cluster/replicas.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
+
+type Log = 'first' | 'copy';
+type Page = { ids: string[]; cursor: string | null };
+
+const LIMIT = { limitMs: 60_000 };
+const owner = new AsyncDisposableStack();
+const sinks = new Map<Log, ServiceProcess>();
+/** Alice's records, the newest first. */
+const stored: string[] = [];
+let world: ApiWorld;
+let publisher: Bus;
+
+before(async () => {
+  // A busy machine must not look like a lost host.
+  world = owner.use(await startWorld({ bus: { auditCopy: true }, env: { REQUEST_BUDGET_MS: '30000' } }));
+  publisher = await world.bus.as('pillar-api');
+  await Promise.all([startSink('first'), startSink('copy')]);
+  await storeRecords();
+});
+after(() => owner.disposeAsync());
+
+const logPathOf = (log: Log) => path.join(world.dir, log, 'audit.log');
+
+async function startSink(log: Log, version = CHECKOUT): Promise<void> {
+  await signal(log, 'SIGTERM');
+  const sink = await startService({
+    name: 'audit-sink',
+    main: programIn(version, 'audit-sink'),
+    portVariable: 'OPS_PORT',
+    logFile: path.join(world.dir, `${log}.log`),
+    env: {
+      AUDIT_LOG_PATH: logPathOf(log),
+      AUDIT_LOG_COPY: String(log === 'copy'),
+      NATS_URL: world.bus.nats.url,
+      NATS_NKEY_SEED: world.bus.nkeySeedOf('audit-sink'),
+    },
+  });
+  sinks.set(log, owner.use(sink));
+}
+
+async function signal(log: Log, name: NodeJS.Signals): Promise<void> {
+  await sinks.get(log)?.kill(name);
+}
+
+/** Stores three messages of five records, so that pages of four end inside a message. */
+async function storeRecords(): Promise<void> {
+  for (let message = 0; message < 3; message += 1) {
+    const ids = Array.from({ length: 5 }, (_, i) => `record-${stored.length + i}`);
+    await publishList(
+      publisher,
+      ids.map((id) => eventOf(id)),
+    );
+    stored.unshift(...ids.toReversed());
+  }
+  for (const log of sinks.keys()) await untilWritten(log, stored[0] ?? '');
+}
+
+function untilWritten(log: Log, id: string) {
+  return waitFor(`${id} in the ${log} log`, async () => (await readIds(logPathOf(log))).includes(id), LIMIT);
+}
+
+async function readPage(before?: Page, api: ApiClient = world.admin): Promise<Page> {
+  const cursor = before?.cursor ? `&cursor=${before.cursor}` : '';
+  const page = plain(await api.call('GET', `/audit?user=alice&limit=4${cursor}`));
+  const ids = (page.items as { audit_id: string }[]).map(({ audit_id: id }) => id);
+  return { ids: [...(before?.ids ?? []), ...ids], cursor: page.next_cursor as string | null };
+}
+
+/** Reads the remaining pages, and expects every record exactly once. */
+async function assertFinishes(begun: Page, api?: ApiClient): Promise<void> {
+  let page = begun;
+  while (page.cursor !== null && page.ids.length <= stored.length) page = await readPage(page, api);
+  assert.deepEqual(page.ids, stored);
+}
+
+test('a search finishes without gaps or repeats when the first log falls silent, and then the copy', async () => {
+  const begun = await readPage();
+  await signal('first', 'SIGSTOP');
+  const continued = await readPage(begun).finally(() => signal('first', 'SIGCONT'));
+  await signal('copy', 'SIGSTOP');
+  await assertFinishes(continued).finally(() => signal('copy', 'SIGCONT'));
+});
+
+test('cursors work between this release and the last one', async () => {
+  const release = await installRelease(LAST_RELEASE);
+  await using oldProcess = await world.startApi({}, programIn(release, 'pillar-api'));
+  const oldApi = createApiClient(oldProcess.url, world.adminToken);
+  const [oldCursor, newCursor] = [await readPage(undefined, oldApi), await readPage()];
+  await assertFinishes(oldCursor);
+  await assertFinishes(newCursor, oldApi);
+
+  await signal('first', 'SIGTERM');
+  const ofCopy = await readPage();
+  await startSink('first', release);
+  for (const begun of [oldCursor, newCursor, ofCopy, await readPage()]) await assertFinishes(begun);
+  await startSink('first');
+  await assertFinishes(ofCopy, oldApi);
+});
+
+test('earlier records are found while the first host is gone, and after it is replaced', async () => {
+  const secret = { name: 'db_password', tgt_type: 'root', value: 'hunter2', is_secret: true };
+  const { pid } = plain(await world.admin.call('POST', '/pillars', fromPlain(secret)));
+  const bob = await world.as(['admin'], 'bob');
+  await bob.call('POST', `/pillars/${pid}/reveal`);
+  await storeRecords();
+  const assertExposed = async () => {
+    const exposure = JSON.stringify(plain(await world.admin.call('GET', '/exposure?user=bob')));
+    assert.match(exposure, /db_password/u);
+  };
+
+  const begun = await readPage();
+  await signal('first', 'SIGTERM');
+  await rm(path.dirname(logPathOf('first')), { recursive: true });
+  await assertFinishes(begun);
+  await assertExposed();
+
+  await startSink('first');
+  await assertFinishes(begun);
+  await storeRecords();
+  assert.ok(!(await readIds(logPathOf('first'))).includes('record-0'));
+  await assertFinishes(await readPage());
+  await assertExposed();
+});
+
+test('with the copy gone too, a search ends where the replaced log begins, and says so', async () => {
+  await signal('copy', 'SIGKILL');
+  const page = plain(await world.admin.call('GET', '/audit?limit=500'));
+  assert.equal(page.next_cursor, null);
+  assert.equal((page.items as { verb: string }[]).at(-1)?.verb, 'gap');
+});
