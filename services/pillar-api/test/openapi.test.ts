@@ -31,6 +31,7 @@ test('the document in the repository is that of the code, and every operation ha
 });
 
 type Described = {
+  requestBody?: unknown;
   parameters?: { name: string; required: boolean }[];
   responses: Record<
     string,
@@ -43,6 +44,14 @@ function requiresIfMatch({ operation }: Step): boolean {
   const found = PATHS[operation.path.replace(/:(\w+)/gu, '{$1}')]?.[operation.method.toLowerCase()];
   return found?.parameters?.some(({ name, required }) => name === 'If-Match' && required) === true;
 }
+
+test('response schemas are open to new fields and values, and request bodies are not', () => {
+  const operations = Object.values(PATHS).flatMap((methods) => Object.values(methods));
+  const responses = JSON.stringify([operations.map((one) => one.responses), buildOpenApi().components]);
+  assert.doesNotMatch(responses, /"additionalProperties":false/u);
+  assert.doesNotMatch(responses, /"enum":\["[^\]]*\](?!\},\{"type":"string"\})/u);
+  assert.match(JSON.stringify(PATHS['/pillars']?.post?.requestBody), /"additionalProperties":false/u);
+});
 
 test('a new pillar links to its change, which requires If-Match', () => {
   assert.deepEqual(PATHS['/pillars']?.post?.responses[201]?.links?.putPillarsPid?.parameters, {

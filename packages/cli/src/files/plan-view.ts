@@ -1,4 +1,12 @@
-import { type ChangeRow, clipText, encodeTree, type Plan, quantity, zPlan } from '@colonnade/contracts';
+import {
+  type ChangeRow,
+  clipText,
+  encodeTree,
+  type Plan,
+  quantity,
+  tolerant,
+  zPlan,
+} from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { z } from 'zod';
 import { escapeLine } from '../terminal/escape.ts';
@@ -13,12 +21,9 @@ export type PlanView = {
 };
 
 /** A plan whose problems name their files. With wrong files it has only these. */
-const zPlacedPlan = zPlan
-  .loose()
-  .partial()
-  .extend({
-    problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
-  });
+const zPlacedPlan = zPlan.partial().extend({
+  problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
+});
 export type PlacedPlan = z.output<typeof zPlacedPlan>;
 
 type Effects = NonNullable<Plan['effects']>;
@@ -55,7 +60,7 @@ export function viewChanges(
   const cellChars = 2 * valueChars + NAME_CHARS;
   const rowOf = (one: ChangeRow) => {
     const isHidden = one.secret && one.before === undefined && one.after === undefined;
-    return [`${SIGNS[one.op]} ${one.scope}`, one.path, isHidden ? '(secret)' : sidesOf(one)];
+    return [`${SIGNS[one.op] ?? one.op} ${one.scope}`, one.path, isHidden ? '(secret)' : sidesOf(one)];
   };
   const title = `Effects on ${quantity(effects?.affected ?? 0, 'minion')}${effects?.more ? ', not all shown' : ''}`;
   return [
@@ -135,7 +140,7 @@ export function planJson(plan: PlacedPlan, { values }: { values: boolean }): Val
     changes: changes && bare(changes),
     effects: effects && { ...effects, changes: bare(effects.changes) },
   };
-  return encodeTree(zPlacedPlan, shown);
+  return encodeTree(tolerant(zPlacedPlan), shown);
 }
 
 export function planText({ summary, sections, digest }: PlanView): string {

@@ -6,6 +6,7 @@ import {
   type FilesHead,
   parseMessage,
   quantity,
+  tolerant,
   zFileRecord,
 } from '@colonnade/contracts';
 import {
@@ -88,7 +89,7 @@ async function download(session: Session, repository: string | undefined, seen: 
   const [head, ...records] = text
     .split('\n')
     .slice(0, -1)
-    .map((line) => decodeTree(zFileRecord, parseMessage(line)));
+    .map((line) => decodeTree(tolerant(zFileRecord), parseMessage(line)));
   if (head?.kind !== 'head' || head.records !== records.length) throw cutOff();
   return { head: head satisfies FilesHead, records: records as FileRecord[] };
 }

@@ -8,6 +8,7 @@ import {
   type FilesHead,
   LIMITS,
   type Plan,
+  tolerant,
   zFileRecord,
   zPlan,
 } from '@colonnade/contracts';
@@ -120,7 +121,7 @@ export async function sendFiles(
   const answer = await (apply === undefined
     ? session.api().upload('POST /estate-files/plan', { ...request, query: check ? { check: 'true' } : {} })
     : session.api().upload('POST /estate-files/apply', { ...request, query: apply }));
-  const plan = decodeTree(zPlan.loose(), answer);
+  const plan = decodeTree(tolerant(zPlan), answer);
   const problems = plan.problems.map(({ line, ...problem }) => {
     // The head is the first line.
     const placed = line === undefined ? undefined : files.records[line - 2];

@@ -4,6 +4,7 @@ import {
   PROPOSAL_STATES,
   type ProposalPlan,
   quantity,
+  tolerant,
   zProposalPlan,
 } from '@colonnade/contracts';
 import { apiCommand } from '../api-command.ts';
@@ -125,7 +126,7 @@ async function showProposal(
   if (answer === undefined) return await show(session, proposal, proposalFields);
   // A stale plan has no changes, so the proposal's own list names them.
   await show(session, proposal, answer.changes.length === 0 ? proposalFields : headFields);
-  const plan = decodeTree(zProposalPlan.loose(), answer);
+  const plan = decodeTree(tolerant(zProposalPlan), answer);
   const sections = [
     { title: 'Refused', lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`), more: 0 },
     // An approver must see each value to its end.

@@ -31,12 +31,13 @@ export function buildOpenApi(): Json {
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       description:
         'Bodies are JSON in UTF-8; integers stay integers and floats stay floats (`1` is not `1.0`). Changes need If-Match with the ETag that was read. ' +
-        'Errors are application/problem+json (RFC 9457) with a stable `code`. Ids hold no `:`, `;`, `,` and no control characters.',
+        'Errors are application/problem+json (RFC 9457) with a stable `code`. Ids hold no `:`, `;`, `,` and no control characters. ' +
+        'Later releases add fields and enumeration values to responses, at any depth, and clients must tolerate them. Requests with unknown fields are refused.',
     },
     security: [{ bearer: [] }],
     paths,
     components: {
-      schemas: { Problem: schemaOf(zProblem), Proposal: schemaOf(zProposalView) },
+      schemas: { Problem: responseSchemaOf(zProblem), Proposal: responseSchemaOf(zProposalView) },
       headers: HEADERS,
       securitySchemes: {
         bearer: {
@@ -197,7 +198,7 @@ function eventStreamOf(events: NonNullable<Operation['events']>): Json {
     properties: {
       event: { const: name },
       id: { type: 'string' },
-      data: { type: 'string', contentMediaType: 'application/json', contentSchema: schemaOf(data) },
+      data: { type: 'string', contentMediaType: 'application/json', contentSchema: responseSchemaOf(data) },
     },
   }));
   return { 'text/event-stream': { 'x-oai-itemSchema': { oneOf } } };
@@ -205,7 +206,7 @@ function eventStreamOf(events: NonNullable<Operation['events']>): Json {
 
 function answerOf(operation: Operation, description: string): Json {
   const { answer, answers, events } = operation;
-  const schema = schemaOf(answer);
+  const schema = responseSchemaOf(answer);
   const headers = headerRefs('ETag', 'Audit-ID', 'RateLimit-Remaining');
   if (events !== undefined) return { description, headers, content: eventStreamOf(events) };
   if (answers !== undefined) return { description, headers, content: textOf(answers) };
@@ -228,12 +229,13 @@ function isNothing(schema: Json): boolean {
 }
 
 /** The wire form of a schema: `int()` is a JSON integer with its bounds, a value is anything. */
-function schemaOf(schema: z.ZodType): Json {
+function schemaOf(schema: z.ZodType, adjust?: (part: Json) => void): Json {
   const { $schema: _, ...rest } = z.toJSONSchema(schema, {
     target: 'draft-2020-12',
     io: 'input',
     unrepresentable: 'any',
     override: ({ zodSchema, jsonSchema }) => {
+      adjust?.(jsonSchema);
       if (zodSchema._zod.def.type !== 'bigint') return;
       const { minimum, maximum } = zodSchema._zod.bag as { minimum?: bigint; maximum?: bigint };
       jsonSchema.type = 'integer';
@@ -242,6 +244,20 @@ function schemaOf(schema: z.ZodType): Json {
     },
   });
   return rest as Json;
+}
+
+/** As `schemaOf`, but open, so that a client generated from it accepts the fields and values of later releases. */
+function responseSchemaOf(schema: z.ZodType): Json {
+  return schemaOf(schema, (part) => {
+    if (part.additionalProperties === false) delete part.additionalProperties;
+    // Open alternatives can overlap, which `oneOf` forbids.
+    if (part.oneOf !== undefined) part.anyOf = part.oneOf;
+    delete part.oneOf;
+    if (part.enum === undefined || part.type !== 'string') return;
+    part.anyOf = [{ type: 'string', enum: part.enum }, { type: 'string' }];
+    delete part.enum;
+    delete part.type;
+  });
 }
 
 /** A body with what `$name` stands for; `shown` of the document, or what was kept. */
