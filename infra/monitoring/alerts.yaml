@@ -273,6 +273,13 @@ groups:
         annotations:
           summary: "Broken references keep {{ $labels.about }} from their pillars."
           runbook: docs/operate/monitoring.md#what-health-checks
+      - alert: MergesFailOnData
+        expr: max by (about) (colonnade_health_problem{check="merges"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Some {{ $labels.about }} get no pillar, because their merges fail."
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: EmergencyIsUnacknowledged
         expr: max by (about) (colonnade_health_problem{check="emergency"})
         for: 2m

@@ -176,6 +176,32 @@ test('certificates, tokens and the backup before they end, and a master that sto
   });
 });
 
+test('a reference into a whole secret that only a merge finds broken, until it is fixed', async () => {
+  const credentials = await registerMaster(
+    createApiClient(stack.api.url, stack.secrets.adminToken),
+    'refs',
+    [],
+  );
+  await admitMaster(stack.redis, credentials);
+  const { redisUser: username, redisPassword: password, token } = credentials;
+  const { host, port } = stack.redis;
+  await using bridge = connectBridge({ host, port, username, password, master: 'refs', token });
+  const create = (pillar: object) => admin('POST /pillars', { tgt_type: 'root', ...pillar });
+  await create({ name: 'db', is_secret: true, value: { password: 'hunter2' } });
+  const { pid } = await create({ name: 'app', outline: { login: { '!secret-ref': 'db:pasword' } } });
+  await until('a failed merge', async () => {
+    const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
+    assert.match(reply.ok ? '' : reply.error.message, /^app:login: /u);
+  });
+  await untilNamed(
+    'merges',
+    /Merges fail for 1 minion\. refs\/web-1 \(pillarenv base\): app:login: .*db:pasword/u,
+  );
+  assert.doesNotMatch(await lines(), /hunter2|References are broken/u);
+  await admin(`PUT /pillars/${pid}/outline`, { outline: { login: { '!secret-ref': 'db:password' } } }, ANY);
+  await untilGone(/Merges fail/u);
+});
+
 test('a service reads the certificate that its NATS server shows', async () => {
   const { certFile, keyFile } = endingIn(3);
   await using nats = await natsForTests({

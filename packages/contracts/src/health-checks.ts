@@ -42,6 +42,11 @@ export const HEALTH_CHECKS = {
     alert: 'ReferencesAreBroken',
     summary: 'Broken references keep @ from their pillars.',
   },
+  merges: {
+    kind: 'service',
+    alert: 'MergesFailOnData',
+    summary: 'Some @ get no pillar, because their merges fail.',
+  },
   emergency: {
     kind: 'service',
     alert: 'EmergencyIsUnacknowledged',

@@ -86,6 +86,8 @@ export const LIMITS = {
   changeBacklogBytes: 1024 * 1024,
   /** The body of an HTTP request. */
   httpBodyBytes: 512 * 1024,
+  /** Failed merges that one merger reports to `colonnade health`. */
+  failedMerges: 100,
   /** Rows in one page of a list. */
   pageRows: 500,
   /** Pillars moved or restored in one transaction. */

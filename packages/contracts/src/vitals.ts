@@ -33,6 +33,10 @@ export const zVitals = z.object({
     .optional(),
   /** Only a merger sends this. It says why the merger cannot answer on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
+  /** Only a merger sends this, since 0.4.0: the merges that failed because of their data. */
+  failed_merges: z
+    .array(z.object({ master: z.string(), minion: z.string(), pillarenv: z.string(), cause: z.string() }))
+    .optional(),
 });
 export type Vitals = z.infer<typeof zVitals>;
 
@@ -40,6 +44,13 @@ export type Vitals = z.infer<typeof zVitals>;
 export type OwnVitals = Partial<
   Pick<
     Vitals,
-    'disks' | 'certificates' | 'master_tokens' | 'served' | 'failed_events' | 'hook_runner' | 'salt_box_fault'
+    | 'disks'
+    | 'certificates'
+    | 'master_tokens'
+    | 'served'
+    | 'failed_events'
+    | 'hook_runner'
+    | 'salt_box_fault'
+    | 'failed_merges'
   >
 >;

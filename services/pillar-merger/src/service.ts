@@ -31,6 +31,7 @@ import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
 import { explainMerge } from './explain.ts';
+import { createFailedMerges } from './failed-merges.ts';
 import { mergerJobs, saltBoxJobs } from './jobs.ts';
 import { createLowPriorityQueue } from './low-priority-queue.ts';
 import { createSaltBoxListener } from './salt-box/listener.ts';
@@ -69,8 +70,11 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   });
   const { auditor } = work.use(openAuditor({ bus, service: 'pillar-merger', config, logger, metrics }));
   const refusals = work.use(createRefusals({ auditor, onFault: telemetry.recordFailed }));
-  const vitals = createMergerVitals(config, (): string | undefined => saltBox?.fault());
-  const answering = createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals });
+  const failedMerges = createFailedMerges(estate, config.pillarenvPolicy);
+  const vitals = createMergerVitals(config, (): string | undefined => saltBox?.fault(), failedMerges);
+  const answering = failedMerges.watch(
+    createAnswering(config, { bus, auditor, estate, refusals, telemetry, vitals }),
+  );
   const wakeSession = (): void => jobs.beat.wake();
   const bridge = work.use(openBridge(config, answering, { reader, telemetry, wakeSession }));
   const saltBox = listenToSaltBox(config, answering, telemetry, work);

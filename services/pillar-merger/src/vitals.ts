@@ -1,6 +1,7 @@
 import type { OwnVitals, Vitals } from '@colonnade/contracts';
 import { createVitalsReader, listServers, type TlsServer } from '@colonnade/service-kit/vitals';
 import type { MergerConfig } from './config.ts';
+import type { FailedMerges } from './failed-merges.ts';
 
 type MasterToken = Vitals['master_tokens'][number];
 
@@ -18,6 +19,7 @@ const IN_USE_MS = 86_400_000;
 export function createMergerVitals(
   config: MergerConfig,
   saltBoxFault: () => string | undefined,
+  failedMerges: Pick<FailedMerges, 'list'>,
 ): MergerVitals {
   const { saltBoxRedisUrl: saltBoxUrl = '' } = config;
   const saltBox = saltBoxUrl.startsWith('rediss:') ? listServers("Salt.Box's Redis", saltBoxUrl, 6379) : [];
@@ -34,8 +36,10 @@ export function createMergerVitals(
     async read() {
       for (const [id, { atMs }] of used) if (Date.now() - atMs > IN_USE_MS) used.delete(id);
       const fault = saltBoxFault();
+      const [ofRedis, failed_merges] = await Promise.all([readRedis(), failedMerges.list()]);
       return {
-        ...(await readRedis()),
+        ...ofRedis,
+        failed_merges,
         master_tokens: Array.from(used.values(), ({ token }) => token),
         ...(fault !== undefined && { salt_box_fault: fault }),
         served: {

@@ -19,6 +19,7 @@ import { findHookProblems, judgeFailedEvents } from './hook-problems.ts';
 import { judgeDisk, judgeDisks } from './judge-disks.ts';
 import { judgeBackup, judgeEnd, judgeOwnCertificates } from './judge-ends.ts';
 import { judgeGenerated } from './judge-generated.ts';
+import { judgeMerges } from './judge-merges.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
@@ -105,6 +106,7 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   return [
     ...silent.map((service) => unanswering(service, `${service} does not answer`, start)),
     ...judgeSaltBox(vitals),
+    ...judgeMerges(vitals),
     ...judgeProvisioned(streams, consumers),
     ...judgeStoring(streams, vitals),
     ...judgeFill(streams, await estimateUnhandled(bus, ofServices, [...hooks, ...inboxes])),
