@@ -1,5 +1,4 @@
 import type { TgtType } from '../names.ts';
-import type { ScopedRole } from './tokens.ts';
 
 export const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const;
 export type Role = (typeof ROLES)[number];
@@ -77,7 +76,11 @@ export type ScopeTarget = { tgtType: TgtType; tgtId: string; name?: string };
  * prefixes of names may read a target without a name, which holds no value, but may not write it.
  */
 export function isInScope(
-  scope: ScopedRole,
+  scope: {
+    tgt_types?: readonly TgtType[];
+    collections?: readonly string[];
+    name_prefixes?: readonly string[];
+  },
   permission: Permission,
   target: ScopeTarget,
   branch: readonly string[],

@@ -62,7 +62,7 @@ export function selectEvents(
     const maySee: MaySee = (target, when) => {
       const clock = Number(whole.clock) - (when === 'before' ? 1 : 0);
       const branch = target.tgtType === 'collection' ? branchOf(target.tgtId, clock) : [];
-      return isInScope({ role: 'viewer', ...scope }, 'estate:read', target, branch);
+      return isInScope(scope ?? {}, 'estate:read', target, branch);
     };
     const data = isMapping(whole.data) ? whole.data : {};
     if (!isNamed && type === 'collection.updated' && !crossesScope(data, maySee)) return [];
