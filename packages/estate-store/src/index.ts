@@ -23,6 +23,7 @@ export { type Proposed, readProposed, writeProposed } from './records/proposed.t
 export type * from './records/records.ts';
 export { TASK_STATES } from './records/records.ts';
 export type * from './records/traces.ts';
+export { type Basis, CLAIM_ALL, LINK } from './rules/claims.ts';
 export { joinMemberships, namedCollections } from './rules/memberships.ts';
 export type { Page } from './rules/page.ts';
 export { type Clearance, checkProtectedRules, findHits, HeldError, type Pass } from './rules/protection.ts';

@@ -1,9 +1,9 @@
 import type { TgtType } from '@colonnade/contracts';
 import type { ImportChange } from './mutations/import.ts';
+import type { WriteHead } from './mutations/transaction.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
 import type { Clock, OutboxDraft } from './records/traces.ts';
-import type { Clearance } from './rules/protection.ts';
 
 /** The part of the port that is about many records at once: imports, exports, search. */
 
@@ -23,14 +23,7 @@ export interface ImportWrites {
    */
   applyImport(
     id: string,
-    batch: {
-      changes: number;
-      by: string;
-      atMs: number;
-      events: readonly OutboxDraft[];
-      reason?: string | undefined;
-      clearance?: Clearance | undefined;
-    },
+    batch: WriteHead & { changes: number; events: readonly OutboxDraft[] },
   ): Promise<{ clock: Clock }>;
   /** Forgets what is staged under this id, also when there is nothing. */
   dropImport(id: string): Promise<void>;

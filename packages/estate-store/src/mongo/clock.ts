@@ -1,6 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { ClientSession } from 'mongodb';
 import type { Clock } from '../records/traces.ts';
+import type { ClaimMarks } from '../rules/claims.ts';
 import type { ReadClock as AnyClock } from '../rules/clock.ts';
 import { checkNotNewer, REVIEW_STEP } from '../rules/schema-number.ts';
 import type { ClockDocument, Connection, Tables } from './connection.ts';
@@ -8,7 +9,7 @@ import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
 /** On MongoDB all writers write the clock, so what must hold for each of them stands beside it. */
-export type ReadClock = AnyClock & { closedKids: readonly string[]; hasReviews: boolean };
+export type ReadClock = AnyClock & ClaimMarks & { closedKids: readonly string[]; hasReviews: boolean };
 
 /** The clock in a session. As the first read of a transaction, it fixes its moment. @throws ColonnadeError */
 export async function readClock(tables: Tables, within: { session: ClientSession }): Promise<ReadClock> {
@@ -39,6 +40,8 @@ function toClock(found: unknown): ReadClock {
     incarnation: document.incarnation,
     tick: toNumber(document.tick),
     changesFloor: toNumber(document.changes_floor),
+    claimedTick: toNumber(document.claimed_tick ?? 0),
+    linkedTick: toNumber(document.linked_tick ?? 0),
     closedKids: document.closed_kids ?? [],
     hasReviews: document.schema_version >= SCHEMA_VERSION + REVIEW_STEP,
   };

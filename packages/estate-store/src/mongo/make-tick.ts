@@ -1,7 +1,8 @@
 import { Long, ObjectId } from 'mongodb';
-import type { Transaction } from '../mutations/batch.ts';
+import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey } from '../records/traces.ts';
+import { checkBasis, claimsOf, markClaims } from '../rules/claims.ts';
 import { MAX_CHANGED } from '../rules/clock.ts';
 import { createPillars } from './pillars.ts';
 import { createRows } from './rows.ts';
@@ -17,20 +18,36 @@ export function createTransaction(group: Group): Transaction {
     readClosedKids: () => group.clock.closedKids,
     // The clock is read already, so an estate without reviews pays no query for them.
     readProtections: () => (group.clock.hasReviews ? rows.find('protections') : []),
-    async makeTick({ by, atMs, events }, run) {
+    async makeTick({ by, atMs, events, basis }, run) {
+      if (basis !== undefined) await checkBasis(basis, group.clock, (since) => readClaims(group, since));
       group.tick += 1;
       const { appended, tick } = group;
       const changed = new Set<ChangeKey>();
       const change: Tx['change'] = (key) => void changed.add(key);
       await run({ tick, by, atMs, change, rows, pillars: createPillars(group, { tick, by, atMs }) });
       const stored = Long.fromNumber(tick);
+      const claims = claimsOf(basis);
+      if (claims.length > 0) group.clock = { ...group.clock, ...markClaims(group.clock, claims, tick) };
       // So many keys are told as `all`, and might not fit one document.
       if (changed.size > MAX_CHANGED) group.clock = { ...group.clock, changesFloor: tick };
-      else if (changed.size > 0)
-        appended.changes.push({ _id: new ObjectId(), tick: stored, keys: [...changed] });
+      else if (changed.size + claims.length > 0)
+        appended.changes.push({
+          _id: new ObjectId(),
+          tick: stored,
+          keys: [...changed],
+          ...(claims.length > 0 && { claims }),
+        });
       for (const [index, event] of events.entries())
         appended.outbox.push({ _id: new ObjectId(), tick: stored, index, time: new Date(atMs), ...event });
       return { incarnation, tick };
     },
   };
+}
+
+/** Includes the claims of earlier batches in this transaction, which are not stored yet. */
+async function readClaims({ tables, within, appended }: Group, since: number): Promise<string[]> {
+  const stored = await tables.changes
+    .find({ tick: { $gt: Long.fromNumber(since) } }, { ...within, projection: { claims: 1 } })
+    .toArray();
+  return [...stored, ...appended.changes].flatMap(({ claims }) => claims ?? []);
 }

@@ -1,11 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
-import type { ProtectionRecord } from '../records/records.ts';
-import type { Await, Rows } from '../records/rows.ts';
 import { packText } from '../records/text.ts';
 import type { AnswerDraft, Clock, OutboxDraft } from '../records/traces.ts';
 import { kidsOf, refuseClosed } from '../rules/key-use.ts';
-import type { Clearance } from '../rules/protection.ts';
 import { keepReason } from './former.ts';
 import { makeGuardedTick } from './guard.ts';
 import {
@@ -16,19 +13,13 @@ import {
   pillarValueOf,
   recordKey,
 } from './mutations.ts';
-import type { Packed, Tx } from './tx.ts';
+import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
+import type { Packed } from './tx.ts';
 
-export type WriteBatch = {
+export type WriteBatch = WriteHead & {
   mutations: readonly Mutation[];
   events: readonly OutboxDraft[];
-  /** User sub or service name; becomes createdBy/updatedBy. */
-  by: string;
-  /** Milliseconds since the epoch. */
-  atMs: number;
   idempotency?: AnswerDraft;
-  /** Why the user writes it. */
-  reason?: string | undefined;
-  clearance?: Clearance | undefined;
 };
 
 /**
@@ -39,27 +30,12 @@ export type WriteResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
-/** The user and time of a write, and the events that it publishes. */
-export type BatchHead = Pick<WriteBatch, 'by' | 'atMs' | 'reason' | 'clearance'> & {
-  events: readonly Packed<OutboxDraft>[];
-};
-
 /** A batch with its values as they are kept. */
 export type PackedBatch = BatchHead & {
   mutations: readonly PackedMutation[];
   /** Under which keys it brings values in. */
   kids: readonly string[];
   answer: Packed<AnswerDraft> | undefined;
-};
-
-/** An open transaction, as an adapter has it. */
-export type Transaction = {
-  rows: Rows;
-  readClock(): Await<Clock>;
-  readClosedKids(): Await<readonly string[]>;
-  readProtections(): Await<readonly ProtectionRecord[]>;
-  /** Makes a tick: runs the function, and files the keys it says it changed, and the events. */
-  makeTick(head: BatchHead, run: (tx: Tx) => Promise<void>): Promise<Clock>;
 };
 
 export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] {
@@ -71,12 +47,13 @@ export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] 
  * @throws ColonnadeError `value_invalid` for a value that has no canonical text.
  */
 export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknown): PackedBatch {
-  const { mutations, events, by, atMs, idempotency, reason, clearance } = batch;
+  const { mutations, events, by, atMs, idempotency, reason, clearance, basis } = batch;
   return {
     by,
     atMs,
     reason,
     clearance,
+    basis,
     events: packEvents(events),
     kids: kidsOf(mutations.map(pillarValueOf)),
     mutations: mutations.map((mutation) => packMutation(mutation, packValue)),

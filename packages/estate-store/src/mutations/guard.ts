@@ -12,8 +12,8 @@ import {
   type Touched,
 } from '../rules/protection.ts';
 import { isLiveTask } from '../rules/task.ts';
-import type { BatchHead, Transaction } from './batch.ts';
-import type { PackedMutation } from './mutations.ts';
+import type { PackedMutation, WatchedTx } from './mutations.ts';
+import type { BatchHead, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';
 
 /** What the guard has seen of a tick. */
@@ -36,7 +36,7 @@ type Seen = {
 export async function makeGuardedTick(
   transaction: Transaction,
   head: BatchHead,
-  run: (tx: Tx) => Promise<void>,
+  run: (tx: WatchedTx) => Promise<void>,
 ): Promise<Clock> {
   const { passes = [], isAutomatic, isTrial } = head.clearance ?? {};
   // They are read first, so a protection judges its own change as it was.

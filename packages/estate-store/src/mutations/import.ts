@@ -3,10 +3,10 @@ import type { Value } from '@colonnade/value';
 import type { Await } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 import { refuseClosed } from '../rules/key-use.ts';
-import type { BatchHead, Transaction } from './batch.ts';
 import { keepReason } from './former.ts';
 import { makeGuardedTick } from './guard.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
+import type { BatchHead, Transaction } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
 type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;

@@ -20,6 +20,9 @@ export type Mutation =
   | ProtectionMutation;
 export type PackedMutation = Packed<Mutation>;
 
+/** `watch` shows the guard each mutation before it is applied. */
+export type WatchedTx = Tx & { watch?(mutation: PackedMutation): Promise<void> };
+
 const HANDLERS: Handlers<Mutation> = {
   ...pillarMutations,
   ...collectionMutations,
@@ -31,7 +34,7 @@ const HANDLERS: Handlers<Mutation> = {
 };
 
 /** @throws ColonnadeError what the mutation says of itself; what it has changed by then is for the caller to undo */
-export async function applyMutation(tx: Tx, mutation: PackedMutation): Promise<void> {
+export async function applyMutation(tx: WatchedTx, mutation: PackedMutation): Promise<void> {
   await tx.watch?.(mutation);
   await HANDLERS[mutation.kind](tx, mutation as never);
 }

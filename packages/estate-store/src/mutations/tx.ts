@@ -3,7 +3,6 @@ import type { PillarPlace, PillarRecord, VersionOp } from '../records/pillars.ts
 import type { JsonField } from '../records/records.ts';
 import type { Await, Rows } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
-import type { PackedMutation } from './mutations.ts';
 
 /** `tick` a record must have now; `absent`: it must not exist; undefined: it must exist. */
 export type Expect = number | 'absent' | undefined;
@@ -18,8 +17,6 @@ export type Tx = {
   atMs: number;
   /** Files the change, so that readers drop exactly what they cached under this key. */
   change(key: ChangeKey): void;
-  /** The guard sees each mutation before it is applied. Absent: no protection judges this batch. */
-  watch?(mutation: PackedMutation): Promise<void>;
 };
 
 /** A mutation as it is applied: the values of pillars are as the adapter keeps them, all others are text. */

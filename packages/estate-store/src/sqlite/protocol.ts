@@ -1,5 +1,6 @@
 import type { PackedBatch } from '../mutations/batch.ts';
 import type { PackedChange } from '../mutations/import.ts';
+import type { BatchHead } from '../mutations/transaction.ts';
 import type { Retention } from '../port-history.ts';
 import type { RewrapProgress } from '../port-keys.ts';
 import type { Clock, Lease } from '../records/traces.ts';
@@ -27,10 +28,7 @@ export type Jobs = {
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };
   stageImport: { ask: { id: string; changes: readonly PackedChange[] }; answer: undefined };
   applyImport: {
-    ask: { id: string; changes: number } & Pick<
-      PackedBatch,
-      'by' | 'atMs' | 'events' | 'reason' | 'clearance'
-    >;
+    ask: { id: string; changes: number } & BatchHead;
     answer: Clock;
   };
   dropImports: { ask: { id: string } | { idleSinceMs: number }; answer: { imports: number; more: boolean } };

@@ -342,6 +342,11 @@ export const ADDITIONS: Readonly<Record<string, string>> = {
   CREATE INDEX proposals_by_state ON proposals (state, id)`,
   proposed:
     'CREATE TABLE proposed (id TEXT NOT NULL PRIMARY KEY, content TEXT NOT NULL, tick INTEGER NOT NULL) STRICT',
+  // See rules/claims.ts. Claims are kept as long as the rows of `changes`.
+  claims:
+    'CREATE TABLE claims (tick INTEGER NOT NULL, claim TEXT NOT NULL, PRIMARY KEY (tick, claim)) STRICT, WITHOUT ROWID',
+  'meta.claimed_tick': 'ALTER TABLE meta ADD COLUMN claimed_tick INTEGER',
+  'meta.linked_tick': 'ALTER TABLE meta ADD COLUMN linked_tick INTEGER',
   // 1 for an outline that a user wrote: see hasWrittenOutline.
   'pillars.has_outline': `
     ALTER TABLE pillars ADD COLUMN has_outline INTEGER GENERATED ALWAYS AS (

@@ -1,11 +1,16 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
-import type { Transaction } from '../mutations/batch.ts';
+import type { Transaction } from '../mutations/transaction.ts';
 import type { Tx } from '../mutations/tx.ts';
 import type { ChangeKey, Clock } from '../records/traces.ts';
+import { type ClaimMarks, checkBasis, claimsOf, markClaims } from '../rules/claims.ts';
+import type { ReadClock } from '../rules/clock.ts';
 import type { Db } from './connection.ts';
 import { readClosedKids } from './key-use.ts';
 import { createPillars } from './pillars.ts';
 import { createRows } from './rows.ts';
+
+const NEXT_TICK = `UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick, changes_floor AS "changesFloor",
+  ifnull(claimed_tick, 0) AS "claimedTick", ifnull(linked_tick, 0) AS "linkedTick"`;
 
 /**
  * The open transaction of the writer. What runs in it waits for nothing but SQLite, which answers at once, so that no other
@@ -15,12 +20,13 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
   const rows = createRows(db);
   return {
     rows,
-    readClock: () => checkClock(db.get<Clock>('SELECT incarnation, tick FROM meta')),
+    readClock: () => ({ ...checkClock(db.get<Clock>('SELECT incarnation, tick FROM meta')) }),
     readClosedKids: () => readClosedKids(db),
     readProtections: () => rows.find('protections'),
-    async makeTick({ by, atMs, events }, run) {
-      const clock = checkClock(db.get<Clock>('UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick'));
-      const { tick } = clock;
+    async makeTick({ by, atMs, events, basis }, run) {
+      const now = checkClock(db.get<ReadClock & ClaimMarks>(NEXT_TICK));
+      const { incarnation, tick } = now;
+      if (basis !== undefined) await checkBasis(basis, now, (since) => readClaims(db, since));
       const changed = new Set<ChangeKey>();
       const change: Tx['change'] = (key) => void changed.add(key);
       await run({ tick, by, atMs, change, rows, pillars: createPillars(db, { tick, by, atMs }) });
@@ -28,20 +34,35 @@ export function createTransaction(db: Db, changeTicksKept: number): Transaction 
       for (const [index, { type, subject, data }] of events.entries()) {
         db.run('INSERT INTO outbox VALUES (?, ?, ?, ?, ?, ?)', tick, index, atMs, type, subject, data);
       }
+      storeClaims(db, claimsOf(basis), now);
       trimChanges(db, tick - changeTicksKept);
       db.run('DELETE FROM idempotency WHERE expires_at_ms <= ?', Date.now());
-      return clock;
+      return { incarnation, tick };
     },
   };
 }
 
-function checkClock(clock: Clock | undefined): Clock {
+function checkClock<C extends Clock>(clock: C | undefined): C {
   if (clock === undefined) throw new ColonnadeError('unavailable', 'the estate has no clock');
-  return { incarnation: clock.incarnation, tick: clock.tick };
+  return clock;
+}
+
+function readClaims(db: Db, since: number): string[] {
+  return db
+    .all<{ claim: string }>('SELECT claim FROM claims WHERE tick > ?', since)
+    .map(({ claim }) => claim);
+}
+
+function storeClaims(db: Db, claims: readonly string[], now: Clock & ClaimMarks): void {
+  if (claims.length === 0) return;
+  for (const claim of claims) db.run('INSERT INTO claims VALUES (?, ?)', now.tick, claim);
+  const { claimedTick, linkedTick } = markClaims(now, claims, now.tick);
+  db.run('UPDATE meta SET claimed_tick = ?, linked_tick = ?', claimedTick, linkedTick);
 }
 
 /** Readers behind the floor are told `all`. */
 function trimChanges(db: Db, floor: number): void {
   if (db.run('UPDATE meta SET changes_floor = ?1 WHERE changes_floor < ?1', floor) === 0) return;
   db.run('DELETE FROM changes WHERE tick <= ?', floor);
+  db.run('DELETE FROM claims WHERE tick <= ?', floor);
 }

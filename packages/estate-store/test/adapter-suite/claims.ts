@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { test } from 'node:test';
+import { type Basis, CLAIM_ALL, type EstateStore } from '@colonnade/estate-store';
+import * as h from './harness.ts';
+
+const RACED = { code: 'conflict', reason: 'raced' };
+
+const clockOf = async (store: EstateStore) => (await h.look(store)).clock;
+
+function write(store: EstateStore, basis?: Pick<Basis, 'clock'> & Partial<Basis>) {
+  const more = basis && { basis: { dependsOn: [], claims: [], ...basis } };
+  return store.write(h.batch([h.createPillar(randomUUID())], [], more));
+}
+
+export function testClaims(create: h.CreateHarness): void {
+  test('of two changes that each depend on the other’s claim exactly one wins, in two stores or in one', async () => {
+    await h.withStore(create, async (store, harness) => {
+      await using other = await harness.openStore();
+      // Writes that wait in one store may share a transaction.
+      for (const rival of [other, other, store, store]) {
+        const clock = await clockOf(store);
+        const outcomes = await Promise.allSettled([
+          write(store, { clock, claims: ['link:db'], dependsOn: ['name:db'] }),
+          write(rival, { clock, claims: ['name:db'], dependsOn: ['link:db'] }),
+        ]);
+        h.assertOneWins(outcomes, 'conflict');
+        assert.equal((await clockOf(store)).tick, clock.tick + 1);
+      }
+    });
+  });
+
+  test('only a claim after the basis refuses a change, and readers never see claims', async () => {
+    await h.withStore(create, async (store) => {
+      const early = await clockOf(store);
+      const { clock } = await write(store, { clock: early, claims: ['link:db', 'name:app'] });
+      await write(store, { clock, claims: ['link:other', 'name:other'] });
+      await write(store, { clock, dependsOn: ['link:db', 'name:app'] });
+      await assert.rejects(write(store, { clock: early, dependsOn: ['link:db'] }), RACED);
+      await assert.rejects(write(store, { clock: early, dependsOn: ['name:app'] }), RACED);
+      assert.deepEqual((await h.look(store, { since: early })).changed, ['scope:base']);
+      const restored = { ...(await clockOf(store)), incarnation: 'before a restore' };
+      await assert.rejects(write(store, { clock: restored, dependsOn: ['link:db'] }), RACED);
+    });
+  });
+
+  test('an import that lost a race stays staged, and one that claims everything refuses every older change', async () => {
+    await h.withStore(create, async (store) => {
+      const early = await clockOf(store);
+      const { clock } = await write(store, { clock: early, claims: ['name:db'] });
+      await store.stageImport('i1', [h.putMaster('m1')]);
+      const apply = (at: Basis['clock']) => {
+        const basis = { clock: at, dependsOn: ['name:db'], claims: [CLAIM_ALL] };
+        return store.applyImport('i1', { changes: 1, by: 'ada', atMs: h.NOW_MS, events: [], basis });
+      };
+      await assert.rejects(apply(early), RACED);
+      await apply(clock);
+      await assert.rejects(write(store, { clock, dependsOn: ['link:any'] }), RACED);
+    });
+  });
+
+  test('writes without claims never outdate a basis, and forgotten claims always do', async () => {
+    const check = async (store: EstateStore) => {
+      const clock = await clockOf(store);
+      for (let i = 0; i < 4; i++) await write(store);
+      await write(store, { clock, dependsOn: ['name:db'], claims: ['name:other'] });
+      await write(store, { clock, dependsOn: ['link:db'] });
+      await assert.rejects(write(store, { clock, dependsOn: ['name:db'] }), RACED);
+    };
+    await h.withStore(create, check, { changeTicksKept: 2 });
+  });
+}
