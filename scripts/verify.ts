@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
+import { checkCycles } from './checks/cycles.ts';
 import { checkImports } from './checks/imports.ts';
 import { checkLinks } from './checks/links.ts';
 import { checkLoops } from './checks/loops.ts';
@@ -29,6 +30,7 @@ const checks: Check[] = [
   ]),
   { name: 'a README for every package and service', run: async () => checkReadmes(await trackedFiles(root)) },
   { name: 'no import points upwards', run: async () => checkImports(root, await trackedFiles(root)) },
+  { name: 'no import cycles', run: async () => checkCycles(root, await trackedFiles(root)) },
   { name: 'the lists of operations, routes and commands', run: () => checkReference(root, LISTS) },
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },

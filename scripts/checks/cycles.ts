@@ -1,0 +1,29 @@
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+
+/** The folders whose files must not import each other in a circle, not even for types. */
+const ACYCLIC = /^(?:packages\/contracts\/src|packages\/estate-store\/src\/mutations)\/.*(?<!\.test)\.ts$/u;
+const RELATIVE_IMPORT = /(?:\bfrom |\bimport\(?\s*)'(\.[^'\n]+)'/gu;
+
+/** Import cycles, one per line. */
+export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {
+  const imports = new Map<string, Set<string>>();
+  for (const file of files.filter((one) => ACYCLIC.test(one))) {
+    const found = (await readFile(path.join(root, file), 'utf8')).matchAll(RELATIVE_IMPORT);
+    imports.set(
+      file,
+      new Set(Array.from(found, ([, name = '']) => path.posix.join(path.posix.dirname(file), name))),
+    );
+  }
+  const cycles: string[] = [];
+  const finished = new Set<string>();
+  const visit = (file: string, trail: readonly string[]): void => {
+    if (trail.includes(file)) cycles.push([...trail.slice(trail.indexOf(file)), file].join(' -> '));
+    else if (!finished.has(file)) {
+      for (const next of imports.get(file) ?? []) visit(next, [...trail, file]);
+      finished.add(file);
+    }
+  };
+  for (const file of imports.keys()) visit(file, []);
+  return cycles;
+}
