@@ -58,14 +58,18 @@ export async function signAgain({ at }: Operator, backup: string): Promise<void>
 
 /** The pillar of a minion, compiled by a real Salt with the files of `colonnade deploy master`. */
 export async function compileInSalt(
-  { at }: Operator,
+  operator: Operator,
   master: string,
   minion: string,
 ): Promise<Record<string, unknown>> {
+  return await compilePillar(operator.at('salt'), await masterConfigOf(operator, master), minion);
+}
+
+/** Salt's configuration, from the files of `colonnade deploy master`. */
+export async function masterConfigOf({ at }: Operator, master: string): Promise<object> {
   const files = at(`secrets/masters/${master}`);
   const given = parse(
     (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),
   );
-  const config = { ...given, id: master, module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')] };
-  return await compilePillar(at('salt'), config, minion);
+  return { ...given, id: master, module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')] };
 }

@@ -13,6 +13,7 @@ import { waitFor } from '../support/wait-for.ts';
 import type { Host, Hosts } from './hosts.ts';
 import { checkout, type Operator, signAgain } from './operator.ts';
 import { protectWithTpm } from './root-key.ts';
+import { cutWhileSaltAsks } from './silent-host.ts';
 import {
   auditOf,
   type Contents,
@@ -160,8 +161,8 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
       JSON.parse(await site.untilRuns('colonnade hooks history --event pillar-changed --json')).items;
     const [firstRun] = await readRuns();
     assert.ok(firstRun);
+    await cutWhileSaltAsks(site, a, 'first');
     await a.destroy();
-    await site.untilSaltGets('first');
     // A write that fails during the failover may have been stored, and a second one would add a version.
     await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
 case $shown in *second*) ;; *) printf second | colonnade pillar replace password --root ;; esac`);

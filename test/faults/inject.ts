@@ -9,6 +9,7 @@ import type { System } from './system.ts';
 
 const START_LIMIT_MS = 60_000;
 const START_AGAIN_MS = 200;
+const NOTICE = { limitMs: 20_000, everyMs: 100 };
 const ELECTION = { limitMs: 60_000, everyMs: 250 };
 
 /** Does what a step says and returns when every fault of it is over: processes run again, connections may stand. */
@@ -20,6 +21,7 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
   if (kind === 'lock') return await holdLock(path.join(system.dir, target), ms);
   if (kind === 'kill-leader' || kind === 'pause-leader')
     return await failOver({ kind, target, ms }, system, history);
+  if (kind === 'vanish') return await vanish(target, system, history);
   if (kind === 'cut' || kind === 'stall') {
     const link = found(system.links, target);
     if (kind === 'cut') link.cut();
@@ -39,6 +41,17 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
     await delay(ms);
   }
   await bringBack(target, part, history);
+}
+
+/** Lets a link's packets vanish until its connections are given up. */
+async function vanish(target: string, system: System, history: History): Promise<void> {
+  const link = found(system.links, target);
+  // NATS must notice too, or it keeps sending requests to the lost client. Redis sends nothing unasked.
+  const sockets = link.vanish().flatMap(({ near, far }) => (target.endsWith('-nats') ? [near, far] : [near]));
+  const isNoticed = () => sockets.every(({ destroyed }) => destroyed);
+  await waitFor(`the silence of ${target} to be noticed`, isNoticed, NOTICE).catch((error: Error) =>
+    violate(history, 'unnoticed', error.message),
+  );
 }
 
 /** Takes the leader of a group away until another server has led for `ms`. */

@@ -9,9 +9,16 @@ export type Link = AsyncDisposable & {
   /** Lets nothing through, in either direction, and keeps the connections, until it is healed. */
   stall(): void;
   heal(): void;
+  /**
+   * Drops everything that the current connections carry from now on, and tells neither end when the other closes. New
+   * connections work, as if they went to another host.
+   * @returns the sockets to both ends, which are destroyed once that end has given up
+   */
+  vanish(): readonly Pair[];
 };
 
-type Pair = { near: Socket; far: Socket };
+/** `near` leads to the client, and `far` to the server. */
+type Pair = { near: Socket; far: Socket; hasVanished?: true };
 
 /** @param toPort where the real one listens, on 127.0.0.1 */
 export async function openLink(toPort: number): Promise<Link> {
@@ -26,10 +33,10 @@ export async function openLink(toPort: number): Promise<Link> {
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
+  const carrying = () => [...pairs].filter(({ hasVanished }) => !hasVanished);
   const resetAll = () => {
     for (const { near, far } of pairs) {
-      near.resetAndDestroy();
-      far.resetAndDestroy();
+      for (const socket of [near, far]) if (!socket.destroyed) socket.resetAndDestroy();
     }
   };
   return {
@@ -40,11 +47,21 @@ export async function openLink(toPort: number): Promise<Link> {
     },
     stall() {
       state = 'stalled';
-      for (const pair of pairs) stop(pair);
+      for (const pair of carrying()) stop(pair);
     },
     heal() {
-      if (state === 'stalled') for (const pair of pairs) flow(pair);
+      if (state === 'stalled') for (const pair of carrying()) flow(pair);
       state = 'open';
+    },
+    vanish() {
+      const vanished = carrying();
+      for (const pair of vanished) {
+        pair.hasVanished = true;
+        stop(pair);
+        pair.near.resume();
+        pair.far.resume();
+      }
+      return vanished;
     },
     async [Symbol.asyncDispose]() {
       state = 'cut';
@@ -56,7 +73,8 @@ export async function openLink(toPort: number): Promise<Link> {
 }
 
 /** When one side goes, so does the other; nothing here is worth an error. */
-function joinEnds({ near, far }: Pair, gone: () => void): void {
+function joinEnds(pair: Pair, gone: () => void): void {
+  const { near, far } = pair;
   for (const [one, other] of [
     [near, far],
     [far, near],
@@ -64,8 +82,8 @@ function joinEnds({ near, far }: Pair, gone: () => void): void {
     one.setNoDelay(true);
     one.on('error', () => {});
     one.on('close', () => {
-      other.destroy();
-      gone();
+      if (!pair.hasVanished) other.destroy();
+      if (other.destroyed) gone();
     });
   }
 }

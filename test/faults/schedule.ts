@@ -3,14 +3,24 @@ import { createRandom, type Random } from '../support/random.ts';
 /** The leader of a group stays away until another server leads. Other faults are mostly too short for that. */
 const FAILOVERS = ['kill-leader', 'pause-leader'] as const;
 const FAILOVER_EVERY = 8;
+/** `vanish` lasts until both ends have noticed it, which takes about ten seconds. */
+const VANISH_EVERY = 16;
 
-/** `kill` and `restart` and `pause` are of a process, `cut` and `stall` of a link, `lock` of the store's file. */
-export type FaultKind = 'kill' | 'restart' | 'pause' | 'cut' | 'stall' | 'lock' | (typeof FAILOVERS)[number];
+/** `kill` and `restart` and `pause` are of a process, `cut`, `stall` and `vanish` of a link, `lock` of the store's file. */
+export type FaultKind =
+  | 'kill'
+  | 'restart'
+  | 'pause'
+  | 'cut'
+  | 'stall'
+  | 'vanish'
+  | 'lock'
+  | (typeof FAILOVERS)[number];
 export type Fault = {
   kind: FaultKind;
   /** A part, a link or a group, by its name. */
   target: string;
-  /** How long the fault lasts, in milliseconds. For `kill`, how long the process stays away. `restart` ignores it. */
+  /** How long the fault lasts, in milliseconds. For `kill`, how long the process stays away. `restart` and `vanish` ignore it. */
   ms: number;
 };
 /** Faults at the same time, and how long all is well afterwards, milliseconds. */
@@ -22,6 +32,8 @@ export type Targets = {
   lockable: readonly string[];
   /** Servers that elect a leader. */
   groups?: readonly string[];
+  /** Links that must be found dead when their packets vanish. */
+  watchedLinks?: readonly string[];
 };
 
 /** Times up to these, milliseconds; one in eight lasts up to `LONG` times as long: leases and claims run out. */
@@ -31,6 +43,7 @@ const MOST_MS: Readonly<Record<FaultKind, number>> = {
   pause: 1000,
   cut: 600,
   stall: 1000,
+  vanish: 0,
   lock: 800,
   'kill-leader': 2000,
   'pause-leader': 2000,
@@ -41,19 +54,21 @@ const CALM_MS = 500;
 /**
  * Plans the faults, their targets and their times. The same seed gives the same plan. Every kind meets every target
  * before one repeats. One step in four has two faults at once, and one in sixteen has three, each on another target.
- * Every eighth step is a failover alone.
+ * Every eighth step is a failover alone. Without groups, every sixteenth lets a link's packets vanish.
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);
   const all = pairsOf(targets);
   const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
+  const vanishings = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
   const steps: Step[] = [];
   let deck: Pick<Fault, 'kind' | 'target'>[] = [];
   for (let left = count; left > 0; ) {
-    const failover =
-      steps.length % FAILOVER_EVERY === 0 && failovers[(steps.length / FAILOVER_EVERY) % failovers.length];
-    const faults: Fault[] = failover ? [{ ...failover, ms: lastingMs(random, failover.kind) }] : [];
-    for (const wanted = failover ? 1 : Math.min(left, atOnce(random)); faults.length < wanted; ) {
+    const inTurn = <T>(list: readonly T[], every: number) =>
+      steps.length % every === 0 ? list[(steps.length / every) % list.length] : undefined;
+    const slow = inTurn(failovers, FAILOVER_EVERY) ?? inTurn(vanishings, VANISH_EVERY);
+    const faults: Fault[] = slow ? [{ ...slow, ms: lastingMs(random, slow.kind) }] : [];
+    for (const wanted = slow ? 1 : Math.min(left, atOnce(random)); faults.length < wanted; ) {
       if (deck.length === 0) deck = shuffle(random, all);
       const at = deck.findIndex(({ target }) => faults.every((fault) => fault.target !== target));
       const [next] = at < 0 ? [random.pick(all)] : deck.splice(at, 1);

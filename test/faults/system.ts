@@ -1,5 +1,6 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
+import { SERVER_PINGS } from '@colonnade/bus';
 import {
   type ApiClient,
   admitMaster,
@@ -97,6 +98,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
   const targets = {
     parts: [...parts.keys()],
     links: [...[...links.keys()].sort(), ...['m1', 'm2'].map((id) => `${id}-redis`)],
+    watchedLinks: [...links.keys()].filter((name) => /-(?:nats|redis)$/u.test(name)).sort(kmsFirst),
     lockable: store === 'sqlite' ? [path.relative(stack.dir, stack.storePath)] : [],
   };
   const directApi = createApiClient(stack.api.url, adminToken);
@@ -133,7 +135,9 @@ function createEnv(
   return async ({ name, index, nats, redis }: LaunchedService): Promise<Record<string, string>> => {
     const own = index === 0 ? name : `${name}-${index}`;
     const env: Record<string, string> = { TMPDIR: temporary };
-    env.NATS_URL = `nats://127.0.0.1:${(await link(`${own}-nats`, nats.port)).port}`;
+    const natsUrl = `nats://127.0.0.1:${(await link(`${own}-nats`, nats.port)).port}`;
+    // Listed twice, so that the service watches the connection as it does in a cluster.
+    env.NATS_URL = `${natsUrl},${natsUrl}`;
     if (name === 'pillar-merger') {
       env.REDIS_URL = `redis://127.0.0.1:${(await link(`${own}-redis`, redis.port)).port}`;
     }
@@ -144,6 +148,11 @@ function createEnv(
     }
     return env;
   };
+}
+
+/** A short run has time for one link, and a lost crypto-kms does the most harm. */
+function kmsFirst(a: string, b: string): number {
+  return Number(b.startsWith('crypto-kms')) - Number(a.startsWith('crypto-kms')) || a.localeCompare(b);
 }
 
 function partsOf(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<string, RunningServer> {
@@ -162,7 +171,7 @@ function partsOf(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<strin
 
 async function admitWitness(stack: Stack): Promise<NatsConnection> {
   const file = path.join(stack.dir, 'nats', 'nats.conf');
-  await writeFile(file, withWitness(await readFile(file, 'utf8')));
+  await writeFile(file, withWitness(await readFile(file, 'utf8')) + SERVER_PINGS);
   await stack.nats.restart();
   return await connectWitness(stack.nats.url);
 }

@@ -6,12 +6,8 @@ import { stringify } from 'yaml';
 import { ensureVenv, readRequirements } from './python.ts';
 import { copyLibrary } from './salt.ts';
 
-/** The pillar of a minion, compiled by a real Salt with this configuration of a master. @param dir for Salt's files */
-export async function compilePillar(
-  dir: string,
-  config: object,
-  minion: string,
-): Promise<Record<string, unknown>> {
+/** Writes a master's configuration to `dir/master`, and returns how to run a Python that has Salt. */
+export async function prepareSalt(dir: string, config: object) {
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
   if (await mkdir(dir, { recursive: true })) await copyLibrary(path.join(dir, 'lib'));
@@ -19,12 +15,19 @@ export async function compilePillar(
     path.join(dir, 'master'),
     stringify({ id: 'master', ...config, root_dir: dir, enable_fqdns_grains: false }),
   );
+  return { python, options: { cwd: dir, env: { ...process.env, PYTHONPATH: path.join(dir, 'lib') } } };
+}
+
+/** The pillar of a minion, compiled by a real Salt with this configuration of a master. @param dir for Salt's files */
+export async function compilePillar(
+  dir: string,
+  config: object,
+  minion: string,
+): Promise<Record<string, unknown>> {
+  const { python, options } = await prepareSalt(dir, config);
   const compile = `import json, salt.config, salt.pillar
 options = salt.config.master_config('master')
 print(json.dumps(salt.pillar.Pillar(options, {'id': '${minion}'}, '${minion}', 'base').compile_pillar()))`;
-  const { stdout } = await promisify(execFile)(python, ['-c', compile], {
-    cwd: dir,
-    env: { ...process.env, PYTHONPATH: path.join(dir, 'lib') },
-  });
+  const { stdout } = await promisify(execFile)(python, ['-c', compile], options);
   return JSON.parse(stdout);
 }

@@ -2,6 +2,7 @@ import { type BusUser, ColonnadeError, inboxPrefix } from '@colonnade/contracts'
 import { connect, errors, type NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { authenticateWith } from './nkey.ts';
+import { PINGS } from './pings.ts';
 
 export type BusOptions = {
   /** One or several `nats://host:port`, separated by commas. Other hosts are reached only over TLS. */
@@ -21,6 +22,10 @@ export type BusOptions = {
 };
 
 const LIMIT_MS = 20_000;
+/** With several servers, a silent one must not keep the client from the others for long. */
+const CLUSTER_LIMIT_MS = 5000;
+/** A lone server on this host can only be slow, and reconnecting would lose the messages in flight. */
+const LOCAL_PING_MS = 10_000;
 
 /**
  * Opens one connection that reconnects for ever, with the user's own inbox prefix.
@@ -28,7 +33,8 @@ const LIMIT_MS = 20_000;
  */
 export async function openConnection(options: BusOptions): Promise<NatsConnection> {
   const servers = options.servers.split(',').map((s) => s.trim());
-  const { limitMs: timeout = LIMIT_MS } = options;
+  const { limitMs: timeout = servers.length > 1 ? CLUSTER_LIMIT_MS : LIMIT_MS } = options;
+  const isLocal = servers.length === 1 && servers.every(isOnThisHost);
   const authenticator = authenticateWith(options.nkeySeed);
   try {
     return await connect({
@@ -42,8 +48,8 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       ignoreAuthErrorAbort: true,
       reconnectTimeWait: 250,
       reconnectJitter: 250,
-      pingInterval: 10_000,
-      maxPingOut: 2,
+      pingInterval: isLocal ? LOCAL_PING_MS : PINGS.everyMs,
+      maxPingOut: PINGS.unanswered,
       ignoreClusterUpdates: false,
       // The client would capture two stack traces for each request. Our errors have their own.
       noAsyncTraces: true,

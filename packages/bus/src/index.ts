@@ -27,6 +27,7 @@ export {
 } from './nats-config.ts';
 export { createUserNkey, publicKeysOf, readUserNkey, type UserNkey } from './nkey.ts';
 export { isNotFound } from './not-found.ts';
+export { EXCHANGE_PINGS, SERVER_PINGS } from './pings.ts';
 export type { StreamChange } from './provision.ts';
 export type { DurableMessage } from './publish.ts';
 export type { Delivery, PullOptions } from './pull.ts';

@@ -1,4 +1,5 @@
 import { BUS_USERS, type BusUser, busRights, LIMITS } from '@colonnade/contracts';
+import { SERVER_PINGS } from './pings.ts';
 
 type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof busRights> };
 
@@ -63,7 +64,7 @@ export function renderProductionNatsConfig(): string {
     string
   >;
   const gib = 1024 ** 3;
-  return renderNatsConfig({
+  const config = renderNatsConfig({
     include: NKEYS_FILE,
     host: '0.0.0.0',
     port: 4222,
@@ -73,6 +74,7 @@ export function renderProductionNatsConfig(): string {
     maxFileBytes: 16 * gib,
     tls: { certFile: '/etc/colonnade/nats/tls.crt', keyFile: '/etc/colonnade/nats/tls.key' },
   });
+  return config + SERVER_PINGS;
 }
 
 /** The text of `nkeys.conf`. Users without a key cannot connect: the server refuses a configuration that lacks one of them. */

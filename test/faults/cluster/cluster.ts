@@ -1,5 +1,5 @@
 import path from 'node:path';
-import { publicKeysOf, renderNatsConfig } from '@colonnade/bus';
+import { publicKeysOf, renderNatsConfig, SERVER_PINGS } from '@colonnade/bus';
 import { mergerAclRules } from '@colonnade/contracts';
 import {
   type ApiClient,
@@ -78,7 +78,7 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
     maxFileBytes: 4 * 1024 ** 3,
     publicKeys: publicKeysOf(secrets.busNkeys),
   });
-  const nats = owner.use(await startNatsCluster(withWitness(natsConfig)));
+  const nats = owner.use(await startNatsCluster(withWitness(natsConfig) + SERVER_PINGS));
   const merger = `user pillar-merger ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
   const redis = owner.use(await startRedisWithSentinels(dir, [merger]));
   const kinds = { store: mongo.members, nats: nats.servers, redis: redis.servers, sentinel: redis.sentinels };

@@ -1,12 +1,16 @@
 """The package ``redis``, set up from the options: address, TLS, Sentinel and user."""
 
 import os
+import socket
 
 from .errors import ColonnadeError, misconfigured
 from .options import parse_address
 
 MAX_SERVERS = 8
 _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
+# The kernel drops an idle connection eight seconds after its host went silent. Otherwise every one of Salt's workers
+# would find out by failing a request, however much later, and together they would keep the breaker open.
+_KEEPALIVE = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 2, "TCP_KEEPCNT": 3}
 
 _pools = {}
 os.register_at_fork(after_in_child=_pools.clear)
@@ -50,6 +54,11 @@ def _make_pool(redis, conf):
     }
     if int(redis.__version__.split(".")[0]) >= 5:
         common["protocol"] = 2
+    if "sentinel" in conf or "unix_socket" not in conf:
+        common["socket_keepalive"] = True
+        common["socket_keepalive_options"] = {
+            getattr(socket, name): value for name, value in _KEEPALIVE.items() if hasattr(socket, name)
+        }
     tls = _tls_arguments(conf["tls"])
     server = {
         **common,

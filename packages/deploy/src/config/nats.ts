@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { renderExchangeAccounts, renderNatsConfig } from '@colonnade/bus';
+import { EXCHANGE_PINGS, renderExchangeAccounts, renderNatsConfig, SERVER_PINGS } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { certificate } from '../certificates.ts';
 import { addressesOf, hostsOf, type Installation, publicNameOf, stateDir } from '../installation.ts';
@@ -96,11 +96,13 @@ function clusterConfig(site: Installation, part: NatsPart, host: string): string
   const others = hostsOf(site, part).filter((other) => other !== host);
   // Else servers pass on each other's IP addresses, which the certificates do not have.
   const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
-  return `cluster {
+  const clientPings = part === 'nats' ? SERVER_PINGS : EXCHANGE_PINGS;
+  const routePings = SERVER_PINGS.replaceAll(/^(?=.)/gmu, '  ');
+  return `${clientPings}cluster {
   name: "${part === 'nats' ? 'colonnade' : part}"
   port: ${port}
 ${advertise}  no_advertise: true
-  authorization { user: "route", password: "${password}", timeout: 10 }
+${routePings}  authorization { user: "route", password: "${password}", timeout: 10 }
   tls { cert_file: "${dir}/route.crt", key_file: "${dir}/route.key", ca_file: "${dir}/routes-ca.crt", timeout: 10 }
   routes: ${JSON.stringify(others.map((other) => `nats-route://route:${password}@${other}:${port}`))}
 }

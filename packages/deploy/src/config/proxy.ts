@@ -39,6 +39,11 @@ defaults
   timeout http-request 30s
   timeout client 1h
   timeout server 1h
+  # Ends the requests that are waiting for a host that has gone silent.
+  option srvtcpka
+  srvtcpka-idle 2s
+  srvtcpka-intvl 2s
+  srvtcpka-cnt 3
 listen api
   bind :${site.ports.proxy} ${tls}
   option forwardfor

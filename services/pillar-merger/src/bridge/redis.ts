@@ -52,10 +52,11 @@ export function createRedis(
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     enableAutoPipelining: use === 'commands',
+    ...(use !== 'reader' && { commandTimeout: COMMAND_TIMEOUT_MS }),
     // A command that is given up leaves its socket open. Only a closed one makes the client ask for the Redis that is there now.
-    ...(use !== 'reader'
-      ? { commandTimeout: COMMAND_TIMEOUT_MS, socketTimeout: 2 * COMMAND_TIMEOUT_MS }
-      : {}),
+    socketTimeout: 2 * COMMAND_TIMEOUT_MS,
+    // Until the Sentinels have replaced a silent Redis, they keep sending the client there.
+    connectTimeout: COMMAND_TIMEOUT_MS,
     retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
   });
   // When all clients' buffers are over their limit, Redis closes the largest client. That should be the flooding

@@ -1,0 +1,14 @@
+// A host that loses power or its network closes no connections, so only unanswered pings reveal that it is gone. Until
+// then, NATS keeps sending a share of all requests to that host's services.
+
+/**
+ * A peer may be silent for six seconds, so that a busy one is not taken for lost. Clients and routes give up within
+ * eight seconds, and a server drops a client within ten.
+ */
+export const PINGS = { everyMs: 2000, unanswered: 3 } as const;
+
+/** The lines of a nats-server's configuration that make it ping its clients and routes. */
+export const SERVER_PINGS = `ping_interval: "${PINGS.everyMs / 1000}s"\nping_max: ${PINGS.unanswered}\n`;
+
+/** The same for the exchange. Its clients may be silent for 15 seconds, because their handlers may block them. */
+export const EXCHANGE_PINGS = 'ping_interval: "5s"\nping_max: 3\n';

@@ -1,0 +1,29 @@
+// three-hosts.long.test.ts cuts off the first host. Here each host loses its network in turn, and comes back.
+import { after, before, describe, test } from 'node:test';
+import { cutWhileSaltAsks } from './silent-host.ts';
+import { type Site, skipWithoutSite, startSite } from './site.ts';
+
+describe('a host that goes silent', { skip: await skipWithoutSite(), timeout: 1_800_000 }, () => {
+  let site: Site;
+
+  before(async () => {
+    site = await startSite();
+    await site.describeAs();
+    await site.operator.run('colonnade deploy apply; colonnade deploy master salt-east');
+    await site.operator.run('printf first | colonnade pillar create password --root --secret');
+    await site.untilSaltGets('first');
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  for (const index of [0, 1, 2] as const) {
+    test(`Salt gets its secret within 20 seconds of losing host ${index + 1}, and the host rejoins`, async (t) => {
+      const host = site.hosts.all[index];
+      try {
+        t.diagnostic(`the last request failed after ${await cutWhileSaltAsks(site, host, 'first')} ms`);
+      } finally {
+        await host.restoreLink();
+        await site.untilRuns('colonnade doctor');
+      }
+    });
+  }
+});

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import path from 'node:path';
+import { createInterface } from 'node:readline';
+import { prepareSalt } from '../support/compile-pillar.ts';
+import { waitFor } from '../support/wait-for.ts';
+import type { Host } from './hosts.ts';
+import { masterConfigOf } from './operator.ts';
+import { PATIENTLY, type Site } from './site.ts';
+
+/** What docs/operate/outages.md promises. */
+const RECOVERY_MS = 20_000;
+/** So many requests must succeed after that time. A lost crypto-kms would get a third of them. */
+const LATER_REQUESTS = 8;
+
+type Answer = { atMs: number; password: string | null; errors: string[] };
+
+/**
+ * Cuts a host's link while Salt asks for a secret every second, and asserts that no request fails once the promised time
+ * has passed. The link stays down.
+ * @returns how long after the cut the last request failed, in milliseconds
+ */
+export async function cutWhileSaltAsks({ operator }: Site, host: Host, password: string): Promise<number> {
+  const config = await masterConfigOf(operator, 'salt-east');
+  const { python, options } = await prepareSalt(operator.at('salt'), config);
+  const salt = spawn(python, [path.join(import.meta.dirname, 'salt_workers.py'), 'web-1'], {
+    ...options,
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  const closed = once(salt, 'close');
+  const answers: Answer[] = [];
+  createInterface(salt.stdout).on('line', (line) => answers.push(JSON.parse(line)));
+  const isGood = (answer: Answer) => answer.password === password;
+  let cutAtMs = 0;
+  const isLate = ({ atMs }: Answer) => atMs > cutAtMs + RECOVERY_MS;
+  try {
+    await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), PATIENTLY);
+    await host.cutLink();
+    cutAtMs = Date.now();
+    await waitFor('later requests', () => answers.filter(isLate).length >= LATER_REQUESTS, PATIENTLY);
+  } finally {
+    salt.stdin.end();
+    await closed;
+  }
+  assert.equal(salt.exitCode, 0);
+  const failures = answers.filter((answer) => answer.atMs > cutAtMs && !isGood(answer));
+  const described = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
+  assert.ok(!failures.some(isLate), `after the loss of ${host.address}:\n${described.join('\n')}`);
+  return Math.round((failures.at(-1)?.atMs ?? cutAtMs) - cutAtMs);
+}
