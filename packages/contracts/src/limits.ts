@@ -214,6 +214,8 @@ export const LIMITS = {
   redisClientsBytes: 128 * 1024 * 1024,
   /** Entries that a merger reads from one stream at once. */
   bridgeReadEntries: 16,
+  /** The pillars that one merger builds at once. Further requests wait, and a larger pillar is built alone. */
+  mergerWorkBytes: 64 * 1024 * 1024,
   /** Shortest time limit of a master. */
   bridgeTtlMinMs: 100,
   /** Longest time limit of a master. */

@@ -20,6 +20,7 @@ import type { z } from 'zod';
 import { buildPillar } from './build-pillar.ts';
 import type { OpenFromBundles } from './bundles/open.ts';
 import type { EstateCache } from './estate-cache.ts';
+import { storedBytes } from './estate-view.ts';
 import { type AskGenerate, planWithGenerated } from './lacking-values.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { withPolicies } from './policies.ts';
@@ -54,6 +55,8 @@ export type MergeDeps = {
   registerMinion: (request: NewMinion, call: Call) => Promise<Registered>;
   policy: PillarenvPolicy;
   beginRecord: (request: MergeRequest) => MergeRecord;
+  /** Waits until there is room for a merge of about this size. */
+  reserve?: (bytes: number) => Promise<void>;
   /** Gets the master of each merge that succeeds. */
   onServed?: (master: string) => void;
 };
@@ -73,6 +76,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const { tokenId } = await deps.verifyToken(request.token, request.master);
   const readPlan = () => planOrRegister(request, tokenId, deps, call);
   const { clock, plan } = await planWithGenerated(request, readPlan, deps.askGenerate, call);
+  await deps.reserve?.(storedBytes(plan.merged));
   const { keys, ...served } = plan.fromGeneration
     ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
     : { keys: layeredKeys(plan.merged) };

@@ -3,9 +3,12 @@ import { type Call, ColonnadeError } from '@colonnade/contracts';
 import type { MergeAnswer, MergeRequest } from './answer-merge.ts';
 import { isDenial, type Refusal } from './audit-records.ts';
 import { toBridgeError } from './bridge/messages.ts';
+import type { ByteBudget, Reservation } from './byte-budget.ts';
 
 export type Answering = {
-  answer: (request: MergeRequest, call: Call) => Promise<MergeAnswer>;
+  /** A request holds its reservation until Redis has the reply. */
+  budget: ByteBudget;
+  answer: (request: MergeRequest, call: Call, reservation: Reservation) => Promise<MergeAnswer>;
   /** Throws when the record is not stored. */
   recordRefusal: (refusal: Refusal) => Promise<void>;
 };

@@ -65,8 +65,8 @@ export const mergerSettings = {
     default: 'false',
   }),
   concurrency: setting('MERGER_CONCURRENCY', wholeNumber({ min: 1, max: 4096 }), {
-    help: 'Requests that are handled at once',
-    default: '64',
+    help: 'Requests that are handled at once. Fewer are merged at once if their pillars are large',
+    default: '256',
   }),
   // Below a hundred the mergers would do little else than look for what to take over.
   claimIdleMs: setting('MERGER_CLAIM_IDLE_MS', milliseconds({ min: 100, max: 3000 }), {

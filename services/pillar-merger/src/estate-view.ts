@@ -10,7 +10,7 @@ import type {
   PillarRecord,
   TaskRecord,
 } from '@colonnade/estate-store';
-import { type CollectionTree, createCollectionTree, type EstateView } from '@colonnade/merge';
+import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
 /** One piece of the estate, as it is cached under its change key. */
@@ -167,6 +167,25 @@ function scopeBytes(scope: string, records: readonly PillarRecord[]): number {
     (r) => 12 * ENTRY_BYTES + 2 * (r.name.length + r.tgtId.length) + valueBytes(r.value),
   );
   return rows.reduce((sum, bytes) => sum + bytes, 4 * ENTRY_BYTES + 2 * scope.length);
+}
+
+/** The approximate size of all layers of a merge, in bytes. */
+export function storedBytes(merged: Merged): number {
+  let bytes = 0;
+  for (const { winner, overrode } of merged.values()) {
+    bytes += ENTRY_BYTES + measureOnce(winner.value);
+    for (const { value } of overrode) bytes += measureOnce(value);
+  }
+  return bytes;
+}
+
+/** Stored values never change, and many merges share them. */
+const measured = new WeakMap<object, number>();
+
+function measureOnce(value: Value): number {
+  if (typeof value !== 'object' || value === null) return valueBytes(value);
+  if (!measured.has(value)) measured.set(value, valueBytes(value));
+  return measured.get(value) as number;
 }
 
 function valueBytes(value: Value): number {

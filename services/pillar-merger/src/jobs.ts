@@ -37,7 +37,11 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
       run: () => claimAbandoned(recovery),
     },
     removeDeadMergers: { ...onRedis, everyMs: 60_000, when: isPrepared, run: () => removeDead(recovery) },
-    measureWait: { ...onRedis, everyMs: 1000, run: () => telemetry.waited(bridge.longestWaitMs()) },
+    measureWait: {
+      ...onRedis,
+      everyMs: 1000,
+      run: () => telemetry.loadMeasured(bridge.longestWaitMs(), bridge.reservedBytes()),
+    },
     // Starts to read a new master's stream, even while no request comes.
     watchMasters: {
       everyMs: 500,

@@ -6,6 +6,7 @@ import {
   hooksAccepted,
   kmsJwks,
   kmsOpenForMerger,
+  LIMITS,
   mergerCompile,
   mergerExplain,
   mergerRefresh,
@@ -23,10 +24,12 @@ import {
 import { startJobs } from '@colonnade/service-kit/jobs';
 import { answerRewrapped, type MergeDeps, registerMinion } from './answer-merge.ts';
 import type { Answering } from './answering.ts';
+import { askingTwice } from './ask-twice.ts';
 import { createRefusals, type Refusals } from './audit-records.ts';
 import { type Bridge, createBridge } from './bridge/bridge.ts';
 import { createSealOpener, readBridgeKeys } from './bridge/seals.ts';
 import { createBundleOpener } from './bundles/open.ts';
+import { createByteBudget } from './byte-budget.ts';
 import { compilePillars } from './compile.ts';
 import type { MergerConfig } from './config.ts';
 import { createEstateCache, createMasterWatch, type EstateCache } from './estate-cache.ts';
@@ -118,7 +121,8 @@ type MergeParts = Omit<BridgeParts, 'reader' | 'wakeSession'>;
 function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
   const mergeDeps = createMergeDeps(config, parts);
   return {
-    answer: (request, call) => answerRewrapped(request, mergeDeps, call),
+    budget: createByteBudget(LIMITS.mergerWorkBytes),
+    answer: (request, call, { reserve }) => answerRewrapped(request, { ...mergeDeps, reserve }, call),
     async recordRefusal(refusal) {
       parts.telemetry.mergeRefused(refusal.code);
       await parts.refusals.record(refusal);
@@ -181,12 +185,13 @@ function openBridge(
 }
 
 function createMergeDeps(config: MergerConfig, { bus, auditor, estate, vitals }: MergeParts): MergeDeps {
-  const keys = createKeySet({ fetchKeys: (call) => bus.request(kmsJwks, {}, call) });
+  const kms = askingTwice(bus);
+  const keys = createKeySet({ fetchKeys: (call) => kms.request(kmsJwks, {}, call) });
   return {
     estate,
     verifyToken: createTokenVerifier(keys, Date.now, vitals.noteToken),
-    openFromBundles: createBundleOpener(bus, config.cacheBytes * BUNDLES_SHARE),
-    askKms: (request, call) => bus.request(kmsOpenForMerger, request, call),
+    openFromBundles: createBundleOpener(kms, config.cacheBytes * BUNDLES_SHARE),
+    askKms: (request, call) => kms.request(kmsOpenForMerger, request, call),
     askAccepted: (minion, call) => bus.request(hooksAccepted, minion, call),
     askGenerate: (request, call) => bus.request(estateGenerate, request, call),
     registerMinion: (request, call) =>

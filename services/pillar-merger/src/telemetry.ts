@@ -48,7 +48,12 @@ function requestMetrics(metrics: Metrics) {
 }
 
 function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds, claimed }: RequestMetrics) {
-  const backlog = metrics.gauge('merger_backlog_seconds', 'Longest recent wait of a request in Redis.', []);
+  const backlog = metrics.gauge(
+    'merger_backlog_seconds',
+    'Longest recent wait of a request, in Redis and then for memory.',
+    [],
+  );
+  const reserved = metrics.gauge('merger_reserved_bytes', 'Memory reserved by the merges in progress.', []);
   const refusals = metrics.counter('merger_refusals_total', 'Refused merges that are to be recorded.', [
     'code',
   ]);
@@ -78,7 +83,10 @@ function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
       claimed.inc();
       logger.info({ master, entry: id, deliveries }, 'request taken over');
     },
-    waited: (longestMs: number) => backlog.set(longestMs / 1000),
+    loadMeasured(longestWaitMs: number, reservedBytes: number) {
+      backlog.set(longestWaitMs / 1000);
+      reserved.set(reservedBytes);
+    },
     mergeRefused: (code: string) => refusals.inc({ code }),
     recordFailed: (error: unknown) => logger.error({ err: error }, 'refusals could not be recorded'),
     handled({ endpoint, code }: { endpoint: string; code: string }) {

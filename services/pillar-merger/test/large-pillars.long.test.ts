@@ -18,6 +18,8 @@ import {
 } from './support.ts';
 
 const ROOT_PILLARS = 30_000;
+/** A merger counts two bytes for each character, so 256 of these need 100 MiB. */
+const BLOB = 'x'.repeat(200 * 1024);
 const MINIONS = Array.from({ length: 8 }, (_, i) => `web-${i}`);
 
 let world: World;
@@ -101,6 +103,33 @@ test('an explanation that fits no message is refused before it is made', async (
       message: /^an explanation of 30000 keys takes \d{7} bytes$/u,
     });
   }
+});
+
+test('256 large merges at once stay within the byte budget, and their wait counts as backlog', async () => {
+  const target = { ...rootTarget, pillarenv: 'blobs' };
+  const { client } = await world.addMaster('salt-2', { envs: ['blobs'] });
+  await world.addMinion('salt-2', 'web');
+  await world.addSecret(target, 'password', 'sesame');
+  await world.addPillar(target, 'blob', BLOB);
+  const askOnce = async () =>
+    outcomeOf(await client.ask({ minionId: 'web', pillarenv: 'blobs' }));
+  await waitFor('an answer', async () => typeof (await askOnce()) === 'object');
+  const readGauges = async () => {
+    const text = await (await fetch(`${merger.url}/metrics`)).text();
+    const read = (name: string) => Number(text.match(`\ncolonnade_merger_${name}\\S* (\\S+)`)?.[1]);
+    return { reserved: read('reserved_bytes'), backlog: read('backlog_seconds') };
+  };
+
+  // Without crypto-kms no merge ends, so all that are admitted hold their memory at once.
+  await world.kms.kill('SIGSTOP');
+  const answers = Promise.all(Array.from({ length: 256 }, askOnce));
+  const { reserved } = await waitFor('a backlog', async () => {
+    const gauges = await readGauges();
+    return gauges.backlog > 0.5 && gauges.reserved > 0.95 * LIMITS.mergerWorkBytes ? gauges : undefined;
+  }).finally(() => world.kms.kill('SIGCONT'));
+  assert.ok(reserved <= LIMITS.mergerWorkBytes, `${reserved} bytes`);
+  for (const answer of await answers) assert.deepEqual(answer, { blob: BLOB, password: 'sesame' });
+  await waitFor('the budget to be free', async () => (await readGauges()).reserved === 0);
 });
 
 test('what all of that took of memory is not kept', async () => {

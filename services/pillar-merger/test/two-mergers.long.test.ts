@@ -22,7 +22,7 @@ test('two mergers, one killed in the middle: every request gets one correct repl
     await world.addPillar(minionTarget(`web-${i}`, 'salt-1'), 'me', `web-${i}`);
     await world.addSecret(minionTarget(`web-${i}`, 'salt-1'), 'password', `secret of web-${i}`);
   }
-  const env = { MERGER_CLAIM_IDLE_MS: String(CLAIM_IDLE_MS) };
+  const env = { MERGER_CLAIM_IDLE_MS: String(CLAIM_IDLE_MS), MERGER_CONCURRENCY: '64' };
   const mergers = [await world.startMerger(env), await world.startMerger(env)];
   // A merger reads the keys of tokens at its first request, and does not wait long for them.
   for (const { url } of mergers) {

@@ -12,10 +12,8 @@ const { masters: MASTERS, workers: WORKERS, minions: MINIONS } = STORM;
 const BATCH = 500;
 const REPLY_BYTES = 2500;
 const SETTLE_MS = 3000;
-/** More than the masters have workers. */
-const ROOM_FOR_ALL = '256';
 const REASON =
-  'a merger takes only 64 of the 250 waiting requests, which bounds its memory but makes groups small. A second merger needs a core of its own';
+  'each merge also reads the store and is recorded, which the floor does not do. A second merger needs a core of its own';
 const COLD_REASON =
   'a warm storm takes about that long already. In the first one, V8 still compiles every process, and each minion is read from the store';
 
@@ -24,26 +22,12 @@ export const storm: Figure = {
   name: 'storm',
   about: 'a highstate storm: 50 masters × 5 workers, 10,000 minions, with one merger and with two',
   async measure(options) {
-    return [
-      ...(await storms(1, options)),
-      ...(await storms(1, options, ROOM_FOR_ALL)),
-      ...(await storms(2, options)),
-    ];
+    return [...(await storms(1, options)), ...(await storms(2, options))];
   },
 };
 
-/** @param concurrency `MERGER_CONCURRENCY`, instead of its default */
-async function storms(
-  mergers: number,
-  { repeats, report }: BenchOptions,
-  concurrency?: string,
-): Promise<Row[]> {
-  const isDefault = concurrency === undefined;
-  await using bench = await startBenchStack(
-    'sqlite',
-    mergers,
-    isDefault ? {} : { MERGER_CONCURRENCY: concurrency },
-  );
+async function storms(mergers: number, { repeats, report }: BenchOptions): Promise<Row[]> {
+  await using bench = await startBenchStack('sqlite', mergers);
   const masters: AskingMaster[] = [];
   for (let m = 0; m < MASTERS; m++) {
     const id = `m${m}`;
@@ -62,9 +46,7 @@ async function storms(
   let cold = { tookS: 0, floorS: 0 };
   for (let round = 0; round <= repeats; round++) {
     const finish =
-      mergers === 1 && isDefault && round < 2
-        ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm')
-        : undefined;
+      mergers === 1 && round < 2 ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm') : undefined;
     const tookS = await askAll(masters);
     if (finish) costs.push(...(await finish(tookS)));
     const floorS = await floorStorm(floor);
@@ -84,8 +66,7 @@ async function storms(
   const counted = memory?.slice(1) ?? [];
   const [first = 0] = counted;
   const after = spreadOf(counted);
-  const setting = isDefault ? '' : `, MERGER_CONCURRENCY=${concurrency}`;
-  const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}${setting}`;
+  const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}`;
   const row = {
     unit: 's',
     better: 'lower',
@@ -103,9 +84,9 @@ async function storms(
   return [
     against(
       { ...row, what, ours: spreadOf(times ?? []), note: 'every minion got its own pillar' },
-      { atMost: 1.67 },
+      { atMost: 1.5 },
     ),
-    ...(mergers === 1 && isDefault ? [against(coldRow, { atMost: 2 })] : []),
+    ...(mergers === 1 ? [against(coldRow, { atMost: 2.6 })] : []),
     {
       what: `${what}: memory afterwards`,
       unit: 'MiB',

@@ -17,7 +17,7 @@ type BridgeOptions = Answering & {
   /** Requests worked on at once. */
   concurrency: number;
   claimIdleMs: number;
-  /** Requests that waited longer before they were read make this merger not ready. */
+  /** Requests that waited longer make this merger not ready. */
   backlogMs: number;
   listMasters: () => Promise<readonly string[]>;
   openSeal: HandleDeps['openSeal'];
@@ -36,8 +36,9 @@ export type Bridge = AsyncDisposable & {
   session: Pick<Session, 'beat' | 'fault'>;
   /** What the jobs that recover requests and streams work on. */
   recovery: RecoveryOptions;
-  /** The longest time that a recent request waited before it was read, milliseconds. */
+  /** The longest recent wait in Redis plus the longest recent wait for memory, in milliseconds. */
   longestWaitMs(): number;
+  reservedBytes(): number;
   /** Stops reading, and answers the requests that were taken. */
   drain(): Promise<void>;
   /** Throws why it does not work, or that it is behind. */
@@ -50,7 +51,7 @@ export type Bridge = AsyncDisposable & {
 
 /** Answers the requests of all masters over Redis. Call `drain` before disposing. */
 export function createBridge(options: BridgeOptions): Bridge {
-  const { events, listMasters } = options;
+  const { budget, events, listMasters } = options;
   const consumer = createMergerName();
   const [commands, reader] = connect(options, consumer);
   const recordStreamFault = createStreamFaultRecorder(options.recordRefusal, events.recordFailed);
@@ -69,11 +70,12 @@ export function createBridge(options: BridgeOptions): Bridge {
   const backlog = createBacklog();
   const handleDeps = createHandleDeps(options, commands, session);
   const inFlight = createInFlight(options.concurrency, (entry) => handleEntry(entry, handleDeps));
+  const longestWaitMs = () => backlog.oldestMs() + budget.longestWaitMs();
   let draining = false;
 
   const shared = { consumer, session, streams, inFlight };
   const onEntry = (entry: Entry) => backlog.noteAge(session.nowMs() - startOf(entry.id));
-  const readLoop = startReadLoop({ ...shared, reader, onEntry, onFault: events.redisFault });
+  const readLoop = startReadLoop({ ...shared, reader, budget, onEntry, onFault: events.redisFault });
   const recovery = {
     ...shared,
     commands,
@@ -85,10 +87,11 @@ export function createBridge(options: BridgeOptions): Bridge {
   return {
     session,
     recovery,
-    longestWaitMs: () => backlog.oldestMs(),
+    longestWaitMs,
+    reservedBytes: budget.reservedBytes,
     async check() {
       if (session.fault !== undefined) throw new Error(session.fault);
-      const waitedMs = backlog.oldestMs();
+      const waitedMs = longestWaitMs();
       if (waitedMs > options.backlogMs) throw new Error(`requests waited up to ${Math.round(waitedMs)} ms`);
       const fullMs = inFlight.fullMs();
       if (fullMs > options.backlogMs) throw new Error(`no room for a request for ${Math.round(fullMs)} ms`);
@@ -124,6 +127,7 @@ function connect({ redis, events }: BridgeOptions, name: string): readonly [comm
 function createHandleDeps(options: BridgeOptions, commands: Redis, session: Session): HandleDeps {
   const storeReply = createReplyStore(commands);
   return {
+    budget: options.budget,
     answer: options.answer,
     recordRefusal: options.recordRefusal,
     openSeal: options.openSeal,

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BRIDGE_EVENT, encodeText, zBridgeRequest } from '@colonnade/contracts';
+import { createByteBudget } from '../byte-budget.ts';
 import { type EntryOutcome, handleEntry } from './handle-entry.ts';
 import type { StoredReply } from './replies.ts';
 
@@ -32,6 +33,7 @@ async function handle(
   const replies: StoredReply[] = [];
   const outcomes: EntryOutcome[] = [];
   await handleEntry(entryAt(startMs, ttlMs), {
+    budget: createByteBudget(1),
     // A neighbour that never answers.
     answer: () => new Promise(() => {}),
     recordRefusal: async () => {},

@@ -10,6 +10,7 @@ import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { MergeAnswer } from '../answer-merge.ts';
 import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
+import type { Reservation } from '../byte-budget.ts';
 import {
   type Entry,
   errorText,
@@ -90,10 +91,13 @@ async function reply(
   receivedAtMs: number,
   deps: HandleDeps,
 ): Promise<Pick<EntryOutcome, 'code' | 'error'>> {
+  using reservation = deps.budget.open();
   const attempt = async (): Promise<string> => {
     if (request === undefined) throw fault;
-    const answer = await answerInTime(entry, request, receivedAtMs, deps);
-    return successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
+    const answer = await answerInTime(entry, request, receivedAtMs, reservation, deps);
+    const text = successText(entry.id, answer, seal === undefined ? 0 : SEALED_REPLY_OVERHEAD);
+    reservation.correct(text.length);
+    return text;
   };
   let error: ColonnadeError | undefined;
   try {
@@ -117,6 +121,7 @@ async function answerInTime(
   entry: Entry,
   request: BridgeRequest,
   receivedAtMs: number,
+  reservation: Reservation,
   deps: HandleDeps,
 ): Promise<MergeAnswer> {
   const leftMs = leftOf(entry, ttlOf(request), deps.nowMs());
@@ -125,7 +130,7 @@ async function answerInTime(
   const { token, master, minion_id: minionId, pillarenv, register } = request;
   const call = startCall(budgetMs);
   return await within(
-    deps.answer({ token, master, minionId, pillarenv, register, receivedAtMs }, call),
+    deps.answer({ token, master, minionId, pillarenv, register, receivedAtMs }, call, reservation),
     budgetMs + GUARD_MS,
     outOfTime,
   );

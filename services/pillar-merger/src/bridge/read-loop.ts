@@ -2,6 +2,7 @@ import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promi
 import { BRIDGE_GROUP, bridgeRequestKey, LIMITS } from '@colonnade/contracts';
 import { within } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
+import type { ByteBudget } from '../byte-budget.ts';
 import type { InFlight } from './in-flight.ts';
 import { type Entry, toEntries } from './messages.ts';
 import { fromRedisError, isNoGroup } from './redis.ts';
@@ -14,6 +15,7 @@ type ReadLoopOptions = {
   session: Session;
   streams: Streams;
   inFlight: InFlight;
+  budget: Pick<ByteBudget, 'whenNobodyWaits'>;
   /** Called for every entry before it is handled. */
   onEntry: (entry: Entry) => void;
   onFault: (error: Error) => void;
@@ -32,10 +34,12 @@ const CROWDED_MS = 20;
  * way, so that nothing handed out is lost.
  */
 export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
-  const { inFlight } = options;
+  const { inFlight, budget } = options;
   let stopping = false;
   const loop = async (): Promise<void> => {
     while (!stopping) {
+      // Requests that stay in Redis take no memory here, and another merger may have room for them.
+      await budget.whenNobodyWaits();
       await inFlight.whenFree();
       if (stopping) return;
       const entries = await readSafely(options);

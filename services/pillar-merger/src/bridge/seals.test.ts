@@ -10,6 +10,7 @@ import {
 } from '@colonnade/contracts/bridge-seal';
 import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
+import { createByteBudget } from '../byte-budget.ts';
 import { handleEntry, MAX_DELIVERIES } from './handle-entry.ts';
 import { createSealOpener } from './seals.ts';
 
@@ -47,6 +48,7 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
       { master, id: '1000-0', data, deliveries },
       {
         answer: async () => ({ clock: 1, pillar: { value } }),
+        budget: createByteBudget(1),
         recordRefusal: async () => {},
         openSeal,
         async storeReply({ text }) {

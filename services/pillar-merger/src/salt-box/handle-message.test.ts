@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, mock, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
+import { createByteBudget } from '../byte-budget.ts';
 import type { Claim } from './claims.ts';
 import { handleMessage, type MessageDeps, type Request } from './handle-message.ts';
 import { createPlaces } from './places.ts';
@@ -25,6 +26,7 @@ const requestOf = (minionId: string): Request => ({
 
 function depsOf(more: Partial<MessageDeps> = {}, claims: Claim[] = []): MessageDeps {
   return {
+    budget: createByteBudget(1),
     async answer({ minionId }) {
       done.push(`merge ${minionId}`);
       return { clock: 1, pillar: {} };

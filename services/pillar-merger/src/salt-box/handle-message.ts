@@ -3,6 +3,7 @@ import { pause, within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { type Answering, GUARD_MS, onRecord, outOfTime } from '../answering.ts';
 import { toBridgeError } from '../bridge/messages.ts';
+import type { Reservation } from '../byte-budget.ts';
 import type { Claims } from './claims.ts';
 import { errorText, type Message, successText } from './messages.ts';
 import type { Places } from './places.ts';
@@ -73,8 +74,9 @@ async function replyInSpan(request: Request, hasPlace: boolean, deps: MessageDep
 
 async function reply(request: Request, hasPlace: boolean, deps: MessageDeps): Promise<Outcome> {
   const receivedAtMs = performance.timeOrigin + request.startedMs;
+  using reservation = deps.budget.open();
   let error: ColonnadeError | undefined;
-  const text = await merge(request, hasPlace, receivedAtMs, deps).catch(async (thrown) => {
+  const text = await merge(request, hasPlace, receivedAtMs, reservation, deps).catch(async (thrown) => {
     const { minionId, pillarenv } = askedOf(request) ?? {};
     const refused = { master: request.master, minionId, pillarenv, receivedAtMs };
     error = await onRecord(toColonnadeError(thrown), refused, deps);
@@ -86,7 +88,13 @@ async function reply(request: Request, hasPlace: boolean, deps: MessageDeps): Pr
   return { code: error === undefined ? 'ok' : toBridgeError(error).code, error };
 }
 
-async function merge(request: Request, hasPlace: boolean, receivedAtMs: number, deps: MessageDeps) {
+async function merge(
+  request: Request,
+  hasPlace: boolean,
+  receivedAtMs: number,
+  reservation: Reservation,
+  deps: MessageDeps,
+) {
   const { asked, token, master, startedMs } = request;
   if (asked instanceof ColonnadeError) throw asked;
   if (!hasPlace)
@@ -94,8 +102,11 @@ async function merge(request: Request, hasPlace: boolean, receivedAtMs: number, 
   const leftMs = startedMs + BUDGET_MS - performance.now();
   if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
   // The request does not say whether the master has accepted the minion's key.
-  const answer = deps.answer({ ...asked, token, master, register: false, receivedAtMs }, startCall(leftMs));
-  return successText(request, await within(answer, leftMs + GUARD_MS, outOfTime));
+  const wanted = { ...asked, token, master, register: false, receivedAtMs };
+  const answer = deps.answer(wanted, startCall(leftMs), reservation);
+  const text = successText(request, await within(answer, leftMs + GUARD_MS, outOfTime));
+  reservation.correct(text.length);
+  return text;
 }
 
 function askedOf({ asked }: Message) {

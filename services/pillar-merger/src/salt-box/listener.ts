@@ -52,6 +52,7 @@ export function createSaltBoxListener(options: ListenerOptions): SaltBoxListener
   const claims = createClaims(commands, name, leaseMs);
   const subscription = openSubscription({ commands, subscriber, claims, events, wake });
   const deps: MessageDeps = {
+    budget: options.budget,
     answer: options.answer,
     recordRefusal: options.recordRefusal,
     claims,

@@ -1,0 +1,22 @@
+import type { Bus } from '@colonnade/bus';
+import { remainingMs } from '@colonnade/contracts';
+
+/**
+ * Sends a request a second time if half of its budget passes without an answer, and takes whichever answer comes first.
+ * NATS needs several seconds to notice a lost host, and the second request may reach another one meanwhile. Use it only
+ * for requests that are safe to repeat.
+ */
+export function askingTwice(bus: Pick<Bus, 'request'>): Pick<Bus, 'request'> {
+  return {
+    request(endpoint, message, call) {
+      return new Promise((resolve, reject) => {
+        const ask = () => bus.request(endpoint, message, call);
+        // A refusal of the second request does not count, because the first may still succeed.
+        const timer = setTimeout(() => ask().then(resolve, () => {}), remainingMs(call) / 2);
+        ask()
+          .then(resolve, reject)
+          .finally(() => clearTimeout(timer));
+      });
+    },
+  };
+}
