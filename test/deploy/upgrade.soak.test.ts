@@ -40,19 +40,22 @@ printf first | last pillar create password --root --secret`);
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
     );
     const upgrade = operator.run('colonnade deploy apply 2>&1');
-    const statuses: number[] = [];
+    const statuses: (number | string)[] = [];
     while (!(await Promise.race([upgrade, sleep(200)]))) {
       const request = https.get(`https://${b.address}:8443/masters`, {
         ca,
         headers: { authorization: `Bearer ${token?.trim()}` },
       });
-      statuses.push((await once(request, 'response'))[0].resume().statusCode);
+      const answered = once(request, 'response').then(([response]) => response.resume().statusCode);
+      statuses.push(await answered.catch(({ code }) => code));
     }
     const failed = statuses.filter((status) => status !== 200);
     t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
-    assert.doesNotMatch(await upgrade, /restarted (nats|mongodb|redis|sentinel|proxy)/u);
+    assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel)/u);
     await site.untilSaltGets('first');
-    assert.deepEqual(failed, []);
+    // NATS and the proxies restart once, for the settings with which they notice a silent host.
+    assert.match(failed.join(' '), /^(?:(?:503|ECONNREFUSED|ECONNRESET) ?)*$/u);
+    assert.ok(failed.length < statuses.length / 10);
   });
 
   test('its master stays plain, also beside a bridge key, until its configuration is written anew', async () => {

@@ -7,6 +7,7 @@ export type BusConfig = {
   natsUrl: string;
   natsNkeySeed: { reveal(): string };
   natsCaFile: string | undefined;
+  hostName?: string | undefined;
 };
 
 /**
@@ -21,6 +22,7 @@ export function connectService(user: BusUser, config: BusConfig, logger: BusLogg
     nkeySeed: config.natsNkeySeed.reveal(),
     name: user,
     caFile: config.natsCaFile,
+    hostName: config.hostName,
     logger,
     // This throw is not caught: `runService` logs it and exits.
     onClosed: (error) => {

@@ -1,8 +1,10 @@
+import { hostname } from 'node:os';
 import { type BusUser, ColonnadeError, inboxPrefix } from '@colonnade/contracts';
 import { connect, errors, type NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { authenticateWith } from './nkey.ts';
 import { PINGS } from './pings.ts';
+import { orderServers, parseServer } from './server-order.ts';
 
 export type BusOptions = {
   /** One or several `nats://host:port`, separated by commas. Other hosts are reached only over TLS. */
@@ -14,6 +16,8 @@ export type BusOptions = {
   name: string;
   /** CA of the servers, PEM; read anew at each connection. Without it the authorities the system knows count. */
   caFile?: string | undefined;
+  /** The host that the vitals name. Default: the system's host name. */
+  hostName?: string | undefined;
   /** How long each server may take to let us in. */
   limitMs?: number;
   logger: BusLogger;
@@ -38,7 +42,8 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
   const authenticator = authenticateWith(options.nkeySeed);
   try {
     return await connect({
-      servers,
+      servers: orderServers(servers, options.hostName ?? hostname()),
+      noRandomize: true,
       authenticator,
       timeout,
       name: options.name,
@@ -78,7 +83,7 @@ function tlsOf(servers: readonly string[], caFile: string | undefined) {
 }
 
 function isOnThisHost(server: string): boolean {
-  const url = URL.parse(server.includes('://') ? server : `nats://${server}`);
+  const url = parseServer(server);
   return url?.protocol === 'nats:' && /^(?:localhost|127(?:\.\d+){3}|\[::1\])$/u.test(url.hostname);
 }
 

@@ -169,6 +169,7 @@ test('each NATS of a cluster has its own name, a monitoring port, and routes wit
     assert.match(config, /^http: "127\.0\.0\.1:8222"/mu);
     assert.match(config, /^cluster \{.*password: "[^"]{16,}".*tls \{.*routes-ca\.crt/msu);
     assert.equal(config.match(/nats-route:/gu)?.length, 2);
+    assert.match(config, /^ping_interval: "2s"$.*^cluster \{.*^ {2}ping_interval: "2s"$/msu);
   }
 });
 

@@ -111,8 +111,7 @@ test('256 large merges at once stay within the byte budget, and their wait count
   await world.addMinion('salt-2', 'web');
   await world.addSecret(target, 'password', 'sesame');
   await world.addPillar(target, 'blob', BLOB);
-  const askOnce = async () =>
-    outcomeOf(await client.ask({ minionId: 'web', pillarenv: 'blobs' }));
+  const askOnce = async () => outcomeOf(await client.ask({ minionId: 'web', pillarenv: 'blobs' }));
   await waitFor('an answer', async () => typeof (await askOnce()) === 'object');
   const readGauges = async () => {
     const text = await (await fetch(`${merger.url}/metrics`)).text();

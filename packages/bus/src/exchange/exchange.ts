@@ -15,7 +15,7 @@ import { inboxLetters } from './inbox-letters.ts';
 import { type OwnAccount, userOf } from './keys.ts';
 import { passOnDelayedNaks } from './naks.ts';
 
-type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'logger'> &
+type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
   InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void };
 
 /** The second nats-server, to which outside services connect. Its methods throw the errors of the NATS client. */

@@ -62,6 +62,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
       link.connecting = connectExchange({
         ...access,
         caFile: config.exchangeCaFile,
+        hostName: config.hostName,
         logger: parts.logger,
         replicas: config.exchangeReplicas,
         attemptsS: config.deliveryAttemptsS,

@@ -41,4 +41,5 @@ export const exchangeSettings = {
 
 export type ExchangeConfig = ConfigOf<typeof exchangeSettings> & {
   requestBudgetMs: number;
+  hostName?: string | undefined;
 };

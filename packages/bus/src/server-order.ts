@@ -1,0 +1,17 @@
+/**
+ * The order in which a client tries its servers. The one on its own host comes first, because the loss of another host
+ * then leaves the connection alone. The others are shuffled to spread the load.
+ */
+export function orderServers(servers: readonly string[], ownHost: string): string[] {
+  const rankOf = (server: string) =>
+    parseServer(server)?.hostname.toLowerCase() === ownHost.toLowerCase() ? -1 : Math.random();
+  return servers
+    .map((server) => ({ server, rank: rankOf(server) }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ server }) => server);
+}
+
+/** The scheme of a server's address is optional. */
+export function parseServer(server: string): URL | null {
+  return URL.parse(server.includes('://') ? server : `nats://${server}`);
+}
