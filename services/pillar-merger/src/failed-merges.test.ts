@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError, LIMITS, minionTarget, rootTarget, startCall } from '@colonnade/contracts';
 import { type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../test/support/temp.ts';
+import { createByteBudget } from './byte-budget.ts';
 import { createEstateCache } from './estate-cache.ts';
 import { createFailedMerges } from './failed-merges.ts';
 import { kmsError } from './open-secrets.ts';
@@ -28,7 +29,8 @@ test('a merge is reported from its failure until it succeeds, its pillars change
     read: (_, compute) => estate.read(startCall(60_000), compute),
   };
   const failed = createFailedMerges(patient, 'trust', () => nowMs);
-  const { answer, recordRefusal } = failed.watch({
+  const { budget, answer, recordRefusal } = failed.watch({
+    budget: createByteBudget(1),
     answer: async () => (fault === undefined ? { clock: 1, pillar: {} } : Promise.reject(fault)),
     recordRefusal: async () => {},
   });
@@ -41,7 +43,7 @@ test('a merge is reported from its failure until it succeeds, its pillars change
   });
   const merge = (minionId: string, error?: ColonnadeError) => {
     fault = error;
-    return answer(request(minionId), startCall(1000)).catch(() => {});
+    return answer(request(minionId), startCall(1000), budget.open()).catch(() => {});
   };
   const listed = async () => (await failed.list()).map(({ minion }) => minion);
   const broken = new ColonnadeError('value_invalid', 'app: db does not exist');

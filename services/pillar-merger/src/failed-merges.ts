@@ -60,10 +60,11 @@ export function createFailedMerges(
   }
 
   return {
-    watch: ({ answer, recordRefusal }) => ({
-      async answer(request, call) {
+    watch: ({ budget, answer, recordRefusal }) => ({
+      budget,
+      async answer(request, call, reservation) {
         try {
-          const merged = await answer(request, call);
+          const merged = await answer(request, call, reservation);
           if (failures.size > 0) failures.delete(keyOf(request));
           return merged;
         } catch (thrown) {
