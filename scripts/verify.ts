@@ -3,6 +3,7 @@ import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
 import { checkCycles } from './checks/cycles.ts';
+import { checkEstateWrites } from './checks/estate-writes.ts';
 import { checkImports } from './checks/imports.ts';
 import { checkLinks } from './checks/links.ts';
 import { checkLoops } from './checks/loops.ts';
@@ -35,6 +36,10 @@ const checks: Check[] = [
   { name: 'the OpenAPI document', run: () => checkOpenApi(root) },
   { name: 'the reference pages', run: () => checkReference(root, REFERENCE_PAGES) },
   { name: 'background work only as jobs', run: async () => checkLoops(root, await trackedFiles(root)) },
+  {
+    name: 'only the pipeline writes the estate',
+    run: async () => checkEstateWrites(root, await trackedFiles(root)),
+  },
   { name: 'no packed lines', run: async () => checkPackedLines(root, await trackedFiles(root)) },
   { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },
   { name: 'no paths of one machine', run: async () => checkMachinePaths(root, await trackedFiles(root)) },

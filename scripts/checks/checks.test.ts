@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { tempDir } from '../../test/support/temp.ts';
+import { checkEstateWrites } from './estate-writes.ts';
 import { checkImports } from './imports.ts';
 import { checkLinks } from './links.ts';
 import { checkLoops } from './loops.ts';
@@ -21,6 +22,27 @@ async function withFiles(
   }
   return await check(dir.path, Object.keys(contents));
 }
+
+describe('checkEstateWrites', () => {
+  it('refuses a write to the store from outside the pipeline, except for tokens', async () => {
+    const write = (kind: string) => `await store.write({ mutations: [{ kind: '${kind}' }] });`;
+    const files = {
+      'services/pillar-api/src/change/commit.ts': write('pillar.create'),
+      'services/pillar-api/src/identity/tokens.ts': write('token.put'),
+      'services/pillar-api/src/routes/fine.ts':
+        "await estate.submit({ mutations: [{ kind: 'minion.put' }] });",
+      'services/pillar-api/src/identity/masters.ts': write('master.put'),
+      'services/pillar-api/src/routes/pillars.ts': write('pillar.create'),
+      'services/pillar-api/src/bulk/import.ts': 'await parts.applyImport(id, batch);',
+      'services/pillar-merger/src/repair.ts': "type Writer = Pick<EstateStore, 'getMinion' | 'write'>;",
+    };
+    const faults = await withFiles(files, checkEstateWrites);
+    assert.deepEqual(
+      faults.map((fault) => fault.split(': ')[0]),
+      Object.keys(files).slice(3),
+    );
+  });
+});
 
 describe('checkLoops', () => {
   it('refuses loops and repeating timers in services, but not in tuned files, tests or commands', async () => {

@@ -1,4 +1,5 @@
 import { busPage } from './bus.ts';
+import { checksPage } from './checks.ts';
 import { commandsPage } from './commands.ts';
 import { errorsPage } from './errors.ts';
 import { hooksPage } from './hooks.ts';
@@ -15,6 +16,7 @@ export const REFERENCE_PAGES: Readonly<Record<string, () => string>> = {
   'docs/reference/settings.md': settingsPage,
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/limits.md': limitsPage,
+  'docs/reference/checks.md': checksPage,
   'docs/reference/errors.md': errorsPage,
   'docs/reference/bus.md': busPage,
   'docs/reference/hooks.md': hooksPage,

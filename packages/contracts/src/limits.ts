@@ -90,6 +90,8 @@ export const LIMITS = {
   failedMerges: 100,
   /** Rows in one page of a list. */
   pageRows: 500,
+  /** Recipes with `per: minion` that a change may give one minion. */
+  recipesPerMinion: 100,
   /** Pillars moved or restored in one transaction. */
   batchPillars: 200,
   /** Values of the pillars moved or restored in one transaction. */

@@ -8,6 +8,7 @@ import { closeExpired } from './approvals/draft.ts';
 import { sweepImports } from './bulk/import.ts';
 import type { PillarApiConfig } from './config.ts';
 import type { Changes } from './estate/changes/changes.ts';
+import type { Estate } from './estate/estate.ts';
 import { measureOutbox, type Relay } from './estate/outbox-relay.ts';
 import type { HistoryRetention } from './estate/retention.ts';
 import type { Generator } from './generated/generator.ts';
@@ -15,6 +16,7 @@ import type { Examine } from './health/examine.ts';
 import { measureTokenEnds } from './health/token-ends.ts';
 import type { DenialLimit } from './http/denials.ts';
 import { sweepSignIns } from './identity/sign-ins.ts';
+import type { MembershipRepair } from './minions/membership/repair.ts';
 import type { Rewrap } from './secrets/rewrap/worker.ts';
 import type { Room } from './service-events/room.ts';
 import {
@@ -44,6 +46,8 @@ export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiCon
 export type JobParts = {
   config: Pick<PillarApiConfig, 'relayPollMs' | 'relayLeaseMs' | 'changesPollMs'>;
   store: EstateStore;
+  estate: Estate;
+  memberships: MembershipRepair;
   relay: Relay;
   taskStates: TaskStates;
   changes: Changes;
@@ -117,6 +121,12 @@ export function pillarApiJobs(parts: JobParts) {
       backoff: { firstMs: 1000, maxMs: 30_000 },
       logFailure: (error) => events.jobFailed('generateValues', error),
     },
+    // Every process looks for itself. The store refuses the second of two equal repairs.
+    repairMemberships: {
+      everyMs: 5000,
+      run: () => parts.memberships.run(),
+      logFailure: (error) => events.jobFailed('repairMemberships', error),
+    },
     // Runs until it has succeeded once. After that, the client reconnects by itself.
     connectExchange: {
       run: () => subscriptions.connect().then(parts.wakeDelivery),
@@ -177,7 +187,7 @@ export function pillarApiJobs(parts: JobParts) {
       everyMs: 600_000,
       waitsFirst: true,
       lease: leases.proposals,
-      run: () => closeExpired(store),
+      run: () => closeExpired(parts.estate),
       logFailure: (error) => events.jobFailed('closeExpiredProposals', error),
     },
     sweepImports: {

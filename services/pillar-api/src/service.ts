@@ -1,6 +1,6 @@
 import { openAuditor } from '@colonnade/audit';
 import { type Bus, connectService, type Route } from '@colonnade/bus';
-import type { Mutation } from '@colonnade/estate-store';
+import { LIMITS } from '@colonnade/contracts';
 import { type EstateStore, findSqliteFault, openEstateStore } from '@colonnade/estate-store';
 import { placeOf } from '@colonnade/estate-store/settings';
 import { createKeySet, isBootstrapRetired } from '@colonnade/identity';
@@ -20,17 +20,15 @@ import { readOidc } from './auth/oidc.ts';
 import { readSignInSetup } from './auth/sign-in-setup.ts';
 import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
+import { createEstate } from './change/submit.ts';
 import type { PillarApiConfig } from './config.ts';
 import { serveCookie } from './console/cookie-routes.ts';
 import { serveConsole } from './console/serve.ts';
-import { createWriteCheck } from './effects/check.ts';
 import { createReferenceCache } from './effects/reference-cache.ts';
 import { createChanges } from './estate/changes/changes.ts';
-import { createEstate, type Estate } from './estate/estate.ts';
 import { createRelay } from './estate/outbox-relay.ts';
 import { createRetention } from './estate/retention.ts';
 import { totalsRoute } from './estate/totals.ts';
-import { checkCertificateNames } from './generated/check-names.ts';
 import { generateRoute } from './generated/generate-route.ts';
 import { createGenerator } from './generated/generator.ts';
 import { createExaminer } from './health/examine.ts';
@@ -46,7 +44,7 @@ import { leasesOf, pillarApiJobs } from './jobs.ts';
 import { createKms } from './kms/kms.ts';
 import { createLifecycle } from './minions/lifecycle.ts';
 import { listTouchedRoute } from './minions/list-touched.ts';
-import { settleAll } from './minions/membership/settle.ts';
+import { createMembershipRepair } from './minions/membership/repair.ts';
 import { registerMinionRoute } from './minions/register-minion.ts';
 import { openApiRoutes } from './openapi/serve.ts';
 import { allRoutes } from './routes/index.generated.ts';
@@ -139,8 +137,29 @@ export async function createPillarApi(
     }),
   );
   const references = createReferenceCache(store);
-  const write: Estate['write'] = (batch) => estate.write(batch);
-  const generator = createGenerator(store, { estate: { write }, kms, auditor });
+  const lifecycle = createLifecycle(store, bus, config.deletionHooks);
+  const maxBytes = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib * 2 ** 20 : Infinity;
+  const estate = createEstate({
+    store,
+    kms,
+    schemas,
+    references,
+    lifecycle,
+    createGate,
+    maxMutations: maxBytes / LIMITS.importChangeBytes,
+    onUnsettled: (): void => memberships.ask(),
+    onWritten(mutations, isBulk): void {
+      if (isBulk) generator.ask();
+      generator.notice(mutations);
+      jobs.generateValues.wake();
+      jobs.relayOutbox.wake();
+      // Each round ends with a synced beat.
+      if (mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.publishTaskStates.wake();
+      jobs.streamChanges.wake();
+    },
+  });
+  const memberships = createMembershipRepair(estate, events.membershipsSettled);
+  const generator = createGenerator(store, { estate, kms, auditor });
   const examine = createExaminer({
     findEmergencies: () => findEmergencies(store),
     store,
@@ -157,6 +176,8 @@ export async function createPillarApi(
       pillarApiJobs({
         config,
         store,
+        estate,
+        memberships,
         relay,
         taskStates,
         changes,
@@ -175,23 +196,8 @@ export async function createPillarApi(
     ),
   );
 
-  const checkEffects = createWriteCheck(store, references, schemas);
-  const checkWrite = async (mutations: readonly Mutation[]) => {
-    await checkEffects(mutations);
-    await checkCertificateNames({ store, kms }, mutations);
-  };
-  const estate = createEstate(store, { check: checkWrite, createGate }, (mutations) => {
-    generator.notice(mutations);
-    jobs.generateValues.wake();
-    jobs.relayOutbox.wake();
-    // Each round ends with a synced beat.
-    if (mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.publishTaskStates.wake();
-    jobs.streamChanges.wake();
-  });
-  settleAll(estate, SERVICE.name).then(events.membershipsSettled, events.membershipsFailed);
   const keys = createKeySet({ fetchKeys: (call) => kms.jwks(call) });
   const identities = createTaskIdentities({ store, kms, taskStates, events });
-  const lifecycle = createLifecycle(estate, bus, config.deletionHooks);
   const { minionsPerMaster, minionsPerMinute } = config;
   const limits = { minionsPerMaster, minionsPerMinute };
   const register = registerMinionRoute({ estate, keys, lifecycle, auditor, events, ...limits });
@@ -221,7 +227,6 @@ export async function createPillarApi(
     schemas,
     examine,
     references,
-    lifecycle,
     identities,
     subscriptions,
     room,

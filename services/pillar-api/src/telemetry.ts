@@ -53,10 +53,8 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       );
     },
     membershipsSettled(changed: number): void {
-      if (changed > 0) logger.info({ changed }, 'memberships by rule settled at start');
+      if (changed > 0) logger.info({ changed }, 'repaired memberships by rule');
     },
-    membershipsFailed: (error: unknown): void =>
-      logger.warn({ err: error }, 'memberships by rule could not be settled at start'),
     denialSuppressed(e: { kind: 'address' | 'user' }): void {
       suppressed.inc(e);
     },

@@ -1,20 +1,15 @@
 import { AUDIT_APPROVERS, AUDIT_REASON, type Call, ColonnadeError, quantity } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
-import { noteChange } from '../estate/audit-changes.ts';
-import type { Content } from '../estate/gate.ts';
+import type { Actor, Content } from '../estate/change.ts';
 import { annotate } from '../estate/reasons.ts';
 import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
 import { unchangedScopes } from '../git/apply.ts';
-import type { Lifecycle } from '../minions/lifecycle.ts';
-import { settleAll, settleMinion } from '../minions/membership/settle.ts';
 import { passOf } from './gate.ts';
-import { nameOf } from './people.ts';
-import { type Need, type Planned, writeContent } from './plan.ts';
+import type { Need, Planned } from './plan.ts';
 import { endProposal, type Proposal, putProposal } from './proposal.ts';
 
-type Parts = RotationParts & { lifecycle: Lifecycle };
-type Caller = { principal: Principal; call: Call };
+type Caller = { principal: Principal; actor: Actor; call: Call };
 
 export function isMet({ approvals, approvedBy }: Need): boolean {
   return approvedBy.length >= approvals;
@@ -25,16 +20,16 @@ export function isMet({ approvals, approvedBy }: Need): boolean {
  * @throws ColonnadeError `conflict` (approvals are missing) | `precondition_failed` (somebody wrote since the plan)
  */
 export async function applyProposal(
-  parts: Parts,
+  parts: RotationParts,
   proposal: Proposal,
   plan: Planned,
   caller: Caller,
 ): Promise<Proposal> {
   const { estate } = parts;
-  const { content, needs, clock } = plan;
+  const { content, change, outcome, needs, clock } = plan;
   const lacking = needs.find((need) => !isMet(need));
   if (lacking !== undefined) throw lacksApprovals(lacking, proposal);
-  await prepare(parts, content, caller);
+  const rotations = await requireRotations(parts, content, caller);
   const approvers = [...new Set(needs.flatMap(({ approvedBy }) => approvedBy))];
   const approved = approvers.length === 0 ? '' : `, approved by ${approvers.join(', ')}`;
   annotate({
@@ -53,14 +48,16 @@ export async function applyProposal(
     await estate.store.listMasters(),
     await estate.store.listCollections(),
   );
-  const first = {
+  const ending = {
     ...end,
     mutations: [...end.mutations, ...shared.filter(({ pillarenv }) => !required.has(pillarenv))],
   };
   const passes = needs.map(({ protection }) => passOf(protection));
-  const { tick } = await writeContent(estate, nameOf(proposal.author), content, { passes }, first);
-  await finish(parts, content, caller);
-  return { ...applied, tick };
+  const actor = { ...caller.actor, ...change.actor };
+  const written = await estate.submit({ ...change, actor, proposal: { passes, ending } }, outcome);
+  for (const { id: name, step } of rotations)
+    await rotateAuthority(parts, caller.principal, { name, step }, caller.call);
+  return { ...applied, tick: written.clock.tick };
 }
 
 function lacksApprovals(
@@ -76,53 +73,17 @@ function lacksApprovals(
   );
 }
 
-/** Repeats what the route did before its write, and may have another outcome now. */
-async function prepare(
-  parts: Parts,
-  { mutations, events }: Content,
-  { principal, call }: Caller,
-): Promise<void> {
-  const { estate, lifecycle } = parts;
-  // A move to another master deletes a record too, but no hook is asked about that.
-  const isDeletion = events.some(({ type }) => type === 'minion.deleted');
-  for (const one of mutations) {
-    const minion =
-      isDeletion && one.kind === 'minion.delete' && (await estate.store.getMinion(one.master, one.id));
-    if (minion)
-      await lifecycle.beforeDeletion(
-        minion,
-        await lifecycle.factsOf(minion.master, minion.id),
-        principal.sub,
-        call,
-      );
-    if (one.kind !== 'authority.rotate') continue;
-    // crypto-kms rotates only with an admin's own grant.
+/** The CAs that a proposal rotates. That happens in crypto-kms, which needs an admin's own grant. */
+async function requireRotations(parts: RotationParts, { mutations }: Content, { principal, call }: Caller) {
+  const rotations = mutations.filter((one) => one.kind === 'authority.rotate');
+  for (const { id, step } of rotations) {
     requirePermission(principal.access.whole, 'key:write');
-    if ((await requireRotatable(parts, one.id, call)) !== one.step)
+    if ((await requireRotatable(parts, id, call)) !== step)
       throw new ColonnadeError(
         'conflict',
         'the CA has taken another step since; close the proposal, and propose again',
         { reason: 'outdated' },
       );
   }
-}
-
-/** Does what the route would have done after its write. */
-async function finish(
-  parts: Parts,
-  { mutations, staged }: Content,
-  { principal, call }: Caller,
-): Promise<void> {
-  const { estate, generator } = parts;
-  if (staged !== undefined) {
-    for (const change of staged) noteChange(change);
-    generator.ask();
-    return void (await settleAll(estate, principal.sub));
-  }
-  for (const one of mutations) {
-    if (one.kind === 'minion.put')
-      await settleMinion(estate, one.record.master, one.record.id, principal.sub);
-    if (one.kind === 'authority.rotate')
-      await rotateAuthority(parts, principal, { name: one.id, step: one.step }, call);
-  }
+  return rotations;
 }

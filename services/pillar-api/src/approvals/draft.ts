@@ -7,8 +7,8 @@ import {
 } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
 import { pidOf } from '../effects/mutated.ts';
-import { everyRow } from '../estate/estate.ts';
-import type { Keep, Offered } from '../estate/gate.ts';
+import type { Offered } from '../estate/change.ts';
+import { type Estate, everyRow } from '../estate/estate.ts';
 import { presentReason } from '../estate/reasons.ts';
 import { describeChanges } from './describe.ts';
 import { nameOf, type Person } from './people.ts';
@@ -46,7 +46,10 @@ export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: P
  * Stores a write as a proposal. An apply that runs again finds its open one.
  * @throws ColonnadeError `too_large` | `unprocessable` | `conflict` | of the store
  */
-export async function propose(store: EstateStore, keep: Keep, draft: Draft): Promise<Proposal> {
+export async function propose(
+  { store, write }: Pick<Estate, 'store' | 'write'>,
+  draft: Draft,
+): Promise<Proposal> {
   const by = nameOf(draft.author);
   const mutations = await withTicks(store, draft.content.mutations);
   const text = writeProposed({ ...draft.content, mutations });
@@ -62,12 +65,13 @@ export async function propose(store: EstateStore, keep: Keep, draft: Draft): Pro
   if (twin !== undefined && twin.planned === proposal.planned) return twin;
   if (twin !== undefined) {
     const replaced = endProposal(twin, 'closed', by, `replaced by ${proposal.id}`);
-    await keep(by, putProposal(replaced, { type: 'proposal.closed', by }));
+    await write({ by, ...putProposal(replaced, { type: 'proposal.closed', by }) });
   } else if (own.length >= LIMITS.proposalsPerAuthor) {
     const why = `you have ${LIMITS.proposalsPerAuthor} open proposals: close one first`;
     throw new ColonnadeError('conflict', why, { field: 'propose' });
   }
-  return { ...proposal, tick: await keep(by, putProposal(proposal, { type: 'proposal.created', by }, text)) };
+  const { clock } = await write({ by, ...putProposal(proposal, { type: 'proposal.created', by }, text) });
+  return { ...proposal, tick: clock.tick };
 }
 
 /** An approver must see all that is written. @throws ColonnadeError `too_large` | `unprocessable` */
@@ -88,7 +92,7 @@ export function checkReadable({ content, more }: Offered, text: string, rows: re
 }
 
 /** An approval is for the pillars as they are now, also where the write would have taken any version. */
-async function withTicks(store: EstateStore, mutations: readonly Mutation[]): Promise<Mutation[]> {
+async function withTicks(store: Estate['store'], mutations: readonly Mutation[]): Promise<Mutation[]> {
   const filled: Mutation[] = [];
   for (const one of mutations) {
     const isOpen = 'expectTick' in one && 'pid' in one && one.expectTick === undefined;
@@ -105,11 +109,14 @@ async function readOpen(store: Pick<EstateStore, 'listProposals'>): Promise<Prop
 }
 
 /** Closes the proposals that have expired, which drops their values. @throws ColonnadeError of the store */
-export async function closeExpired(store: Pick<EstateStore, 'listProposals' | 'write'>): Promise<void> {
+export async function closeExpired({
+  store,
+  write,
+}: Pick<Estate, 'write'> & { store: Pick<EstateStore, 'listProposals'> }): Promise<void> {
   const by = 'pillar-api';
   for (const proposal of await readOpen(store)) {
     if (proposal.expiresAtMs > Date.now()) continue;
     const closed = endProposal(proposal, 'closed', by, 'it expired');
-    await store.write({ by, atMs: Date.now(), ...putProposal(closed, { type: 'proposal.closed', by }) });
+    await write({ by, ...putProposal(closed, { type: 'proposal.closed', by }) });
   }
 }

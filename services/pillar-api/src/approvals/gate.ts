@@ -6,8 +6,8 @@ import {
   ColonnadeError,
 } from '@colonnade/contracts';
 import { type EstateStore, HeldError, type Pass, type ProtectionRecord } from '@colonnade/estate-store';
-import { type Asked, presentAsked } from '../estate/asked.ts';
-import { type Attempt, type Gate, type Keep, Waiting } from '../estate/gate.ts';
+import { type Attempt, type Gate, Waiting } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { annotate } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';
@@ -15,15 +15,19 @@ import { draftProposal, propose } from './draft.ts';
 import { nameOf, nameUnder, type Person, personOf } from './people.ts';
 import { putProposal, viewProposal } from './proposal.ts';
 
+type Asked = NonNullable<Attempt<unknown>['actor']['request']>;
+
 /** Decides what becomes of a user's write: it is made, held, proposed, or made in an emergency. */
-export function createGate(store: EstateStore, keep: Keep): Gate {
+export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
+  const { store } = estate;
+
   /** @throws Waiting */
   async function wait(
     attempt: Attempt<unknown>,
     author: Person,
     held: readonly ProtectionRecord[],
   ): Promise<never> {
-    const proposal = await propose(store, keep, { ...attempt.offer(), author, protections: held });
+    const proposal = await propose(estate, { ...attempt.offer(), author, protections: held });
     annotate({ [AUDIT_PROPOSAL]: proposal.id });
     throw new Waiting(viewProposal(proposal));
   }
@@ -71,14 +75,14 @@ export function createGate(store: EstateStore, keep: Keep): Gate {
   }
 
   return async (attempt) => {
-    const asked = presentAsked();
+    const { way, request: asked } = attempt.actor;
     if (asked === undefined) return await attempt.commit({});
-    if (asked.way === 'write') {
+    if (way === 'write') {
       const outcome = await orHeld(attempt.commit({}));
       return outcome instanceof HeldError ? await writeHeld(attempt, asked, outcome) : outcome;
     }
     const person = await personOf(store, asked.principal);
-    if (asked.way === 'emergency') return await override(attempt, asked, person);
+    if (way === 'emergency') return await override(attempt, asked, person);
     return await wait(attempt, person, await findHeld(store, attempt, person));
   };
 }
@@ -99,10 +103,10 @@ function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
  * @param caller for the audit record of a write
  * @throws what the write would throw
  */
-export async function findHeld(
+async function findHeld(
   store: Pick<EstateStore, 'listProtections'>,
   { commit }: Pick<Attempt<unknown>, 'commit'>,
-  caller?: Person,
+  caller: Person,
 ): Promise<ProtectionRecord[]> {
   const outcome = await orHeld(commit({ isTrial: true }));
   if (!(outcome instanceof HeldError)) throw new ColonnadeError('internal', 'the store has kept a trial');
@@ -112,10 +116,10 @@ export async function findHeld(
 async function readProtections(
   store: Pick<EstateStore, 'listProtections'>,
   ids: readonly string[],
-  caller: Person | undefined,
+  caller: Person,
 ): Promise<ProtectionRecord[]> {
   const held = (await store.listProtections()).filter(({ id }) => ids.includes(id));
-  if (caller !== undefined) annotateHeld(held, caller);
+  annotateHeld(held, caller);
   return held;
 }
 

@@ -1,16 +1,10 @@
-import { ColonnadeError, type Effects } from '@colonnade/contracts';
-import { type Clearance, type Clock, type ProtectionRecord, readProposed } from '@colonnade/estate-store';
-import { openStage } from '../bulk/staging.ts';
-import { findEffects } from '../effects/effects.ts';
-import type { ReferenceCache } from '../effects/reference-cache.ts';
+import { ColonnadeError } from '@colonnade/contracts';
+import { type Clock, type ProtectionRecord, readProposed } from '@colonnade/estate-store';
+import type { Change, Content, Door, Outcome } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
-import { runForced } from '../estate/force.ts';
-import type { Content, Write } from '../estate/gate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import { findScopesOfAuthority } from '../generated/rotate-authority.ts';
 import { digestOf } from '../git/report.ts';
-import { findHeld } from './gate.ts';
-import { withMemberships } from './memberships.ts';
 import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './people.ts';
 import type { Proposal } from './proposal.ts';
 
@@ -21,57 +15,63 @@ export type Need = { protection: ProtectionRecord; approvals: number; approvedBy
 export type Planned = {
   clock: Clock;
   content: Content;
+  change: Change;
+  /** Undefined: it is stale. */
+  outcome: Outcome | undefined;
   digest: string;
   needs: Need[];
-  /** Undefined: it is stale. */
-  effects: Effects | undefined;
   /** Why it cannot be applied. `precondition_failed`: it is stale, because its records have changed. */
   problem: ColonnadeError | undefined;
 };
 
 /** @throws ColonnadeError `conflict` unless it is open; `unavailable` */
-export async function planProposal(
-  { estate, references }: { estate: Estate; references: ReferenceCache },
-  proposal: Proposal,
-): Promise<Planned> {
+export async function planProposal({ estate }: { estate: Estate }, proposal: Proposal): Promise<Planned> {
   const { store } = estate;
   const { clock } = await readChanges(store, undefined);
   const text = await store.getProposed(proposal.id);
   if (text === undefined || proposal.expiresAtMs <= Date.now()) throw notOpen(proposal);
-  const { content, mutations } = await withMemberships(
-    store,
-    await withAuthorityScopes(store, readProposed<Content>(text)),
-  );
-  const commit = (clearance: Clearance) => writeContent(estate, nameOf(proposal.author), content, clearance);
-  const held = await orRefusal(findHeld(store, { commit }));
-  if (held instanceof ColonnadeError) {
+  const content = await withAuthorityScopes(store, readProposed<Content>(text));
+  const change: Change = {
+    door: content.door ?? guessDoor(content),
+    actor: { name: nameOf(proposal.author), way: 'write', force: content.isForced },
+    mutations: content.mutations,
+    events: content.events,
+    bulk: content.staged && { audited: content.staged },
+    proposal: {},
+    showsEffects: true,
+  };
+  const outcome = await orRefusal(estate.preview(change));
+  if (outcome instanceof ColonnadeError) {
     // Another caller may have applied this very proposal.
     if ((await store.getProposed(proposal.id)) === undefined) throw notOpen(proposal);
     // The store's words for staged changes speak of an import.
-    const what = content.staged === undefined ? held.message : 'one of its records is another now';
+    const what = content.staged === undefined ? outcome.message : 'one of its records is another now';
     const why = `the estate has changed since the proposal was made (${what}); close it, and propose again`;
     const problem = new ColonnadeError('precondition_failed', why, { reason: 'outdated' });
     return {
       clock,
       content,
+      change,
       digest: digestOf([text], undefined, []),
       needs: [],
-      effects: undefined,
+      outcome: undefined,
       problem,
     };
   }
-  const effects = await findEffects(store, references, mutations);
-  const check = () => estate.check(mutations);
-  const problem = (await orRefusal(content.isForced ? runForced(check) : check())) ?? undefined;
+  const { effects, held, faults } = outcome;
+  const problem = faults.find(({ isRefused }) => isRefused)?.error;
   const digest = digestOf([text], effects, held);
-  return {
-    clock,
-    content,
-    digest,
-    effects,
-    problem,
-    needs: held.map((one) => needOf(one, proposal, digest)),
-  };
+  const needs = held.map((one) => needOf(one, proposal, digest));
+  return { clock, content, change, outcome, digest, problem, needs };
+}
+
+/** Proposals from before 0.4.0 do not name their door. */
+function guessDoor({ mutations, staged, isForced }: Content): Door {
+  if (staged !== undefined) return isForced ? 'import' : 'git';
+  const has = (kind: string) => mutations.some((one) => one.kind.startsWith(kind));
+  if (has('minion.delete')) return 'minion';
+  if (has('collection.rule')) return 'rule';
+  return has('pillar.') || has('schema.') ? 'pillar' : 'membership';
 }
 
 /** Protected minions may have begun to use a CA since its rotation was proposed. */
@@ -116,25 +116,4 @@ export function needOf(protection: ProtectionRecord, { author, approvals }: Prop
 /** Whether a person is an approver, and none of some others. */
 export function mayApprove(protection: ProtectionRecord, others: readonly Person[], person: Person): boolean {
   return isApprover(protection, person) && !others.some((other) => isSamePerson(protection, other, person));
-}
-
-/** Sends a proposal's changes the way they came, after some others. @throws as the store does */
-export async function writeContent(
-  estate: Estate,
-  by: string,
-  content: Content,
-  clearance: Clearance,
-  first: Write = { mutations: [], events: [] },
-): Promise<Clock> {
-  const mutations = [...first.mutations, ...content.mutations];
-  const events = [...content.events, ...first.events];
-  if (content.staged === undefined) return (await estate.write({ by, mutations, events, clearance })).clock;
-  const stage = openStage(estate.store);
-  try {
-    await stage.add(mutations);
-    return await stage.commit(by, events, clearance);
-  } catch (thrown) {
-    await stage.drop();
-    throw thrown;
-  }
 }

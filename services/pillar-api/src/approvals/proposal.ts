@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import type { EventType, ProposalState, ProposalView } from '@colonnade/contracts';
-import type { Mutation, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
+import type { OutboxDraft, ProposalRecord, ProtectionRecord } from '@colonnade/estate-store';
+import type { Bookkeeping } from '../estate/estate.ts';
 import { estateEvent } from '../estate/estate-events.ts';
-import type { Write } from '../estate/gate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { nameOf, type Person } from './people.ts';
 
@@ -45,9 +45,9 @@ export function putProposal(
   { id, state, pids, tick, ...about }: Proposal,
   event: { type: Extract<EventType, `proposal.${string}`>; by: string },
   content?: string,
-): Write {
+): { mutations: Bookkeeping[]; events: OutboxDraft[] } {
   const record = { id, state, pids: state === 'open' ? pids : [], about: JSON.stringify(about) };
-  const mutation: Mutation = { kind: 'proposal.put', expect: tick || 'absent', record, content };
+  const mutation: Bookkeeping = { kind: 'proposal.put', expect: tick || 'absent', record, content };
   const { author, reason, protections } = about;
   const data = {
     id,

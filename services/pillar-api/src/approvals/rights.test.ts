@@ -92,10 +92,10 @@ test('only the proposals that have expired are closed', async () => {
   );
   const written: unknown[] = [];
   await closeExpired({
-    listProposals: async () => ({ rows, next: undefined }),
+    store: { listProposals: async () => ({ rows, next: undefined }) },
     async write({ mutations: [one] }) {
       if (one?.kind === 'proposal.put') written.push([one.record.id, one.record.state, one.expect]);
-      return { replayed: false, clock: { incarnation: '', tick: 8 } };
+      return { replayed: false, clock: { incarnation: '', tick: 8 }, atMs: 0 };
     },
   });
   assert.deepEqual(written, [['old', 'closed', 7]]);

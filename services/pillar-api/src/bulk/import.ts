@@ -4,13 +4,13 @@ import {
   type Call,
   ColonnadeError,
   type ImportReport,
-  type Misfit,
   zBulkRecord,
 } from '@colonnade/contracts';
 import type { EstateStore, ImportChange } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { describeMisfits } from '../effects/describe.ts';
-import type { Gate } from '../estate/gate.ts';
+import { mayHaveEffects } from '../effects/mutated.ts';
+import type { Actor, Fault, PillarChange } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { readChanges } from '../estate/read-snapshot.ts';
 import type { Kms } from '../kms/kms.ts';
 import { rulingOf, withJoined } from '../minions/membership/settle.ts';
@@ -29,20 +29,17 @@ export type ImportAsk = {
   stream: AsyncIterable<Uint8Array>;
   format: BulkFormat;
   principal: Principal;
+  actor: Actor;
   dryRun: boolean;
   replaceSecrets: boolean;
   confirm: string | undefined;
-  /** Gets each change. A secret that is not sealed yet has lost its value. */
-  onChange?: ((change: ImportChange) => void) | undefined;
-  /** Is asked after the last record, unless one is refused: what would newly break a schema. */
-  findMisfits(): Promise<readonly Misfit[] | undefined>;
+  showsEffects: boolean;
   /** Stops the import, unless it is taking effect already. */
   signal: AbortSignal;
 };
 
 type Parts = {
-  store: EstateStorePart;
-  gate: Gate;
+  estate: Estate;
   kms: Kms;
   schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
@@ -50,12 +47,6 @@ type Parts = {
   /** What one transaction of the store takes, MiB. Undefined: any size. */
   maxMib: number | undefined;
 };
-type EstateStorePart = Pick<
-  EstateStore,
-  | ('findPillar' | 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate')
-  | ('getInventory' | 'getService' | 'getSchema' | 'hasReviews' | 'listCollections' | 'snapshot')
-  | ('pickPillars' | 'pickMinions' | 'stageImport' | 'applyImport' | 'dropImport')
->;
 
 /**
  * Reads, compares, seals and stages the file piece by piece, and switches to it in one transaction: all of it, or
@@ -64,28 +55,42 @@ type EstateStorePart = Pick<
  *   wrote what the file changes; `too_large` at the first record beyond `maxMib`, in a dry run too
  */
 export async function importEstate(
-  { store, gate, kms, schemas, subscriptions, newCall, maxMib }: Parts,
+  { estate, kms, schemas, subscriptions, newCall, maxMib }: Parts,
   ask: ImportAsk,
 ): Promise<ImportReport> {
-  const { principal, dryRun } = ask;
+  const { store } = estate;
+  const { principal, actor, dryRun, showsEffects, signal } = ask;
   const { clock: compared } = await readChanges(store);
   const reporting = createReporting(ask.replaceSecrets);
-  const staging = createStaging({ store, gate, kms, newCall }, principal);
+  const staging = createStaging({ estate, kms, newCall }, principal);
+  // Pillars take the most memory, and only previews and schemas need them. Schemas need reviews.
+  const keepsPillars = showsEffects || (actor.way !== 'emergency' && (await store.hasReviews()));
+  const isKept = (one: ImportChange) =>
+    mayHaveEffects(one) && (keepsPillars || !one.kind.startsWith('pillar.'));
+  const mutations: ImportChange[] = [];
   try {
-    await forEachBatch(plan(store, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
+    await forEachBatch(plan(estate, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
       for (const { line, planned } of steps) reporting.add(line, planned);
       for (const { planned } of steps)
-        if (planned.change) ask.onChange?.(withoutPlaintext(planned.change, planned));
+        if (planned.change && isKept(planned.change))
+          mutations.push(withoutPlaintext(planned.change, planned));
       reporting.warn(await findTypeChanges(kms, steps, newCall()));
       if (!dryRun) await staging.add(steps);
       // Yields, so that a closed connection is noticed.
       await setImmediate();
-      ask.signal.throwIfAborted();
+      signal.throwIfAborted();
     });
-    await checkFit(ask, reporting);
-    if (dryRun) return reporting.report({ dry_run: true, clock: compared.tick });
+    const compareOnly = () => reporting.report({ dry_run: true, clock: compared.tick });
+    if (reporting.refused > 0) return compareOnly();
+    const change = { door: 'import', actor, mutations, bulk: { audited: [] }, showsEffects, signal } as const;
+    const outcome = await estate.preview(change);
+    for (const fault of outcome.faults) if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
+    if (dryRun) return { ...compareOnly(), ...(showsEffects && { effects: outcome.effects }) };
     checkConfirmed(ask.confirm, reporting);
-    return reporting.report({ dry_run: false, clock: (await staging.apply()) ?? compared.tick });
+    return reporting.report({
+      dry_run: false,
+      clock: (await staging.submit(change, outcome)) ?? compared.tick,
+    });
   } catch (thrown) {
     if (!dryRun) await staging.drop();
     throw thrown;
@@ -93,12 +98,9 @@ export async function importEstate(
 }
 
 /** Several records can break a schema together, so a dry run reports that at the first line. */
-async function checkFit({ findMisfits, dryRun }: ImportAsk, reporting: Reporting): Promise<void> {
-  const misfits = reporting.refused === 0 ? await findMisfits() : undefined;
-  if (misfits === undefined) return;
-  const why = describeMisfits(misfits);
-  if (!dryRun) throw new ColonnadeError('unprocessable', `${why}; nothing was imported`);
-  reporting.refuse(1, new ColonnadeError('unprocessable', why));
+function refuseWhole({ detail, error: cause }: Fault, dryRun: boolean, reporting: Reporting): void {
+  if (!dryRun) throw new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
+  reporting.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
 }
 
 function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange {
@@ -109,7 +111,7 @@ function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange
 
 /** Plans record after record. What is refused ends a real import; a dry run tells of it and goes on. */
 async function* plan(
-  store: EstateStorePart,
+  { store, checkPillar }: Estate,
   checks: Pick<Parts, 'schemas' | 'subscriptions'>,
   { stream, format, principal, dryRun, replaceSecrets }: ImportAsk,
   { refuse, warn }: Pick<Reporting, 'refuse' | 'warn'>,
@@ -127,7 +129,9 @@ async function* plan(
     for await (const group of readRecordGroups(stream, format, zBulkRecord)) {
       const records = group.flatMap((read) => ('record' in read ? [read.record] : []));
       const ahead = await readAhead(store, lookup, records, principal.sub);
-      const planning = { principal, store: ahead, lookup, ...checks, replaceSecrets };
+      const check = (pillar: PillarChange) =>
+        checkPillar({ door: 'import', principal, estate: ahead }, pillar);
+      const planning = { principal, store: ahead, lookup, checkPillar: check, ...checks, replaceSecrets };
       for (const read of group) yield { read, planning };
     }
   }
@@ -149,10 +153,8 @@ async function* plan(
       if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
       seen.add(identity);
       const { change } = planned;
-      if (change?.kind === 'minion.put') {
-        const before = await lookup.getMinion(change.record.master, change.record.id);
-        change.byRule = withJoined(ruling, { ...change.record, facts: undefined }, before);
-      }
+      if (change?.kind === 'minion.put')
+        change.byRule = withJoined(ruling, { ...change.record, facts: undefined }, change.byRule);
       if (change !== undefined) lookup.note(change);
       if ('record' in read) warn(warningsOf(line, record, read));
       yield { line, planned };

@@ -1,7 +1,7 @@
 import type { Changed } from '@colonnade/audit';
 import { LIMITS } from '@colonnade/contracts';
 import type { ImportChange } from '@colonnade/estate-store';
-import type { Offered } from '../estate/gate.ts';
+import type { Door, Offered } from '../estate/change.ts';
 import { createImportEvents } from './import-events.ts';
 import type { Planned } from './planned.ts';
 import { auditedChange } from './report.ts';
@@ -22,7 +22,7 @@ export function createOffer(importId: string) {
     },
     add(planned: Planned, size: number): void {
       const { change } = planned;
-      if (change === undefined || change.kind === 'minion.ruled') return;
+      if (change === undefined) return;
       bytes += size - LIMITS.importChangeBytes;
       if (staged.length === LIMITS.proposalChanges || bytes > LIMITS.proposalBytes) {
         more += 1;
@@ -32,8 +32,9 @@ export function createOffer(importId: string) {
       events.add(planned);
       staged.push(auditedChange(planned));
     },
-    read: ({ isForced }: { isForced: boolean }): Offered => ({
-      content: { mutations, events: events.drafts(), staged, isForced },
+    read: (door: Door): Offered => ({
+      // Releases before 0.4.0 know no doors, and let an import break references only if it is forced.
+      content: { mutations, events: events.drafts(), staged, door, isForced: door === 'import' },
       more,
     }),
   };

@@ -107,7 +107,10 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
   may(principal, 'minion:write');
-  return { ...planned, change: { kind: 'minion.put', expect: found?.tick ?? 'absent', record } };
+  return {
+    ...planned,
+    change: { kind: 'minion.put', expect: found?.tick ?? 'absent', record, byRule: found?.byRule },
+  };
 }
 
 /** @throws ColonnadeError unknown_master | forbidden */

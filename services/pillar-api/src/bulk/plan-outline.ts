@@ -1,6 +1,5 @@
 import {
   ColonnadeError,
-  checkMergeOptions,
   ENC_MARKER,
   hasOutline,
   isWholeSecret,
@@ -26,7 +25,6 @@ import {
   writePath,
 } from '@colonnade/value/outline';
 import { checkSent, type OutlinePlan, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
-import { requireOutlineRights } from '../secrets/outlines/rights.ts';
 import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
 import { checkOpenValue, isSealedValue } from '../secrets/pillar-value.ts';
 import { type Of, type Planned, type Planning, refuse } from './planned.ts';
@@ -49,7 +47,7 @@ export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefine
  * @throws ColonnadeError what is wrong with this record, or not allowed to this caller
  */
 export async function planOutlineRecord(
-  { principal, replaceSecrets }: Planning,
+  { replaceSecrets }: Planning,
   asked: Of<'pillar'>,
   context: PillarContext,
   found: PillarRecord | undefined,
@@ -66,8 +64,6 @@ export async function planOutlineRecord(
   if (!generated && asked.name.startsWith(GENERATED_PREFIX)) throw reservedName();
 
   const plan = planOutline(sent, enc === undefined ? (before?.value ?? null) : sent);
-  const newIds = new Set(plan.set.map(({ id }) => id));
-  await requireOutlineRights(principal, context, { before, after: { value: plan.outline, hidden }, newIds });
   const ids = new Set(sealedIn(plan.outline).map(({ id }) => id));
   const kept = new Set(secretsIn(plan.outline).map(({ id }) => id));
   const lost = secretsIn(before?.value ?? null).find(({ id }) => !kept.has(id));
@@ -84,7 +80,6 @@ export async function planOutlineRecord(
   const plain = hidden ? undefined : plainOf(plan.outline);
   if (plain !== undefined) {
     checkOpenValue(plain);
-    checkMergeOptions({ name: asked.name, value: plain });
     return {
       value: plain,
       isSecret: false,

@@ -18,6 +18,7 @@ import type {
 import { fromPlain, type Value, type ValueType, valuesEqual } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
+import type { PillarChange } from '../estate/change.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { OutlinePlan } from '../secrets/outlines/plan.ts';
 import type { Subscriptions } from '../subscriptions/exchange.ts';
@@ -58,6 +59,8 @@ export type Planning = {
   principal: Principal;
   store: Pick<EstateStore, 'findPillar'>;
   lookup: Lookup;
+  /** `Estate.checkPillar` for this caller. */
+  checkPillar(pillar: PillarChange): Promise<void>;
   schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   replaceSecrets: boolean;

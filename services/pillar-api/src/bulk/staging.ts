@@ -1,21 +1,12 @@
-import { randomUUID } from 'node:crypto';
 import type { Changed } from '@colonnade/audit';
 import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
-import type {
-  Clearance,
-  Clock,
-  EstateStore,
-  ImportChange,
-  Mutation,
-  OutboxDraft,
-} from '@colonnade/estate-store';
+import type { ImportChange } from '@colonnade/estate-store';
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { noteChange } from '../estate/audit-changes.ts';
-import type { Gate, Offered } from '../estate/gate.ts';
-import { withTrace } from '../estate/outbox-trace.ts';
-import { presentReason } from '../estate/reasons.ts';
+import type { Change, Offered, Outcome } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
+import { keyOf } from '../minions/reach.ts';
 import { createImportEvents } from './import-events.ts';
 import { createOffer } from './offer.ts';
 import type { Planned, Step } from './planned.ts';
@@ -26,37 +17,14 @@ const MIB = 1024 * 1024;
 /** Bytes of changes that are held before they are staged. */
 const STAGE_BYTES = 2 * MIB;
 
-type Store = Pick<EstateStore, 'stageImport' | 'applyImport' | 'dropImport'>;
-type Parts = { store: Store; gate: Gate; kms: Kms; newCall: () => Call };
-
-/** Changes that nobody sees until they take effect in one transaction. */
-export function openStage(store: Store, id: string = randomUUID()) {
-  let changes = 0;
-  const add = async (some: readonly Mutation[]) => {
-    for (let at = 0; at < some.length; at += LIMITS.importStageRows)
-      await store.stageImport(id, some.slice(at, at + LIMITS.importStageRows) as ImportChange[]);
-    changes += some.length;
-  };
-  return {
-    add,
-    isEmpty: () => changes === 0,
-    /** The changes stay staged if it fails. */
-    async commit(by: string, events: readonly OutboxDraft[], clearance: Clearance): Promise<Clock> {
-      const batch = { changes, by, atMs: Date.now(), events: withTrace(events), reason: presentReason() };
-      return (await store.applyImport(id, { ...batch, clearance })).clock;
-    },
-    /** What cannot be dropped now is swept later. */
-    drop: (): Promise<void> => store.dropImport(id).catch(() => undefined),
-  };
-}
+type Parts = { estate: Estate; kms: Kms; newCall: () => Call };
 
 /** Stages planned records, with their events and audit records. */
-export function createStaging({ store, gate, kms, newCall }: Parts, principal: Principal) {
-  const id = randomUUID();
-  const stage = openStage(store, id);
-  const events = createImportEvents(id);
+export function createStaging({ estate, kms, newCall }: Parts, principal: Principal) {
+  const stage = estate.openStage();
+  const events = createImportEvents(stage.id);
   const audited: Changed[] = [];
-  const offer = createOffer(id);
+  const offer = createOffer(stage.id);
   return {
     drop: stage.drop,
     /** For changes that have no event and no audit record of their own. */
@@ -75,19 +43,18 @@ export function createStaging({ store, gate, kms, newCall }: Parts, principal: P
         audited.push(auditedChange(planned));
       }
     },
-    /** @returns the clock after the write; undefined: nothing was staged @throws as `Gate` */
-    async apply(files?: Pick<Offered, 'repository' | 'commit' | 'planned'>): Promise<number | undefined> {
-      if (stage.isEmpty()) return undefined;
-      const { tick } = await gate({
-        // An import may break references, and an apply may not.
-        offer: () => ({ ...offer.read({ isForced: files === undefined }), ...files }),
-        async commit(clearance, also = { mutations: [], events: [] }) {
-          await stage.add(also.mutations);
-          return await stage.commit(principal.sub, [...events.drafts(), ...also.events], clearance);
-        },
-      });
-      for (const change of audited) noteChange(change);
-      return tick;
+    /** @returns the clock after the write; undefined: nothing was staged @throws as `Estate.submit` */
+    async submit(
+      change: Change,
+      previewed: Outcome,
+      files?: Pick<Offered, 'repository' | 'commit' | 'planned'>,
+    ): Promise<number | undefined> {
+      if (stage.count() === 0) return undefined;
+      for (const one of previewed.ruled.mutations)
+        if (one.kind === 'minion.ruled')
+          audited.push(auditedChange({ kind: 'minion', key: keyOf(one), change: one }));
+      const bulk = { stage, audited, offer: () => ({ ...offer.read(change.door), ...files }) };
+      return (await estate.submit({ ...change, events: events.drafts(), bulk }, previewed)).clock.tick;
     },
   };
 }

@@ -1,9 +1,15 @@
 import type { SchemaDraft } from '@colonnade/estate-store';
-import { AUTO_ENV, type CollectionTree, isRunaway, type LayeredKey, resolveScopes } from '@colonnade/merge';
+import {
+  AUTO_ENV,
+  type CollectionTree,
+  isRunaway,
+  type LayeredKey,
+  type Resolution,
+  resolveScopes,
+} from '@colonnade/merge';
 import { showPath } from '@colonnade/value/outline';
 import { follow, type Graph } from './graph.ts';
 import { createMerger, type Merging, type Scope } from './merging.ts';
-import type { Trial } from './misfits.ts';
 import { namesOf } from './mutated.ts';
 import { diffName, type Row } from './rows.ts';
 
@@ -29,6 +35,15 @@ export type Question = {
   changed: ReadonlySet<string>;
   /** Values are not compared. */
   onlyBroken: boolean;
+};
+
+/** A merged value that must fit a schema. Minions with the same layers share the object. */
+export type Trial = {
+  /** `before` is undefined if the schema did not hold for these minions, or their value had a broken reference. */
+  schemas: readonly [before: SchemaDraft | undefined, after: SchemaDraft];
+  /** Undefined: the minions do not get the name. */
+  values: Both<Resolution | undefined>;
+  hasMarkers: boolean;
 };
 
 export type Broken = { key: string; path: string; reason: string; isRunaway: boolean };

@@ -17,10 +17,10 @@ import { showPath } from '@colonnade/value/outline';
 import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
-import { runForced, runUnchecked } from '../estate/force.ts';
+import { compareMinions, type EffectParts } from '../change/checks/effects.ts';
+import { verdictsOf } from '../change/doors.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { createSchemas } from '../schemas/schemas.ts';
-import { createWriteCheck } from './check.ts';
 import { findAllBroken, findAllMisfits, findEffects } from './effects.ts';
 import { createReferenceCache } from './reference-cache.ts';
 import { diffName } from './rows.ts';
@@ -63,6 +63,7 @@ const listEnvs = (envs: readonly string[], expect?: 'absent'): Mutation => {
 };
 const ref = (to: string) => ({ '!ref': to });
 
+const WRITE = { way: 'write', force: false } as const;
 const REVIEWS: Mutation = { kind: 'reviews.switch', isOn: true };
 const demand = (scope: string, name: string, schema: unknown, required = false): Mutation => {
   const at = { collectionId: scope === 'base' ? undefined : scope, name };
@@ -76,6 +77,18 @@ const demand = (scope: string, name: string, schema: unknown, required = false):
 // A slow machine must not pass the limit with a harmless schema.
 const schemas = createSchemas({ timeLimitMs: 20_000 });
 after(() => schemas[Symbol.asyncDispose]());
+
+/** Throws what the pipeline refuses of these mutations. */
+function createWriteCheck(
+  store: EffectParts['store'],
+  references: EffectParts['references'],
+  verdicts = verdictsOf('pillar', WRITE),
+) {
+  return async (mutations: Mutation[]) => {
+    const { faults } = await compareMinions({ store, references, schemas }, { mutations }, verdicts);
+    for (const { isRefused, error } of faults) if (isRefused) throw error;
+  };
+}
 
 async function openEstate(...pillars: Mutation[]) {
   await using stack = new AsyncDisposableStack();
@@ -97,7 +110,7 @@ async function openEstate(...pillars: Mutation[]) {
     references,
     write,
     effects,
-    check: (...mutations: Mutation[]) => createWriteCheck(store, references, schemas)(mutations),
+    check: (...mutations: Mutation[]) => createWriteCheck(store, references)(mutations),
     /** Each new fault as its path, the scope of its schema, and who has it. */
     misfits: async (...mutations: Mutation[]) =>
       ((await findEffects(store, references, mutations, { schemas })).misfits ?? []).map((row) =>
@@ -222,7 +235,7 @@ test('a write that no reference and no schema depends on reads no minion', async
   const store = new Proxy(estate.store, {
     get: (real, name) => asked.push(String(name)) && Reflect.get(real, name),
   });
-  const check = createWriteCheck(store, createReferenceCache(store), schemas);
+  const check = createWriteCheck(store, createReferenceCache(store));
   await check([remove('base/db')]);
   assert.deepEqual(asked, ['listOutlines', 'hasSchemas']);
   await estate.write(create('base', 'motd', ref('db')));
@@ -408,16 +421,19 @@ test('a schema refuses a forced write, but no automatic one', async () => {
   const bad = update('a', 'app', { port: 'x' });
   const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
   await assert.rejects(estate.check(bad), { code: 'unprocessable', message });
-  await assert.rejects(
-    runForced(() => estate.check(bad)),
-    { message },
-  );
-  await runUnchecked(() => estate.check(bad));
+  const check = (mutation: Mutation, ...asked: Parameters<typeof verdictsOf>) =>
+    createWriteCheck(estate.store, estate.references, verdictsOf(...asked))([mutation]);
+  await assert.rejects(check(bad, 'pillar', { ...WRITE, force: true }), { message });
+  await check(bad, 'pillar', { ...WRITE, way: 'emergency' });
   await assert.rejects(estate.check(join('e', ['web'], 'absent')), {
     message: /app is required, but missing/u,
   });
-  await estate.check({ ...join('e', ['web'], 'absent'), maxOfMaster: 10 } as Mutation);
-  await estate.check({ kind: 'minion.ruled', master: 'm', id: 'd', expect: undefined, collections: ['web'] });
+  await check(join('e', ['web'], 'absent'), 'automatic', WRITE);
+  await check(
+    { kind: 'minion.ruled', master: 'm', id: 'd', expect: undefined, collections: ['web'] },
+    'rule',
+    WRITE,
+  );
 });
 
 test('a wrong value does not get through behind a broken reference', async () => {

@@ -35,7 +35,7 @@ type Options = {
   schemas?: SchemaRunner;
   /** Compares no values, and only the names that have a schema. */
   onlyMisfits?: boolean;
-  signal?: AbortSignal;
+  signal?: AbortSignal | undefined;
 };
 
 /** MongoDB keeps the moment of a view for a minute. */
@@ -177,7 +177,7 @@ async function compareAll(
 type Member = { minion: Minion; collections: Both<readonly string[]> };
 
 /** Every minion that exists after the change, in pages. */
-async function* allMinions(view: EstateView, change: EstateChange): AsyncGenerator<Member[]> {
+export async function* allMinions(view: EstateView, change: EstateChange): AsyncGenerator<Member[]> {
   let held: Member[] = [];
   for await (const page of view.pages('minions')) {
     held.push(...page.flatMap((minion) => memberOf(keyOf(minion), minion, change)));
@@ -192,7 +192,7 @@ async function* allMinions(view: EstateView, change: EstateChange): AsyncGenerat
 }
 
 /** The minions whose memberships or own pillars change, in pages. */
-async function* namedMinions(
+export async function* namedMinions(
   view: EstateView,
   change: EstateChange,
   scopes: Iterable<string>,

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError, type Misfit, nameScope } from '@colonnade/contracts';
 import type { SchemaDraft } from '@colonnade/estate-store';
-import { type Facts, factsOf, type Resolution } from '@colonnade/merge';
+import { type Facts, factsOf } from '@colonnade/merge';
 import { showPath } from '@colonnade/value/outline';
 import { keyOf } from '../minions/reach.ts';
 import type { Case } from '../schemas/new-faults.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Fault } from '../schemas/validator.ts';
-import type { Both, Outcome } from './compare.ts';
+import type { Outcome, Trial } from './compare.ts';
 import { instanceOf } from './instance.ts';
 import type { Minion } from './mutated.ts';
 import { scopeOfSchema } from './read-schemas.ts';
@@ -17,15 +17,6 @@ import type { Tally } from './tally.ts';
 // Finds where merged values newly break their schemas. The comparison says which values to try.
 
 export type SchemaRunner = Pick<Schemas, 'newFaultsOf'>;
-
-/** A merged value that must fit a schema. Minions with the same layers share the object. */
-export type Trial = {
-  /** `before` is undefined if the schema did not hold for these minions, or their value had a broken reference. */
-  schemas: readonly [before: SchemaDraft | undefined, after: SchemaDraft];
-  /** Undefined: the minions do not get the name. */
-  values: Both<Resolution | undefined>;
-  hasMarkers: boolean;
-};
 
 export type Found = Pick<Misfit, 'name' | 'path' | 'reason' | 'scope'>;
 type Asked = { trial: Trial; one: Case };

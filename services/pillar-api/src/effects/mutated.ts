@@ -8,7 +8,7 @@ import {
   type PillarDraft,
   type PillarRecord,
 } from '@colonnade/estate-store';
-import { isMapping } from '@colonnade/value';
+import { isMapping, type Value } from '@colonnade/value';
 import { keyOf } from '../minions/reach.ts';
 
 // What the store would hold after some mutations. The store judges whether they are allowed.
@@ -26,16 +26,22 @@ export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
 
 const UNWRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
-/** Whether `findEffects` reads a mutation. It ignores all others. */
+/** Whether a mutation can change what a minion gets without a task. */
 export function mayHaveEffects(mutation: Mutation): boolean {
   if (mutation.kind === 'pillar.create') return reachesMinions(mutation.record);
-  return /^(?:pillar|collection|master|minion|schema)\./u.test(mutation.kind);
+  return /^(?:pillar|collection|master|minion|inventory|schema)\./u.test(mutation.kind);
 }
 
 /** The stored pillar that a mutation changes, if any. */
 export function pidOf(mutation: Mutation): string | undefined {
   if (mutation.kind === 'pillar.restore') return mutation.record.pid;
   return 'pid' in mutation && mutation.kind !== 'pillar.purgeHistory' ? mutation.pid : undefined;
+}
+
+/** The value that a mutation gives a pillar, or null. */
+export function newValueOf(mutation: Mutation): Value {
+  if (mutation.kind === 'pillar.create' || mutation.kind === 'pillar.restore') return mutation.record.value;
+  return mutation.kind === 'pillar.update' || mutation.kind === 'pillar.move' ? mutation.value : null;
 }
 
 /** The minion that a mutation changes, as `master/id`. */

@@ -1,92 +1,41 @@
-import { ColonnadeError, checkMergeOptions, LIMITS } from '@colonnade/contracts';
-import {
-  type AnswerDraft,
-  type Clearance,
-  type EstateStore,
-  HeldError,
-  type Mutation,
-  type OutboxDraft,
-  type WriteResult,
-} from '@colonnade/estate-store';
-import { inSpan } from '@colonnade/service-kit/spans';
-import { notePillars } from './audit-changes.ts';
-import { isForced } from './force.ts';
-import type { Gate, Keep } from './gate.ts';
-import { withTrace } from './outbox-trace.ts';
-import { readChanges } from './read-snapshot.ts';
-import { presentReason } from './reasons.ts';
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import type { Change, Door, Outcome, PillarChange, Stage } from './change.ts';
 
-type Batch = {
-  by: string;
-  mutations: readonly Mutation[];
-  events: readonly OutboxDraft[];
-  idempotency?: AnswerDraft | undefined;
-  /** For a write that no user decides, or whose effects are checked already. It goes straight to the store. */
-  clearance?: Clearance;
-};
+/** Records that no minion's pillar depends on, and that no protection holds. */
+export type Bookkeeping = Extract<
+  Mutation,
+  { kind: `${'token' | 'service' | 'proposal' | 'reviews'}.${string}` }
+>;
 
-/** The estate as the routes use it: the store, its incarnation for ETags, and writes that wake the relay. */
+export type Written = WriteResult & { atMs: number };
+
+/** The estate as the routes use it. change/submit.ts implements it. */
 export type Estate = {
-  store: Omit<EstateStore, 'write' | keyof AsyncDisposable>;
+  store: Omit<EstateStore, 'write' | 'stageImport' | 'applyImport' | 'swapSealed' | keyof AsyncDisposable>;
   incarnation(): Promise<string>;
-  /** Refuses mutations for what they would do to minions. @throws ColonnadeError `conflict` | `unprocessable` | `unavailable` */
-  check(mutations: readonly Mutation[]): Promise<void>;
-  /** One transaction, at `atMs`. @throws as `Gate`; the fields of the store's errors are named as in HTTP bodies */
-  write(batch: Batch): Promise<WriteResult & { atMs: number }>;
-  /** For staged writes. */
-  gate: Gate;
+  /**
+   * Takes a change through the whole pipeline, and commits it in one transaction.
+   * @param previewed its outcome, if the caller has just computed that
+   * @throws as `Gate`; ColonnadeError for what the checks refuse
+   */
+  submit(change: Change, previewed?: Outcome): Promise<Written>;
+  /** The same pipeline up to the gate. Faults are returned instead of thrown. */
+  preview(change: Change): Promise<Outcome>;
+  /** For a bulk change, which is staged piece by piece and then submitted. */
+  openStage(): Stage;
+  /** The pipeline's checks of one pillar. The planners of bulk changes call it as they read their records. */
+  checkPillar(
+    asked: { door: Door; principal: Principal; estate: Pick<EstateStore, 'findPillar'> },
+    pillar: PillarChange,
+  ): Promise<void>;
+  write(batch: {
+    by: string;
+    mutations: readonly Bookkeeping[];
+    events?: readonly OutboxDraft[];
+  }): Promise<Written>;
 };
-
-/** The clearance of a write that no user decides. */
-export const AUTOMATIC: Clearance = { isAutomatic: true };
-
-export function createEstate(
-  store: EstateStore,
-  { check, createGate }: { check: Estate['check']; createGate: (store: EstateStore, keep: Keep) => Gate },
-  onWritten: (mutations: readonly Mutation[]) => void,
-): Estate {
-  async function commit({ idempotency, ...batch }: Batch) {
-    // A trial must not be answered like an earlier request.
-    const kept = idempotency === undefined || batch.clearance?.isTrial ? {} : { idempotency };
-    const atMs = Date.now();
-    try {
-      const result = await inSpan('store write', { kind: 'client' }, () =>
-        store.write({ ...batch, events: withTrace(batch.events), atMs, reason: presentReason(), ...kept }),
-      );
-      onWritten(batch.mutations);
-      notePillars(batch.events);
-      return { ...result, atMs };
-    } catch (thrown) {
-      throw thrown instanceof HeldError ? thrown : asHttpError(thrown);
-    }
-  }
-  const gate = createGate(store, async (by, write) => (await commit({ by, ...write })).clock.tick);
-  return {
-    store,
-    gate,
-    check,
-    incarnation: async () => (await readChanges(store)).clock.incarnation,
-    async write(batch) {
-      const { mutations, events } = batch;
-      if (batch.clearance !== undefined) return await commit(batch);
-      for (const one of mutations) {
-        if (one.kind === 'pillar.create' || one.kind === 'pillar.restore') checkMergeOptions(one.record);
-        if (one.kind === 'pillar.move') checkMergeOptions({ ...one.place, value: one.value });
-      }
-      await check(mutations);
-      return await gate({
-        offer: () => ({ content: { mutations, events, isForced: isForced() }, more: 0 }),
-        commit: (clearance, also = { mutations: [], events: [] }) =>
-          commit({
-            ...batch,
-            clearance,
-            mutations: [...also.mutations, ...mutations],
-            events: [...events, ...also.events],
-          }),
-      });
-    },
-  };
-}
 
 /** How often a change is tried while other changes of the same record get in its way. */
 const TRIES = 5;
@@ -104,17 +53,6 @@ export async function whileRaced<T>(change: () => Promise<T>): Promise<T> {
       if (!raced || tried === TRIES) throw thrown;
     }
   }
-}
-
-/**
- * Renames fields: `parentId` → `parent_id`. A missing record that the body names is refused content (422), not a
- * missing page (404).
- */
-function asHttpError(thrown: unknown): unknown {
-  if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;
-  const field = thrown.field.replace(/[A-Z]/gu, (c) => `_${c.toLowerCase()}`);
-  const code = thrown.code === 'not_found' || thrown.code === 'bad_request' ? 'unprocessable' : thrown.code;
-  return new ColonnadeError(code, `${field}: ${thrown.message}`, { field, cause: thrown });
 }
 
 type Page = { after: string | undefined; limit: number };

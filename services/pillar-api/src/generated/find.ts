@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS, minionEnv, readOutline } from '@colonnade/contracts';
+import { ColonnadeError, LIMITS, minionEnv, parseEnv, readOutline } from '@colonnade/contracts';
 import type { EstateStore, MinionRecord, PillarRecord } from '@colonnade/estate-store';
 import {
   AUTO_ENV,
@@ -10,7 +10,7 @@ import {
 } from '@colonnade/merge';
 import { everyRow } from '../estate/estate.ts';
 import { readSnapshot } from '../estate/read-snapshot.ts';
-import { type MinionKey, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
+import { isGenerated, type MinionKey, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
 
 type Store = Pick<
   EstateStore,
@@ -51,6 +51,17 @@ export async function* findSlotsOf(
     const registered = [...found.minions.values()].filter((minion) => minion !== undefined);
     yield await find(registered, asked);
   }
+}
+
+/** Among the pillars of one minion, the generated values whose recipe no longer reaches it. */
+export async function findOrphans(store: Store, pillars: readonly PillarRecord[]): Promise<PillarRecord[]> {
+  const generated = pillars.filter(isGenerated);
+  const env = parseEnv(generated[0]?.pillarenv ?? '');
+  if (env.kind !== 'minion') return [];
+  const names = generated.map(({ name }) => name);
+  const slots = await Array.fromAsync(findSlotsOf(store, [{ master: env.master, id: env.minionId }], names));
+  const used = new Set(slots.flat().map(({ place }) => place.name));
+  return generated.filter(({ name }) => !used.has(name));
 }
 
 /** The pillars of a minion's own scope. */

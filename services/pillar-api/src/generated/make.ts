@@ -10,20 +10,19 @@ import {
   sealedPart,
   toColonnadeError,
 } from '@colonnade/contracts';
-import type { Clearance, Mutation, OutboxDraft } from '@colonnade/estate-store';
+import type { Mutation } from '@colonnade/estate-store';
 import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { mapMarkers, recipeOf, sealedIn, stateOf, withState } from '@colonnade/value/outline';
-import { AUTOMATIC, type Estate } from '../estate/estate.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
-import { runUnchecked } from '../estate/force.ts';
+import { actorNamed, type Change } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Kms, PlacedChange } from '../kms/kms.ts';
 import { changeState, fillMade, recipeAt, retireValue } from '../secrets/outlines/made.ts';
 import { checkStoredSize } from '../secrets/outlines/plan.ts';
 import { isMadeBefore, type Slot } from './slots.ts';
 
-export type MakeParts = { estate: Pick<Estate, 'write'>; kms: Pick<Kms, 'tryChangeFields'> };
-type Asked = { by: string; call: Call; dropsPrevious?: boolean | undefined; clearance?: Clearance };
+export type MakeParts = { estate: Pick<Estate, 'submit'>; kms: Pick<Kms, 'tryChangeFields'> };
+type Asked = Pick<Change, 'door' | 'actor'> & { call: Call; dropsPrevious?: boolean | undefined };
 
 /** The slots that got no new value, and why. */
 export type Failures = Map<Slot, ColonnadeError>;
@@ -42,7 +41,7 @@ export function isRaced({ code }: ColonnadeError): boolean {
 
 /** The change of one pillar, whose `markers` are still empty. */
 type Order = { slots: [Slot, ...Slot[]]; outline: Outline; markers: ValueObject[]; change: PlacedChange };
-type Draft = { slots: readonly Slot[]; mutation: Mutation; event: OutboxDraft };
+type Draft = { slots: readonly Slot[]; mutation: Mutation };
 
 /**
  * Gives each slot a new value, in one transaction. The store refuses a pillar that another writer has created or changed
@@ -80,11 +79,8 @@ export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked
   const write = async (some: readonly Draft[]): Promise<void> => {
     try {
       const mutations = some.map(({ mutation }) => mutation);
-      const events = some.map(({ event }) => event);
-      // A new value has the shape of the old one, so it breaks no reference.
-      await runUnchecked(() =>
-        parts.estate.write({ by: asked.by, mutations, events, clearance: asked.clearance }),
-      );
+      const known = some.flatMap(({ slots: [slot] }) => slot?.stored ?? []);
+      await parts.estate.submit({ door: asked.door, actor: asked.actor, mutations, known });
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
       if (some.length === 1) fail(some[0]?.slots ?? [], thrown);
@@ -113,13 +109,15 @@ export async function makeOnRecord(
     objectRef: { resource: 'pillars', subresource: 'generated' },
   });
   await span.received();
-  const failures = await makeValues(parts, slots, { by: GENERATOR, call, clearance: AUTOMATIC }).catch(
-    async (thrown) => {
-      const { code } = toColonnadeError(thrown);
-      await span.complete({ code: PROBLEMS[code].status, reason: code });
-      throw thrown;
-    },
-  );
+  const failures = await makeValues(parts, slots, {
+    door: 'automatic',
+    actor: actorNamed(GENERATOR),
+    call,
+  }).catch(async (thrown) => {
+    const { code } = toColonnadeError(thrown);
+    await span.complete({ code: PROBLEMS[code].status, reason: code });
+    throw thrown;
+  });
   const annotations = {
     'colonnade/generated': String(slots.length - failures.size),
     'colonnade/failed': String(failures.size),
@@ -160,11 +158,7 @@ function draftOf({ slots, outline, markers }: Order, { enc, made }: { enc: Value
   checkStoredSize(value);
   if (stored === undefined) {
     const record = { ...place, pid: randomUUID(), value, isSecret: true };
-    return {
-      slots,
-      mutation: { kind: 'pillar.create', record },
-      event: pillarEvent('pillar.created', record),
-    };
+    return { slots, mutation: { kind: 'pillar.create', record } };
   }
   const mutation = {
     kind: 'pillar.update',
@@ -173,5 +167,5 @@ function draftOf({ slots, outline, markers }: Order, { enc, made }: { enc: Value
     value,
     isSecret: true,
   } as const;
-  return { slots, mutation, event: pillarEvent('pillar.updated', stored) };
+  return { slots, mutation };
 }

@@ -7,6 +7,7 @@ import type {
   RepositoryRecord,
 } from '@colonnade/estate-store';
 import { createStaging, forEachBatch } from '../bulk/staging.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import { annotate } from '../estate/reasons.ts';
 import { type FilesPlan, type PlanAsk, type PlanParts, planFiles } from './plan.ts';
 
@@ -38,23 +39,23 @@ const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = 
  * Plans, and makes the changes and the commit count in one transaction. If the estate changes in between, it plans again.
  * @throws ColonnadeError for the plan's first problem; `precondition_failed` if it is not the confirmed plan
  */
-export async function applyFiles(
-  parts: PlanParts,
-  ask: ApplyAsk,
-): Promise<Pick<FilesPlan, 'report' | 'changesRules'>> {
+export async function applyFiles(parts: PlanParts, ask: ApplyAsk): Promise<Plan> {
+  const { store } = parts.estate;
   for (let tried = 1; ; tried += 1) {
     const plan = await planFiles(parts, ask);
     annotate({ [AUDIT_DIGEST]: plan.report.digest });
     checkPlan(plan.report, ask.confirm);
-    if (plan.steps.length === 0 && ask.commit === ask.repository.appliedCommit) return plan;
+    if (plan.steps.length === 0 && ask.commit === ask.repository.appliedCommit) return plan.report;
     try {
-      return { ...plan, report: { ...plan.report, clock: await write(parts, plan, ask) } };
+      return { ...plan.report, clock: await write(parts, plan, ask) };
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || !RACED.includes(thrown.code)) throw thrown;
-      if (thrown.field === 'propose') throw thrown;
+      const isRace = (await readChanges(store)).clock.tick !== plan.estate.clock.tick;
+      if (!isRace || thrown.field === 'propose') throw thrown;
       // The caller's rights and the files' ancestry were checked for the repository as it was.
-      if ((await parts.store.getRepository(ask.repository.id))?.tick !== ask.repository.tick)
+      if ((await store.getRepository(ask.repository.id))?.tick !== ask.repository.tick)
         throw refuse('precondition_failed', 'the repository has changed meanwhile, perhaps by another apply');
+      if (tried === TRIES && thrown.code === 'conflict') throw thrown;
       if (tried === TRIES)
         throw refuse('precondition_failed', `the estate kept changing (${thrown.message})`);
     }
@@ -72,7 +73,12 @@ function refuse(code: ErrorCode, why: string): ColonnadeError {
 }
 
 /** @returns the clock after the write */
-async function write(parts: PlanParts, { estate, steps, report }: FilesPlan, ask: ApplyAsk): Promise<number> {
+async function write(
+  parts: PlanParts,
+  { estate, steps, report, previewed }: FilesPlan,
+  ask: ApplyAsk,
+): Promise<number> {
+  if (previewed === undefined) throw new ColonnadeError('internal', 'a plan without problems has no outcome');
   const { repository, commit, signal } = ask;
   const comparedTick = estate.clock.tick;
   const staging = createStaging(parts, ask.principal);
@@ -95,7 +101,10 @@ async function write(parts: PlanParts, { estate, steps, report }: FilesPlan, ask
       signal.throwIfAborted();
     });
     const planned = `${report.digest} ${repository.tick}`;
-    return (await staging.apply({ repository, commit, planned })) ?? comparedTick;
+    return (
+      (await staging.submit(previewed.change, previewed.outcome, { repository, commit, planned })) ??
+      comparedTick
+    );
   } catch (thrown) {
     await staging.drop();
     throw thrown;

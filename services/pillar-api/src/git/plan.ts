@@ -1,22 +1,21 @@
-import { type Call, ColonnadeError, type FilesHead, nameScope, type Plan } from '@colonnade/contracts';
+import { type Call, type FilesHead, nameScope, type Plan } from '@colonnade/contracts';
 import type { EstateStore, ImportChange, RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
-import { createLookup, type Planned, type Planning, type Step } from '../bulk/planned.ts';
-import { describeBroken, describeMisfit } from '../effects/describe.ts';
-import { findEffects } from '../effects/effects.ts';
+import { createLookup, type Planning, type Step } from '../bulk/planned.ts';
+import { describeMisfit } from '../effects/describe.ts';
 import type { ReferenceCache } from '../effects/reference-cache.ts';
+import type { Actor, Change, Fault, Outcome, PillarChange } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 import { keyOf } from '../minions/reach.ts';
 import { requireAuthorities } from '../secrets/outlines/write.ts';
 import { compareCollections, deleteCollections } from './compare-collections.ts';
-import { compareMinions, hasOtherRules, planRuled } from './compare-minions.ts';
+import { compareMinions } from './compare-minions.ts';
 import { comparePillars } from './compare-pillars.ts';
 import { compareSchemas } from './compare-schemas.ts';
 import { attempt, type Comparison, type Problem } from './comparison.ts';
 import { baselineOf, findDrift } from './drift.ts';
 import type { FileOf } from './file-form.ts';
-import { foreseeHeld } from './foresee.ts';
 import { checkDeletions, checkGenerated, checkUnseenSecrets } from './losses.ts';
 import { type OwnedEstate, placeOf, readOwnedEstate, scopeOfMinion } from './owned-estate.ts';
 import { EVERYTHING, refuseOverlap } from './ownership.ts';
@@ -24,8 +23,7 @@ import type { Lined } from './read-files.ts';
 import { reportPlan } from './report.ts';
 
 export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
-  store: Estate['store'];
-  gate: Estate['gate'];
+  estate: Estate;
   kms: Kms;
   references: ReferenceCache;
   newCall: () => Call;
@@ -37,17 +35,24 @@ export type PlanAsk = {
   repository: RepositoryRecord | undefined;
   /** With the rights by which the changes are judged. */
   principal: Principal;
+  actor: Actor;
   signal: AbortSignal;
 };
 
-export type FilesPlan = { report: Plan; estate: OwnedEstate; steps: Step[]; changesRules: boolean };
+export type FilesPlan = {
+  report: Plan;
+  estate: OwnedEstate;
+  steps: Step[];
+  /** Undefined if a record is refused. */
+  previewed?: { change: Change; outcome: Outcome };
+};
 
 /**
  * Compares files with the scopes that they own. Nothing is written. What is refused stands in the report's problems.
  * @throws ColonnadeError `conflict` (overlapping repositories) | `too_large` | `unavailable`
  */
 export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPlan> {
-  const { store } = parts;
+  const { store } = parts.estate;
   const { head, repository } = ask;
   const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
   // A move of a collection can bring one repository's tree below another's.
@@ -56,9 +61,9 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   const planning = planningOf(parts, estate, ask.principal);
   const comparison: Comparison = { estate, planning, differences: [], problems, notes: [] };
   // What stale files would change means nothing.
-  if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [], changesRules: false };
+  if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [] };
 
-  const { steps, changesRules } = await compareAll(parts, comparison, ask);
+  const steps = await compareAll(parts, comparison, ask);
   await checkAuthorities(parts, comparison);
   const isValid = problems.length === 0;
   const baseline = baselineOf(repository, head.seen);
@@ -69,27 +74,23 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   checkGenerated(comparison, head);
   noteUnlistedEnvs(comparison);
 
-  const changes = steps.map(({ planned }) => planned.change as ImportChange);
-  const effects = isValid
-    ? await findEffects(store, parts.references, changes, { schemas: parts.schemas, signal: ask.signal })
-    : undefined;
-  if (effects !== undefined && effects.broken.length > 0)
-    problems.push({
-      code: 'broken',
-      detail: `this would break references: ${describeBroken(effects.broken)}`,
-    });
-  for (const misfit of effects?.misfits ?? [])
-    problems.push({ code: 'schema', detail: describeMisfit(misfit) });
-  const held = await foreseeHeld(store, isValid ? changes : []).catch((thrown: unknown) => {
-    if (!(thrown instanceof ColonnadeError) || thrown.field !== 'rule') throw thrown;
-    problems.push({ code: 'invalid', detail: thrown.message });
-    return [];
-  });
-  return { report: reportPlan(comparison, effects, held), estate, steps, changesRules };
+  if (!isValid) return { report: reportPlan(comparison), estate, steps };
+  const mutations = steps.map(({ planned }) => planned.change as ImportChange);
+  const { actor, signal } = ask;
+  const change: Change = { door: 'git', actor, mutations, bulk: { audited: [] }, showsEffects: true, signal };
+  const outcome = await parts.estate.preview(change);
+  problems.push(...outcome.faults.flatMap((fault) => problemsOf(fault, outcome)));
+  const report = reportPlan(comparison, outcome.effects, outcome.held);
+  return { report, estate, steps, previewed: { change, outcome } };
+}
+
+function problemsOf({ check, detail }: Fault, { effects }: Outcome): Problem[] {
+  if (check !== 'schemas') return [{ code: check === 'references' ? 'broken' : 'invalid', detail }];
+  return (effects?.misfits ?? []).map((misfit) => ({ code: 'schema', detail: describeMisfit(misfit) }));
 }
 
 async function compareAll(
-  { store }: PlanParts,
+  { estate: { store } }: PlanParts,
   comparison: Comparison,
   { records, repository, principal }: PlanAsk,
 ) {
@@ -100,20 +101,12 @@ async function compareAll(
   await comparePillars(comparison, ofKind('pillar'), tree);
   await compareSchemas(comparison, ofKind('schema'), tree);
   await deleteCollections(comparison, store, tree);
-  const ruled = await planRuled(comparison, store, tree);
-  const steps = [
-    ...comparison.differences.map(({ line = 0, planned }) => ({ line, planned })),
-    ...ruled.map((planned) => ({ line: 0, planned })),
-  ];
-  // A collection can go only after its members by rule have left.
-  const isLast = ({ change }: Planned) => Number(change?.kind === 'collection.delete');
-  steps.sort((a, b) => isLast(a.planned) - isLast(b.planned));
-  return { steps, changesRules: hasOtherRules(comparison, tree) };
+  return comparison.differences.map(({ line = 0, planned }): Step => ({ line, planned }));
 }
 
 /** The planners of an import see the same moment as the comparison, so the ticks that they expect are its ticks. */
 function planningOf(
-  { store, schemas, subscriptions }: PlanParts,
+  { estate: { store, checkPillar }, schemas, subscriptions }: PlanParts,
   estate: OwnedEstate,
   principal: Principal,
 ): Planning {
@@ -134,7 +127,17 @@ function planningOf(
       ? await store.findPillar(tgtType, tgtId, name, pillarenv)
       : byEnv.get(`${pillarenv}\n${name}`);
   };
-  return { principal, store: { findPillar }, lookup, schemas, subscriptions, replaceSecrets: true };
+  const check = (pillar: PillarChange) =>
+    checkPillar({ door: 'git', principal, estate: { findPillar } }, pillar);
+  return {
+    principal,
+    store: { findPillar },
+    lookup,
+    checkPillar: check,
+    schemas,
+    subscriptions,
+    replaceSecrets: true,
+  };
 }
 
 function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Problem[] {

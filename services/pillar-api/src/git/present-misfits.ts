@@ -7,7 +7,7 @@ const MISFITS_NOTED = 100;
 
 /** Adds to a plan what breaks the schemas of its scopes already now. That refuses nothing. */
 export async function addPresentMisfits(
-  { store, references, schemas }: PlanParts,
+  { estate: { store }, references, schemas }: PlanParts,
   { report, estate }: FilesPlan,
   signal: AbortSignal,
 ): Promise<Plan> {

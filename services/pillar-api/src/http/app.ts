@@ -22,10 +22,8 @@ import {
 } from '../auth/authenticate.ts';
 import { consoleCookieOf } from '../auth/console-cookie.ts';
 import { requirePermission } from '../auth/rights.ts';
-import { runAsked } from '../estate/asked.ts';
 import { collectChanges } from '../estate/audit-changes.ts';
-import { asksForce, runForced } from '../estate/force.ts';
-import { Waiting } from '../estate/gate.ts';
+import { Waiting } from '../estate/change.ts';
 import { collectNotes } from '../estate/reasons.ts';
 import type { Events } from '../telemetry.ts';
 import { notesOf } from './audit.ts';
@@ -264,16 +262,8 @@ function registerRoute(
       const { principal, call } = callerOf(request);
       refuseEmptyId(request);
       const handle = () =>
-        runAsked(operation, { principal, query: request.query }, () =>
-          run(request, reply, principal, call),
-        ).catch((thrown) => answerWaiting(reply, thrown));
-      return collectNotes(notesOf(request), () =>
-        collectChanges(
-          operation,
-          request.audit?.changed,
-          asksForce(request) ? () => runForced(handle) : handle,
-        ),
-      );
+        run(request, reply, principal, call).catch((thrown) => answerWaiting(reply, thrown));
+      return collectNotes(notesOf(request), () => collectChanges(operation, request.audit?.changed, handle));
     },
   });
 }

@@ -2,8 +2,8 @@ import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts'
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
+import type { Change } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
-import type { Write } from '../estate/gate.ts';
 import { checkIfMatch, requireIfMatch } from './etag.ts';
 import { type Filled, fillPage, pageOptions, writeCursor } from './pages.ts';
 import type { Answer, Input } from './route.ts';
@@ -29,6 +29,9 @@ type Asked<P> = Pick<
   Input<P, unknown, unknown>,
   'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
 >;
+type Changing<P> = Asked<P> & Pick<Change, 'actor'>;
+/** A change without its actor, who comes from the request. */
+export type Draft = Omit<Change, 'actor'>;
 type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'permission'>;
 type PageAsked = Parameters<typeof pageOptions>[0];
 type Read<R> = (
@@ -86,23 +89,23 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     list: (readPage: Read<R>) => (input: Caller & { query: PageAsked }) => page(input, input.query, readPage),
     /** @param to gives the changed record, and what to write */
     change:
-      <I extends Asked<P>>(to: (before: R, input: I) => Promise<Write & { record: Omit<R, 'tick'> }>) =>
+      <I extends Changing<P>>(to: (before: R, input: I) => Promise<Draft & { record: Omit<R, 'tick'> }>) =>
       async (input: I): Promise<Answer<V>> => {
         const { record, ...drafts } = await to(await findToChange(input), input);
-        const { clock, atMs } = await estate.write({ by: input.principal.sub, ...drafts });
+        const { clock, atMs } = await estate.submit({ actor: input.actor, ...drafts });
         const written = { updatedBy: input.principal.sub, updatedAtMs: atMs, tick: clock.tick };
         return { body: view({ ...record, ...written } as unknown as R, clock.incarnation) };
       },
     /** @param asFault turns a failed write into the client's error */
     remove:
-      <I extends Asked<P>>(
-        write: (record: R, input: I) => Promise<Write>,
+      <I extends Changing<P>>(
+        write: (record: R, input: I) => Promise<Draft>,
         asFault = (thrown: unknown, _record: R): unknown => thrown,
       ) =>
       async (input: I): Promise<Answer<undefined>> => {
         const record = await findToChange(input);
         const drafts = await write(record, input);
-        await estate.write({ by: input.principal.sub, ...drafts }).catch((thrown) => {
+        await estate.submit({ actor: input.actor, ...drafts }).catch((thrown) => {
           throw asFault(thrown, record);
         });
         return {};

@@ -21,27 +21,23 @@ export type Lifecycle = {
    * Asks the hooks of `node-pre-deletion`.
    * @throws ColonnadeError `conflict` naming the hook that refuses, `unavailable` where nobody answers: then nothing is deleted
    */
-  beforeDeletion(
-    minion: MinionRecord,
-    facts: InventoryFacts | undefined,
-    by: string,
-    call: Call,
-  ): Promise<void>;
+  beforeDeletion(minion: MinionRecord, by: string, call: Call): Promise<void>;
 };
 
 export const DELETION_HOOKS = ['required', 'off'] as const;
 
 export function createLifecycle(
-  estate: Pick<Estate, 'store'>,
+  store: Pick<Estate['store'], 'getInventory'>,
   bus: Pick<Bus, 'request'>,
   hooks: (typeof DELETION_HOOKS)[number],
 ): Lifecycle {
+  const factsOf: Lifecycle['factsOf'] = async (master, id) => {
+    const inventory = await store.getInventory(master, id);
+    return inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
+  };
   return {
-    async factsOf(master, id) {
-      const inventory = await estate.store.getInventory(master, id);
-      return inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
-    },
-    async beforeDeletion(minion, facts, by, call) {
+    factsOf,
+    async beforeDeletion(minion, by, call) {
       if (hooks === 'off') return;
       const { master, id, tick } = minion;
       const path = `/masters/${master}/minions/${encodeURIComponent(id)}`;
@@ -50,7 +46,7 @@ export function createLifecycle(
         run: `${master}/${id}@${tick}`,
         subject: path,
         by,
-        parameters: parametersOf(minion, facts),
+        parameters: parametersOf(minion, await factsOf(master, id)),
       } as const;
       const advice = 'the minion stays registered; ask again now to wait for the same run';
       const result = await waitForHooks(call, advice, (longer) => bus.request(hooksRun, asked, longer));

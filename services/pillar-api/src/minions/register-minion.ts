@@ -16,12 +16,12 @@ import {
   type MasterCredential,
 } from '@colonnade/identity';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { AUTOMATIC, type Estate } from '../estate/estate.ts';
-import { minionEvent } from '../estate/estate-events.ts';
+import { actorNamed } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Events } from '../telemetry.ts';
 import type { Lifecycle } from './lifecycle.ts';
-import { findRuled, settleMinion } from './membership/settle.ts';
+import { findRuled } from './membership/settle.ts';
 
 /** The author of a registration that a merger asked for. */
 const REGISTRAR = 'pillar-merger';
@@ -48,9 +48,10 @@ export function registerMinionRoute(parts: {
     if (master.onUnknownMinion === 'refuse') {
       throw new ColonnadeError('unknown_minion', 'the master refuses unregistered minions');
     }
-    const facts = await lifecycle.factsOf(masterId, id);
-    const collections = [...(await findRuled(estate.store, { master: masterId, id, facts }))];
-    if (!register) return { collections };
+    if (!register) {
+      const facts = await lifecycle.factsOf(masterId, id);
+      return { collections: [...(await findRuled(estate.store, { master: masterId, id, facts }))] };
+    }
     if (!registrations.take(masterId).allowed) {
       const why = `the master has more than ${quantity(perMinute, 'new minion')} a minute`;
       throw new ColonnadeError('rate_limited', why);
@@ -60,14 +61,11 @@ export function registerMinionRoute(parts: {
     const span = auditor.begin(describe(masterId, id));
     await span.received();
     try {
-      await estate.write({
-        by: REGISTRAR,
-        // The memberships are written with it, because another request of this minion is answered as soon as it exists.
-        mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster, byRule: collections }],
-        events: [minionEvent('minion.registered', { ...record, collections }, facts)],
-        clearance: AUTOMATIC,
+      await estate.submit({
+        door: 'automatic',
+        actor: actorNamed(REGISTRAR),
+        mutations: [{ kind: 'minion.put', expect: 'absent', record, maxOfMaster }],
       });
-      await settleMinion(estate, masterId, id, REGISTRAR);
       events.minionRegistered({ master: masterId, minionId: id });
     } catch (thrown) {
       // Two requests of one new minion came at once.

@@ -38,7 +38,7 @@ export async function checkDefinition(
 }
 
 /** Generations order policies without decrypting anything. @throws ColonnadeError `unprocessable` for a definition's name */
-export function refuseSecretDefinition(name: string): void {
+function refuseSecretDefinition(name: string): void {
   const kind = kindOf(name);
   if (kind === undefined) return;
   throw refuse('is_secret', `a ${kind} cannot be a secret: let a parameter name a secret pillar instead`);

@@ -1,5 +1,4 @@
 import { type Authority, ColonnadeError } from '@colonnade/contracts';
-import { presentAsked } from '../estate/asked.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { findScopesOfAuthority, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -23,13 +22,13 @@ export function authorityRoutes(parts: Parts): readonly Route[] {
       const { rows, next } = cutPage(await kms.listAuthorities(call), pageOptions(query), ({ name }) => name);
       return { body: { items: rows.map(viewAuthority), next_cursor: writeCursor(next) } };
     }),
-    implement('POST /authorities/:name/rotate', async ({ principal, params: { name }, call }) => {
+    implement('POST /authorities/:name/rotate', async ({ principal, actor, params: { name }, call }) => {
       const step = await requireRotatable(parts, name, call);
       // An estate without reviews gets no tick for a change in crypto-kms.
-      if (presentAsked()?.way !== 'write' || (await estate.store.hasReviews())) {
+      if (actor.way !== 'write' || (await estate.store.hasReviews())) {
         const scopes = await findScopesOfAuthority(estate.store, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;
-        await estate.write({ by: principal.sub, mutations, events: [] });
+        await estate.submit({ door: 'rotation', actor, mutations });
       }
       return { body: viewAuthority(await rotateAuthority(parts, principal, { name, step }, call)) };
     }),

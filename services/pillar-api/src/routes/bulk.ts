@@ -1,17 +1,12 @@
 import { Readable } from 'node:stream';
 import type { ImportReport } from '@colonnade/contracts';
-import { BULK_MEDIA_TYPES, ColonnadeError, type Effects, restartCall } from '@colonnade/contracts';
-import type { ImportChange } from '@colonnade/estate-store';
+import { BULK_MEDIA_TYPES, ColonnadeError, restartCall } from '@colonnade/contracts';
 import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
 import { importEstate } from '../bulk/import.ts';
-import { findEffects } from '../effects/effects.ts';
-import { mayHaveEffects } from '../effects/mutated.ts';
-import { isUnchecked } from '../estate/force.ts';
 import { summarise } from '../estate/reasons.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import { settleAll } from '../minions/membership/settle.ts';
 import type { Parts } from './parts.ts';
 
 /** Imports of one process at a time: each holds memory for the names of its records, and the switch is one transaction. */
@@ -20,21 +15,13 @@ const IMPORTS_AT_ONCE = 1;
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
 /** Import and export. An import takes all records or none, and an export shows the whole estate at one moment. */
-export function bulkRoutes({
-  estate,
-  kms,
-  schemas,
-  subscriptions,
-  references,
-  config,
-  generator,
-}: Parts): readonly Route[] {
+export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
   let running = 0;
   // An export may hold a schema that is refused as a new one. It only has to run.
   const checkStored: typeof schemas.check = async (caller, schema) =>
     void (await schemas.faultsOf(caller, schema, null));
   return [
-    implementStreamed('POST /import', async ({ principal, query, body, call }) => {
+    implementStreamed('POST /import', async ({ principal, actor, query, body, call }) => {
       if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
       const format = body.mediaType === BULK_MEDIA_TYPES.yaml ? 'yaml' : 'json';
       if (query.format !== undefined && query.format !== format) {
@@ -43,25 +30,6 @@ export function bulkRoutes({
       }
       if (query.effects === 'true' && query.dry_run !== 'true')
         throw new ColonnadeError('unprocessable', 'effects: needs dry_run=true', { field: 'effects' });
-      const showsEffects = query.effects === 'true';
-      // Only an estate with reviews has schemas, or takes them.
-      const changes: ImportChange[] | undefined =
-        showsEffects || (!isUnchecked() && (await estate.store.hasReviews())) ? [] : undefined;
-      const keep = (change: ImportChange) => {
-        if (mayHaveEffects(change)) changes?.push(change);
-      };
-      let effects: Effects | undefined;
-      const findMisfits = async () => {
-        if (changes === undefined) return undefined;
-        const options = { schemas, onlyMisfits: !showsEffects, signal: body.left };
-        if (
-          showsEffects ||
-          changes.some(({ kind }) => kind === 'schema.put') ||
-          (await estate.store.hasSchemas())
-        )
-          effects = await findEffects(estate.store, references, changes, options);
-        return isUnchecked() ? undefined : effects?.misfits;
-      };
       if (running >= IMPORTS_AT_ONCE)
         throw new ColonnadeError('overloaded', 'another import is under way; try again when it has ended');
       running += 1;
@@ -69,8 +37,7 @@ export function bulkRoutes({
         const report = await importEstate(
           // An import outlasts the budget of a request, so each call to another service gets its own budget.
           {
-            store: estate.store,
-            gate: estate.gate,
+            estate,
             kms,
             schemas: { ...schemas, check: checkStored },
             subscriptions,
@@ -82,20 +49,16 @@ export function bulkRoutes({
             stream: body.stream.iterator({ destroyOnReturn: false }),
             format,
             principal,
+            actor,
             confirm: query.confirm,
             signal: body.left,
-            onChange: changes && keep,
-            findMisfits,
+            showsEffects: query.effects === 'true',
             dryRun: query.dry_run === 'true',
             replaceSecrets: query.replace_secrets === 'true',
           },
         );
-        if (query.dry_run !== 'true') {
-          summarise(describeCounts(report.counts));
-          generator.ask();
-          await settleAll(estate, principal.sub);
-        }
-        return { body: showsEffects && effects !== undefined ? { ...report, effects } : report };
+        if (query.dry_run !== 'true') summarise(describeCounts(report.counts));
+        return { body: report };
       } finally {
         running -= 1;
       }

@@ -19,7 +19,6 @@ import { recordsOf } from '../http/records.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
 import { ruleText } from '../minions/membership/rule.ts';
-import { settleAll } from '../minions/membership/settle.ts';
 import type { Parts } from './parts.ts';
 import { viewCollection } from './views.ts';
 
@@ -37,19 +36,17 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
     ...kind,
     checkChange: ({ access }: Principal) => requirePermission(access.whole, 'minion:write'),
   });
-  /** It answers when the memberships of all minions are updated. */
   const setRule = async (input: InputOf<'DELETE /collections/:id/rule'>, rule: string | undefined) => {
     const set = ruled.change(async ({ tick: expect, rule: _, ...before }) => {
       const record = rule === undefined ? before : { ...before, rule };
       return {
         record,
+        door: 'rule',
         mutations: [{ kind: 'collection.rule', id: record.id, expect, rule }],
         events: [collectionEvent('collection.updated', record)],
       };
     });
-    const answer = await set(input);
-    await settleAll(estate, input.principal.sub);
-    return answer;
+    return await set(input);
   };
   return [
     implement('POST /collections', async (input) => {
@@ -64,8 +61,9 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
           const record = await newCollection(estate, body, principal);
           const kept = fromPlain({ ...record, parentId: record.parentId ?? null });
           const result = await estate
-            .write({
-              by: principal.sub,
+            .submit({
+              actor: input.actor,
+              door: 'membership',
               mutations: [{ kind: 'collection.put', expect: 'absent', record }],
               events: [collectionEvent('collection.created', record)],
               idempotency: keep(kept),
@@ -115,6 +113,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         };
         return {
           record,
+          door: 'membership',
           mutations: [{ kind: 'collection.put', expect, record }],
           events: [collectionEvent('collection.updated', record, before)],
         };
@@ -124,6 +123,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
       'DELETE /collections/:id',
       collections.remove(
         async (collection) => ({
+          door: 'membership',
           mutations: [{ kind: 'collection.delete', id: collection.id, expect: collection.tick }],
           events: [collectionEvent('collection.deleted', collection)],
         }),

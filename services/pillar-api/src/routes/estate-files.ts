@@ -10,6 +10,7 @@ import {
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import type { Actor } from '../estate/change.ts';
 import { annotate } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
 import { type PlanParts, planFiles } from '../git/plan.ts';
@@ -20,19 +21,18 @@ import { asApplier, asPlanner, requireReading } from '../git/rights.ts';
 import { createTurns } from '../git/turns.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import { settleAll } from '../minions/membership/settle.ts';
 import type { Parts } from './parts.ts';
 
 type Body = { stream: Readable; left: AbortSignal } | undefined;
 
 /** The estate as files in git: pull, plan and apply. */
 export function estateFileRoutes(parts: Parts): readonly Route[] {
-  const { estate, kms, schemas, subscriptions, references, config, generator } = parts;
+  const { estate, kms, schemas, subscriptions, references, config } = parts;
   const inTurn = createTurns();
   // A plan outlasts the budget of a request, so each call to another service gets its own.
   const planParts = (call: Call): PlanParts => {
     const newCall = () => restartCall(config.requestBudgetMs, call);
-    return { store: estate.store, gate: estate.gate, kms, schemas, subscriptions, references, newCall };
+    return { estate, kms, schemas, subscriptions, references, newCall };
   };
 
   /** Only a caller with the right learns that a repository is missing. */
@@ -45,13 +45,13 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
     return { repository, checked };
   }
 
-  async function receive(body: Body, caller: Principal, actAs: typeof asPlanner) {
+  async function receive(body: Body, caller: Principal, actor: Actor, actAs: typeof asPlanner) {
     if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
     // Not destroyed when the rest is not read: the answer goes over the same connection.
     const { head, readRest } = await openFiles(body.stream.iterator({ destroyOnReturn: false }));
     const { repository, checked: principal } = await admit(head.repository, (found) => actAs(caller, found));
     if (head.commit !== undefined) annotate({ [AUDIT_COMMIT]: head.commit });
-    return { readRest, ask: { head, repository, principal, signal: body.left } };
+    return { readRest, ask: { head, repository, principal, actor, signal: body.left } };
   }
 
   return [
@@ -64,8 +64,8 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
         stream: Readable.from(lines, { objectMode: false }),
       };
     }),
-    implementStreamed('POST /estate-files/plan', async ({ principal, query, body, call }) => {
-      const { readRest, ask } = await receive(body, principal, asPlanner);
+    implementStreamed('POST /estate-files/plan', async ({ principal, actor, query, body, call }) => {
+      const { readRest, ask } = await receive(body, principal, actor, asPlanner);
       const report = await inTurn(async () => {
         const plan = await planFiles(planParts(call), { ...ask, records: await readRest() });
         return query.check === 'true'
@@ -75,29 +75,29 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
       annotate({ [AUDIT_DIGEST]: report.digest });
       return { body: report };
     }),
-    implementStreamed('POST /estate-files/apply', async ({ principal, query: { confirm }, body, call }) => {
-      const { readRest, ask } = await receive(body, principal, asApplier);
-      const {
-        repository,
-        head: { commit },
-      } = ask;
-      if (repository === undefined || commit === undefined)
-        throw new ColonnadeError('unprocessable', 'the head of an apply needs a repository and a commit');
-      const maxMib = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined;
-      const { report, changesRules } = await inTurn(async () =>
-        applyFiles(planParts(call), {
-          ...ask,
-          records: await readRest(),
+    implementStreamed(
+      'POST /estate-files/apply',
+      async ({ principal, actor, query: { confirm }, body, call }) => {
+        const { readRest, ask } = await receive(body, principal, actor, asApplier);
+        const {
           repository,
-          commit,
-          confirm,
-          maxMib,
-        }),
-      );
-      generator.ask();
-      // A minion may have registered under the old rules meanwhile.
-      if (changesRules) await settleAll(estate, principal.sub);
-      return { body: report };
-    }),
+          head: { commit },
+        } = ask;
+        if (repository === undefined || commit === undefined)
+          throw new ColonnadeError('unprocessable', 'the head of an apply needs a repository and a commit');
+        const maxMib = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined;
+        const report = await inTurn(async () =>
+          applyFiles(planParts(call), {
+            ...ask,
+            records: await readRest(),
+            repository,
+            commit,
+            confirm,
+            maxMib,
+          }),
+        );
+        return { body: report };
+      },
+    ),
   ];
 }

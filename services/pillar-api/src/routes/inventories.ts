@@ -20,7 +20,6 @@ import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
-import { keepsMemberships, settleMinion } from '../minions/membership/settle.ts';
 import { minionPath } from './minions.ts';
 import type { Parts } from './parts.ts';
 
@@ -38,7 +37,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
   });
   return [
     {
-      ...implement('POST /inventories', async ({ principal, permission, body }) => {
+      ...implement('POST /inventories', async ({ principal, actor, permission, body }) => {
         const { master, minion_id: id, ...facts } = body;
         // The path of this request names no minion.
         summarise(`minion: ${master}/${id}`);
@@ -48,13 +47,12 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         const record = { master, id, facts: encodeTree(zInventoryFacts, facts) };
         const state = minion === undefined ? 'pending' : 'accepted';
         const expect = before === undefined ? 'absent' : undefined;
-        const keeps = minion !== undefined && (await keepsMemberships(estate.store, minion, record));
-        const { clock, atMs } = await estate.write({
-          by: principal.sub,
-          mutations: [{ kind: 'inventory.put', expect, record, keepsMemberships: keeps }],
+        const { clock, atMs } = await estate.submit({
+          actor,
+          door: 'inventory',
+          mutations: [{ kind: 'inventory.put', expect, record }],
           events: [inventoryEvent('minion.inventory-received', { master, id, facts, state })],
         });
-        if (minion !== undefined) await settleMinion(estate, master, id, principal.sub);
         const received = { receivedBy: principal.sub, receivedAtMs: atMs, accepted: minion !== undefined };
         const view = viewInventory({ ...record, ...received, tick: clock.tick }, clock.incarnation);
         if (before !== undefined) return { status: 200, body: view };
@@ -78,6 +76,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
         const facts = decodeTree(zInventoryFacts, inventory.facts);
         const state = accepted ? 'accepted' : 'pending';
         return {
+          door: 'inventory',
           mutations: [{ kind: 'inventory.delete', master, id, expect }],
           events: [inventoryEvent('minion.inventory-deleted', { master, id, facts, state })],
         };

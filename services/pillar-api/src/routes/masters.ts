@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type Call, ColonnadeError, LIMITS, missing, type Workload } from '@colonnade/contracts';
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
+import type { Actor } from '../estate/change.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
 import { masterEvent } from '../estate/estate-events.ts';
 import { serveField, viewTime } from '../estate/view-fields.ts';
@@ -22,7 +23,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
     view: viewMaster,
   });
   return [
-    implement('POST /masters', async ({ principal, body, call }) => {
+    implement('POST /masters', async ({ principal, actor, body, call }) => {
       const { id } = body;
       if ((await estate.store.getMaster(id)) !== undefined) {
         throw new ColonnadeError('already_exists', 'a master with this id already exists', { field: 'id' });
@@ -35,8 +36,9 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
         onUnknownMinion: body.on_unknown_minion ?? 'register',
         ...serveField(body.serve),
       };
-      const written = estate.write({
-        by: principal.sub,
+      const written = estate.submit({
+        actor,
+        door: 'membership',
         mutations: [{ kind: 'master.put', expect: 'absent', record }],
         events: [masterEvent('master.registered', record)],
       });
@@ -64,6 +66,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
         };
         return {
           record,
+          door: 'membership',
           mutations: [{ kind: 'master.put', expect, record }],
           events: [masterEvent('master.updated', record)],
         };
@@ -80,6 +83,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
           // The KMS comes first, so that a deleted master cannot open secrets any more.
           for (const jti of tokenIds) await kms.revokeIdentity(principal, jti, call);
           return {
+            door: 'membership',
             mutations: [{ kind: 'master.delete', id, expect }],
             events: [masterEvent('master.deleted', master)],
           };
@@ -97,7 +101,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
       const master = await masters.find(input);
       checkRoom(master);
       const token = await issueToken(kms, principal, master.id, body?.token_lifetime_s, call);
-      const written = addToken(estate, principal, master.id, token.jti);
+      const written = addToken(estate, input.actor, master.id, token.jti);
       await revokeQuietly(kms, principal, token.jti, call, written);
       return { body: token, location: `/masters/${master.id}/tokens/${token.jti}` };
     }),
@@ -108,9 +112,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
         throw new ColonnadeError('not_found', 'the master has no such token', missing('token'));
       // The KMS first: when the second step fails, the token is dead already and the call can be repeated.
       await kms.revokeIdentity(input.principal, jti, input.call);
-      await changeTokens(estate, input.principal, id, (latest) =>
-        latest.tokenIds.filter((one) => one !== jti),
-      );
+      await changeTokens(estate, input.actor, id, (latest) => latest.tokenIds.filter((one) => one !== jti));
       return {};
     }),
     // Its id stands among the master's tokens at once, and deleting it there takes the identity back.
@@ -121,15 +123,15 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
       const workload = { kind: 'master', master: master.id } as const;
       const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
       // A token whose id is not listed is useless, so this write may fail without a clean-up.
-      await addToken(estate, principal, master.id, view.id);
+      await addToken(estate, input.actor, master.id, view.id);
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
   ];
 }
 
 /** Lists a token of a master, which makes it count. @throws ColonnadeError `conflict` */
-function addToken(estate: Estate, principal: Principal, master: string, tokenId: string): Promise<void> {
-  return changeTokens(estate, principal, master, (latest) => {
+function addToken(estate: Estate, actor: Actor, master: string, tokenId: string): Promise<void> {
+  return changeTokens(estate, actor, master, (latest) => {
     checkRoom(latest);
     return [...latest.tokenIds, tokenId];
   });
@@ -137,7 +139,7 @@ function addToken(estate: Estate, principal: Principal, master: string, tokenId:
 
 function changeTokens(
   estate: Estate,
-  principal: Principal,
+  actor: Actor,
   id: string,
   change: (latest: MasterRecord) => readonly string[],
 ): Promise<void> {
@@ -145,8 +147,9 @@ function changeTokens(
     const latest = await requireMaster(estate, id);
     const { tick: expect, ...before } = latest;
     const record = { ...before, tokenIds: change(latest) };
-    await estate.write({
-      by: principal.sub,
+    await estate.submit({
+      actor,
+      door: 'settings',
       mutations: [{ kind: 'master.put', expect, record }],
       events: [masterEvent('master.updated', record)],
     });

@@ -1,34 +1,29 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, namedCollections } from '@colonnade/estate-store';
-import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { minionEvent } from '../estate/estate-events.ts';
 import { summarise, withReasons } from '../estate/reasons.ts';
-import { removeGenerated } from '../generated/remove.ts';
 import { viewMemberships } from '../history/memberships.ts';
 import { checkPut } from '../http/etag.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
-import { putMinion, settleMinion } from '../minions/membership/settle.ts';
 import { requireMaster } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewMinion } from './views.ts';
 
 /** Minions of a master and the collections each is a member of, in their order: a later one wins. */
-export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
+export function minionRoutes({ estate }: Parts): readonly Route[] {
   const minions = minionsOf(estate);
   return [
     implement(
       'PUT /masters/:master/minions/:id',
-      async ({ principal, permission, params, body, conditions }) => {
+      async ({ principal, actor, permission, params, body, conditions }) => {
         const { master, id } = params;
         await requireMaster(estate, master);
         const before = await estate.store.getMinion(master, id);
         await requireOn(principal, permission, { tgtType: 'minion', tgtId: id });
         const named = before === undefined ? [] : namedCollections(before);
-        await requireMemberships(principal, named, body.collections);
         checkPut(
           'minion',
           conditions,
@@ -37,18 +32,11 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
         );
         const registeredBy = before?.registeredBy ?? principal.sub;
         const record = { master, id, collections: body.collections, registeredBy };
-        const facts = await lifecycle.factsOf(master, id);
-        const { mutation, written } = await putMinion(estate.store, record, { before, facts });
-        const { clock } = await estate.write({
-          by: principal.sub,
-          mutations: [mutation],
-          events: [
-            minionEvent(before === undefined ? 'minion.registered' : 'minion.updated', written, facts),
-          ],
-        });
+        const mutations = [{ kind: 'minion.put', expect: before?.tick ?? 'absent', record }] as const;
+        const { clock } = await estate.submit({ door: 'membership', actor, mutations });
         const were = before === undefined ? '' : `${named.join(', ') || 'none'} → `;
         summarise(`collections: ${were}${body.collections.join(', ') || 'none'}`);
-        const view = await settledView(estate, record, clock, principal.sub);
+        const view = await viewWritten(estate, record, clock);
         if (before !== undefined) return { status: 200, body: view };
         return { body: view, location: minionPath(record) };
       },
@@ -76,16 +64,10 @@ export function minionRoutes({ estate, lifecycle }: Parts): readonly Route[] {
     }),
     implement(
       'DELETE /masters/:master/minions/:id',
-      minions.remove(async (minion, { principal, call }) => {
-        const { master, id, tick: expect } = minion;
-        const facts = await lifecycle.factsOf(master, id);
-        await lifecycle.beforeDeletion(minion, facts, principal.sub, call);
-        const generated = await removeGenerated(estate.store, minion);
-        return {
-          mutations: [...generated.mutations, { kind: 'minion.delete', master, id, expect }],
-          events: [...generated.events, minionEvent('minion.deleted', minion, facts)],
-        };
-      }),
+      minions.remove(async ({ master, id, tick: expect }) => ({
+        door: 'minion',
+        mutations: [{ kind: 'minion.delete', master, id, expect }],
+      })),
     ),
   ];
 }
@@ -104,30 +86,14 @@ export function minionPath({ master, id }: { master: string; id: string }): stri
   return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 
-/** A minion that was just written, after the collections' rules were applied to it. */
-export async function settledView(
+/** A minion that was just written, with its memberships by rule. */
+export async function viewWritten(
   estate: Estate,
   written: Omit<MinionRecord, 'tick'>,
   { tick, incarnation }: Clock,
-  by: string,
 ) {
-  const { master, id } = written;
-  await settleMinion(estate, master, id, by);
-  const settled = (await estate.store.getMinion(master, id)) ?? { ...written, tick };
-  return viewMinion(settled, incarnation);
-}
-
-/**
- * A member gets the collection's pillars, secrets included. So adding or removing a minion needs the right on that
- * collection too.
- */
-export async function requireMemberships(
-  principal: Principal,
-  before: readonly string[],
-  after: readonly string[],
-): Promise<void> {
-  const changed = new Set(after).symmetricDifference(new Set(before));
-  for (const tgtId of changed) {
-    await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId });
-  }
+  return viewMinion(
+    (await estate.store.getMinion(written.master, written.id)) ?? { ...written, tick },
+    incarnation,
+  );
 }

@@ -11,7 +11,6 @@ import type { Generator } from '../generated/generator.ts';
 import type { Examine } from '../health/examine.ts';
 import type { Idempotency } from '../http/idempotency.ts';
 import type { Kms } from '../kms/kms.ts';
-import type { Lifecycle } from '../minions/lifecycle.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 import type { Rewrap } from '../secrets/rewrap/worker.ts';
 import type { Room } from '../service-events/room.ts';
@@ -59,6 +58,5 @@ export type Parts = SignInSetup & {
   schemas: Schemas;
   examine: Examine;
   references: ReferenceCache;
-  lifecycle: Lifecycle;
   identities: TaskIdentities;
 };

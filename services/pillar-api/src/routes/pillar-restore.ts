@@ -11,13 +11,11 @@ import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
 import { type Conditions, checkIfMatch, etagOf } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { findUnopenable } from '../kms/kms-check.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
-import { requireRestoreRights } from '../secrets/outlines/rights.ts';
 import type { Parts } from './parts.ts';
 import { asNamedTwin, refuseGenerated, requireNamePermission } from './pillars.ts';
 import { findVersion } from './versions.ts';
@@ -31,24 +29,23 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
     implement(
       'POST /pillars/:pid/restore',
-      async ({ principal, params: { pid }, body, conditions, call }) => {
-        const { now, isDeleted } = await findNow(estate, pid, conditions);
+      async ({ principal, actor, params: { pid }, body, conditions, call }) => {
+        const now = await findNow(estate, pid, conditions);
         await requireOn(principal, 'pillar:write', now);
         requireNamePermission(principal, now.name);
         const version = await findVersion(estate.store, pid, body.tick, 'tick');
         await requireOn(principal, 'estate:read', version);
         checkRestorable(version, now);
         refuseGenerated(version);
-        await requireRestoreRights(principal, now, version.value);
         const { isSecret } = version;
         const { tgtType, tgtId, pillarenv, name, createdBy, createdAtMs } = now;
         const value = await valueFor(kms, principal, version, now, call);
         const record = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
         const { clock, atMs } = await estate
-          .write({
-            by: principal.sub,
+          .submit({
+            door: 'pillar',
+            actor,
             mutations: [{ kind: 'pillar.restore', expectTick: now.tick, record }],
-            events: [pillarEvent(isDeleted ? 'pillar.created' : 'pillar.updated', record)],
           })
           .catch(async (thrown) => {
             throw await asNamedTwin(estate, record, thrown);
@@ -67,11 +64,7 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 /** An existing pillar needs If-Match. A deleted one needs If-None-Match: *. */
-async function findNow(
-  estate: Estate,
-  pid: string,
-  conditions: Conditions,
-): Promise<{ now: PillarRecord; isDeleted: boolean }> {
+async function findNow(estate: Estate, pid: string, conditions: Conditions): Promise<PillarRecord> {
   const pillar = await estate.store.getPillar(pid);
   if (pillar !== undefined) {
     if (conditions.ifNoneMatch !== undefined)
@@ -79,7 +72,7 @@ async function findNow(
         field: 'If-None-Match',
       });
     checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
-    return { now: pillar, isDeleted: false };
+    return pillar;
   }
   const last = await estate.store.getVersion(pid);
   if (last === undefined) throw new ColonnadeError('not_found', 'there is no such pillar');
@@ -89,7 +82,7 @@ async function findNow(
     const how = 'the pillar was deleted: send If-None-Match: * to bring it back';
     throw new ColonnadeError('precondition_required', how, { field: 'If-None-Match' });
   }
-  return { now: last, isDeleted: true };
+  return last;
 }
 
 /** Only the routes seal and unseal change a pillar between secret and plain. @throws ColonnadeError `conflict` */

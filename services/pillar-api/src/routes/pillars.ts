@@ -3,7 +3,6 @@ import {
   AUDIT_REVEALED_CLOCK,
   AUDIT_REVEALED_FIELDS,
   ColonnadeError,
-  checkMergeOptions,
   hasOutline,
   isSaltControlName,
   type PillarCreate,
@@ -11,21 +10,18 @@ import {
   readOutline,
 } from '@colonnade/contracts';
 import type { Clock, PillarPlace, PillarRecord } from '@colonnade/estate-store';
-import { claimsToDefine } from '@colonnade/policies';
 import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
 import { GENERATED_PREFIX, outlineOf } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
-import type { Write } from '../estate/gate.ts';
 import { annotate } from '../estate/reasons.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { shownContent } from '../estate/view-fields.ts';
+import { findOrphans } from '../generated/find.ts';
 import { asFailedCreate } from '../http/etag.ts';
-import { recordsOf } from '../http/records.ts';
+import { type Draft, recordsOf } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
-import { checkDefinition, refuseSecretDefinition } from '../policies/check-definition.ts';
 import { findFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
@@ -35,7 +31,7 @@ import type { Parts } from './parts.ts';
 import { viewPillar } from './views.ts';
 
 /** To create, change, read and delete one pillar, as Salt.Box has it. */
-export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): readonly Route[] {
+export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
     implement('POST /pillars', async (input) => {
@@ -47,12 +43,11 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
         input,
         'POST /pillars',
         async (keep) => {
-          const record = await newPillar({ estate, kms, schemas }, input);
+          const record = await newPillar({ estate, kms }, input);
           const kept = fromPlain({ pid: record.pid });
-          const events = [pillarEvent('pillar.created', record)];
           const mutations = [{ kind: 'pillar.create', record } as const];
           const result = await estate
-            .write({ by: principal.sub, mutations, events, idempotency: keep(kept) })
+            .submit({ door: 'pillar', actor: input.actor, mutations, idempotency: keep(kept) })
             .catch(async (thrown) => {
               throw asFailedCreate(await asNamedTwin(estate, record, thrown), conditions);
             });
@@ -65,12 +60,10 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
     }),
     implement(
       'PUT /pillars/:pid',
-      pillars.change(async (pillar, { principal, body: { value } }) => {
+      pillars.change(async (pillar, { body: { value } }) => {
         refuseOutline(pillar);
         if (pillar.isSecret) throw secretImmutable(pillar);
         checkOpenValue(value);
-        if ([pillar.value, value].some((one) => claimsToDefine(pillar.name, one)))
-          await checkDefinition({ store: estate.store, schemas, principal }, { ...pillar, value });
         return withValue(pillar, value, false);
       }),
     ),
@@ -84,27 +77,26 @@ export function pillarRoutes({ estate, kms, schemas, idempotency }: Parts): read
           pillar,
           input.body,
         );
-        if (!isSecret && [pillar.value, value].some((one) => claimsToDefine(pillar.name, one)))
-          await checkDefinition(
-            { store: estate.store, schemas, principal: input.principal },
-            { ...pillar, value, isSecret },
-          );
         return withValue(pillar, value, isSecret, purgesHistory);
       }),
     ),
     implement('GET /pillars/:pid', pillars.get),
     implement(
       'DELETE /pillars/:pid',
-      pillars.remove(async (pillar) => ({
-        mutations: [{ kind: 'pillar.delete', pid: pillar.pid, expectTick: pillar.tick }],
-        events: [pillarEvent('pillar.deleted', pillar)],
-      })),
+      pillarsOf(estate, { takesGenerated: true }).remove(async (pillar, { principal }) => {
+        await requireDeletable(estate, principal, pillar);
+        return {
+          door: 'pillar',
+          mutations: [{ kind: 'pillar.delete', pid: pillar.pid, expectTick: pillar.tick }],
+          known: [pillar],
+        };
+      }),
     ),
   ];
 }
 
-/** What every operation on one pillar begins and ends with. */
-export function pillarsOf(estate: Estate) {
+/** Shared lookup, permission checks and response format for the routes that act on one pillar. */
+export function pillarsOf(estate: Estate, { takesGenerated = false } = {}) {
   return recordsOf(estate, {
     what: 'pillar',
     find: ({ pid }: { pid: string }) => estate.store.getPillar(pid),
@@ -112,7 +104,7 @@ export function pillarsOf(estate: Estate) {
     target: (pillar) => pillar,
     checkChange(principal, pillar) {
       requireNamePermission(principal, pillar.name);
-      refuseGenerated(pillar);
+      if (!takesGenerated) refuseGenerated(pillar);
     },
     large: { cursorOf: ({ pid }) => pid, shown: shownContent },
   });
@@ -124,19 +116,19 @@ function withValue(
   value: Value,
   isSecret: boolean,
   purgesHistory = false,
-): Write & { record: PillarRecord } {
+): Draft & { record: PillarRecord } {
   const { pid, tick: expectTick } = pillar;
   const record = { ...pillar, value, isSecret };
-  checkMergeOptions(record);
   return {
     record,
+    door: 'pillar',
     mutations: [{ kind: 'pillar.update', pid, expectTick, value, isSecret, purgesHistory }],
-    events: [pillarEvent('pillar.updated', record)],
+    known: [pillar],
   };
 }
 
 async function newPillar(
-  { estate, kms, schemas }: Pick<Parts, 'estate' | 'kms' | 'schemas'>,
+  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
   input: Input<unknown, unknown, PillarCreate>,
 ) {
   const { body } = input;
@@ -145,15 +137,12 @@ async function newPillar(
   await requireOn(input.principal, 'pillar:write', context);
   await requireListed(estate.store, body.env);
   const sent = contentOf(body);
-  const deps = { store: estate.store, schemas, principal: input.principal };
   if ('outline' in sent) {
     const { value, isSecret } = await prepareOutline(kms, input, context, undefined, sent);
-    if (!isSecret) await checkDefinition(deps, { name: body.name, value, isSecret });
     return { pid: randomUUID(), ...context, value, isSecret };
   }
   const isSecret = body.is_secret ?? false;
   if (!isSecret) checkOpenValue(sent.value);
-  await checkDefinition(deps, { name: body.name, value: sent.value, isSecret });
   const value = isSecret ? await sealForStore(kms, input, context, sent.value) : sent.value;
   return { pid: randomUUID(), ...context, value, isSecret };
 }
@@ -229,6 +218,16 @@ export function refuseGenerated({ value }: Pick<PillarRecord, 'value'>): void {
   );
 }
 
+/** An admin may delete a generated value whose recipe is gone. @throws ColonnadeError `conflict` | `forbidden` */
+export async function requireDeletable(
+  estate: Estate,
+  principal: Principal,
+  pillar: PillarRecord,
+): Promise<void> {
+  if ((await findOrphans(estate.store, [pillar])).length === 0) return refuseGenerated(pillar);
+  requirePermission(principal.access.whole, 'pillar:purge-history');
+}
+
 /** The routes for whole values would lose the outline. @throws ColonnadeError `conflict` */
 function refuseOutline({ pid, value }: PillarRecord): void {
   if (!hasOutline(value)) return;
@@ -259,7 +258,6 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       pillars.change(async (pillar, { call }) => {
         refuseOutline(pillar);
         if (pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is a secret already');
-        if (claimsToDefine(pillar.name, pillar.value)) refuseSecretDefinition(pillar.name);
         return withValue(pillar, await kms.seal(pillar, pillar.value, call), true);
       }),
     ),

@@ -110,7 +110,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       const { proposal, reviewer } = await find(input);
       const planned = await plan(proposal);
       // The records of a stale proposal may have moved to where the caller may not read them.
-      const mutations = planned.effects === undefined ? [] : planned.content.mutations;
+      const mutations = planned.outcome?.mutations ?? [];
       const changes = await describeChanges(estate.store, mutations);
       const notes = readsAll(input.principal) ? await notesOnProposal(parts, mutations) : [];
       return { body: { changes, notes, ...viewPlan(planned, proposal, reviewer) } };
@@ -169,7 +169,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
 }
 
 function viewPlan(
-  { digest, effects, needs, problem }: Planned,
+  { digest, outcome, needs, problem }: Planned,
   proposal: Proposal,
   reviewer: Reviewer,
 ): Omit<ProposalPlan, 'changes' | 'notes'> {
@@ -179,7 +179,7 @@ function viewPlan(
   );
   return {
     digest,
-    effects: readsAll(reviewer.principal) ? effects : undefined,
+    effects: readsAll(reviewer.principal) ? outcome?.effects : undefined,
     needs: needs.map(({ protection: { id, approvers }, approvals, approvedBy }) => {
       return { protection: id, approvals, approvers: [...approvers], approved_by: approvedBy };
     }),

@@ -19,13 +19,14 @@ export function protectionRoutes(parts: Parts): readonly Route[] {
     view: viewProtection,
   });
   return [
-    implement('PUT /protections/:id', async ({ principal, params: { id }, body, conditions }) => {
+    implement('PUT /protections/:id', async ({ actor, params: { id }, body, conditions }) => {
       const before = await estate.store.getProtection(id);
       checkPut('protection', conditions, before && viewProtection(before, await estate.incarnation()).etag);
       const record = draftOf(id, body);
       await requireApprovers(parts, record);
-      const { clock } = await estate.write({
-        by: principal.sub,
+      const { clock } = await estate.submit({
+        actor,
+        door: 'settings',
         mutations: [{ kind: 'protection.put', expect: before?.tick ?? 'absent', record }],
         events: [changedEvent(id, false)],
       });
@@ -46,6 +47,7 @@ export function protectionRoutes(parts: Parts): readonly Route[] {
     implement(
       'DELETE /protections/:id',
       protections.remove(async ({ id, tick: expect }) => ({
+        door: 'settings',
         mutations: [{ kind: 'protection.delete', id, expect }],
         events: [changedEvent(id, true)],
       })),

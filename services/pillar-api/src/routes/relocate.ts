@@ -2,7 +2,6 @@ import type { PillarView } from '@colonnade/contracts';
 import type { PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { pillarMovedEvent } from '../estate/estate-events.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
@@ -36,7 +35,7 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
 async function relocate(
   estate: Estate,
   kms: Kms,
-  { principal, call }: Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>,
+  { principal, actor, call }: Pick<Input<unknown, unknown, unknown>, 'principal' | 'actor' | 'call'>,
   pillar: PillarRecord,
   { tgtType, tgtId, pillarenv, name }: PillarPlace,
 ): Promise<PillarView> {
@@ -46,12 +45,12 @@ async function relocate(
     return viewPillar(pillar, await estate.incarnation());
   await requireOn(principal, 'pillar:write', place);
   const value = await relocateValue(kms, principal, pillar, place, call);
-  const type = name === pillar.name ? 'pillar.moved' : 'pillar.renamed';
   const { clock, atMs } = await estate
-    .write({
-      by: principal.sub,
+    .submit({
+      door: 'pillar',
+      actor,
       mutations: [{ kind: 'pillar.move', pid, expectTick, place, value }],
-      events: [pillarMovedEvent(type, { ...pillar, ...place }, pillar)],
+      known: [pillar],
     })
     .catch(async (thrown) => {
       throw await asNamedTwin(estate, place, thrown);

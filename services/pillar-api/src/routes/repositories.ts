@@ -32,15 +32,14 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
       await estate.write({
         by: principal.sub,
         mutations: [{ kind: 'reviews.switch', isOn: enabled }],
-        events: [],
       });
       return { body: { enabled } };
     }),
-    implement('POST /repositories', async ({ principal, body: { id, owns, trusts = [] } }) => {
+    implement('POST /repositories', async ({ principal, actor, body: { id, owns, trusts = [] } }) => {
       const record = { id, owner: principal.sub, owns, trusts };
       await check(record);
       const mutations = [{ kind: 'repository.put', expect: 'absent', record }] as const;
-      const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
+      const { clock } = await estate.submit({ door: 'settings', actor, mutations });
       return {
         body: viewRepository({ ...record, tick: clock.tick }, clock.incarnation),
         location: `/repositories/${id}`,
@@ -66,16 +65,16 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
         await check(record);
         return {
           record: { ...before, ...record },
+          door: 'settings',
           mutations: [{ kind: 'repository.put', expect, record }],
-          events: [],
         };
       }),
     ),
     implement(
       'DELETE /repositories/:id',
       repositories.remove(async ({ id, tick: expect }) => ({
+        door: 'settings',
         mutations: [{ kind: 'repository.delete', id, expect }],
-        events: [],
       })),
     ),
   ];

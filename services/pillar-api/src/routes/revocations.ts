@@ -1,8 +1,7 @@
 import { ColonnadeError, missing } from '@colonnade/contracts';
-import type { Mutation } from '@colonnade/estate-store';
 import { userNameOf } from '@colonnade/identity';
 import { isRevocation, type Revoked, revocationRecord } from '../auth/revocations.ts';
-import type { Estate } from '../estate/estate.ts';
+import type { Bookkeeping, Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { endSignIns } from '../identity/sign-ins.ts';
@@ -56,7 +55,7 @@ async function signInsOf(estate: Estate, user: string) {
   );
 }
 
-async function sweep(estate: Estate, but: string): Promise<Mutation[]> {
+async function sweep(estate: Estate, but: string): Promise<Bookkeeping[]> {
   const nowMs = Date.now();
   const ended = (await estate.store.listTokens()).filter(
     (token) => isRevocation(token) && token.id !== but && (token.expiresAtMs ?? 0) <= nowMs,

@@ -1,9 +1,8 @@
 import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
+import type { Actor } from '../estate/change.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
-import { runUnchecked } from '../estate/force.ts';
 import { findSlotsOf } from '../generated/find.ts';
 import { makeValues } from '../generated/make.ts';
 import { type Slot, type Source, sharedSlot, sourcesIn, timeIn } from '../generated/slots.ts';
@@ -19,8 +18,7 @@ type Input = InputOf<'POST /pillars/:pid/rotate'>;
 export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   const rotate = async (input: Input): Promise<void> => {
-    const { principal, body, call, conditions } = input;
-    const { sub: by } = principal;
+    const { actor, body, call, conditions } = input;
     const pillar = await pillars.findToChange({
       ...input,
       needsIfMatch: true,
@@ -29,9 +27,11 @@ export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
     const source = findSource(pillar, body.field);
     const dropsPrevious = body.drop_previous === true;
     if (source.recipe.per === 'minion' && body.minion === undefined)
-      return await rotateAll(estate, source, by, dropsPrevious);
+      return await rotateAll(estate, source, actor, dropsPrevious);
     const slot = body.minion === undefined ? sharedSlot(source) : await slotOf(estate, source, body.minion);
-    const [failure] = (await makeValues({ estate, kms }, [slot], { by, call, dropsPrevious })).values();
+    const [failure] = (
+      await makeValues({ estate, kms }, [slot], { door: 'rotation', actor, call, dropsPrevious })
+    ).values();
     // The generator was faster with the minion's first value.
     if (failure?.code === 'already_exists')
       throw new ColonnadeError('precondition_failed', 'the value was made meanwhile', { cause: failure });
@@ -74,20 +74,18 @@ async function slotOf({ store }: Estate, source: Source, minion: string): Promis
 }
 
 /** Stores the time of the rotation in the recipe. The generator then replaces the values. */
-async function rotateAll(estate: Estate, { pillar, marker }: Source, by: string, dropsPrevious: boolean) {
+async function rotateAll(estate: Estate, { pillar, marker }: Source, actor: Actor, dropsPrevious: boolean) {
   const at = new Date(Math.max(Date.now(), (timeIn(marker, 'rotated_at') ?? 0) + 1)).toISOString();
   const rotated = changeState(marker, { rotated_at: at, ...(dropsPrevious ? { dropped_at: at } : {}) });
   const outline = readOutline(pillar.value) as Outline;
   const changed = mapMarkers(outline.value, (found) => (found.marker === marker ? rotated : found.marker));
   const value = joinOutline(pillar.value, { ...outline, value: changed });
-  // Only the recipe's state changes, which breaks no reference and no schema.
-  await runUnchecked(() =>
-    estate.write({
-      by,
-      mutations: [{ kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true }],
-      events: [pillarEvent('pillar.updated', pillar)],
-    }),
-  );
+  await estate.submit({
+    door: 'rotation',
+    actor,
+    mutations: [{ kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true }],
+    known: [pillar],
+  });
 }
 
 function refuse(field: string, why: string): ColonnadeError {

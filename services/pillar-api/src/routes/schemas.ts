@@ -20,17 +20,15 @@ export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
     large: { cursorOf: ({ id }) => id, shown: ({ document }) => document },
   });
   return [
-    implement('PUT /schemas/:id', async ({ principal, params: { id }, body, conditions }) => {
+    implement('PUT /schemas/:id', async ({ principal, actor, params: { id }, body, conditions }) => {
       const before = await estate.store.getSchema(id);
       checkPut('schema', conditions, before && viewSchema(before, await estate.incarnation()).etag);
       const record = draftSchema(readSchemaId(id), body);
       await schemas.check(principal.rateKey, demandsOf(record).schema);
       const mutations = [{ kind: 'schema.put', expect: before?.tick ?? 'absent', record }] as const;
-      const { clock, atMs } = await estate
-        .write({ by: principal.sub, mutations, events: [] })
-        .catch((thrown) => {
-          throw asFailedCreate(thrown, conditions);
-        });
+      const { clock, atMs } = await estate.submit({ door: 'schema', actor, mutations }).catch((thrown) => {
+        throw asFailedCreate(thrown, conditions);
+      });
       const written = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
       const view = viewSchema({ ...record, ...written }, clock.incarnation);
       if (before !== undefined) return { status: 200, body: view };
@@ -44,8 +42,8 @@ export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
     implement(
       'DELETE /schemas/:id',
       records.remove(async ({ id, tick: expect }) => ({
+        door: 'schema',
         mutations: [{ kind: 'schema.delete', id, expect }],
-        events: [],
       })),
     ),
   ];

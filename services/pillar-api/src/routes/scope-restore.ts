@@ -5,10 +5,8 @@ import {
   type zScopeRestore,
   type zScopeRestored,
 } from '@colonnade/contracts';
-import type { Mutation, OutboxDraft } from '@colonnade/estate-store';
+import type { Mutation } from '@colonnade/estate-store';
 import type { z } from 'zod';
-import { presentAsked } from '../estate/asked.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
 import { summarise } from '../estate/reasons.ts';
 import {
   arrange,
@@ -20,7 +18,6 @@ import {
 } from '../history/scope-changes.ts';
 import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
-import { requireRestoreRights } from '../secrets/outlines/rights.ts';
 import type { Parts } from './parts.ts';
 import { requireNamePermission } from './pillars.ts';
 
@@ -31,7 +28,7 @@ import { requireNamePermission } from './pillars.ts';
  */
 export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
-    implement('POST /scopes/restore', async ({ principal, body, conditions, call }) => {
+    implement('POST /scopes/restore', async ({ principal, actor, body, conditions, call }) => {
       const { pillarenv, dry_run: dryRun = false } = body;
       if (!dryRun) requirePreview(conditions);
       const deps = { store: estate.store, kms, call };
@@ -40,7 +37,7 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       if (dryRun) return answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
       const since = previewTick(conditions, pillarenv, clock);
       if (countOf(changes) === 0) return answerWith(body, part, { ...clock, tick: since });
-      if (part.next !== null && presentAsked()?.way === 'propose') {
+      if (part.next !== null && actor.way === 'propose') {
         const how = 'restore single pillars with "colonnade pillar restore"';
         throw new ColonnadeError(
           'too_large',
@@ -52,12 +49,11 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       const { remove } = changes;
       for (const { now, past } of [...puts, ...remove.map((one) => ({ now: one, past: one }))]) {
         for (const name of [now.name, past.name]) requireNamePermission(principal, name);
-        await requireRestoreRights(principal, now, past.value);
       }
-      const written = await estate.write({
-        by: principal.sub,
+      const written = await estate.submit({
+        door: 'pillar',
+        actor,
         mutations: [{ kind: 'scope.requireUnchanged', pillarenv, since }, ...mutationsOf(remove, puts)],
-        events: eventsOf(remove, puts),
       });
       const env = parseEnv(pillarenv);
       const scope = env.kind === 'collection' ? `collection ${env.collectionId}` : pillarenv;
@@ -103,14 +99,6 @@ function mutationsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[
       const record = { pid, tgtType, tgtId, pillarenv, name, value, isSecret };
       return { kind: 'pillar.restore', expectTick: now.tick, record };
     }),
-  ];
-}
-
-function eventsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[]): OutboxDraft[] {
-  const typeOf = ({ now }: ScopeChange) => (now.op === 'delete' ? 'pillar.created' : 'pillar.updated');
-  return [
-    ...remove.map((now) => pillarEvent('pillar.deleted', now)),
-    ...puts.map((one) => pillarEvent(typeOf(one), one.past)),
   ];
 }
 

@@ -56,7 +56,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
       services.change(async ({ tick: expect, ...before }, { principal, body: { types } }) => {
         await checkTypes(schemas, principal.rateKey, types);
         const record = { ...before, types: valueOfTypes(types) };
-        return { record, mutations: [{ kind: 'service.put', expect, record }], events: [] };
+        return { record, door: 'settings', mutations: [{ kind: 'service.put', expect, record }], events: [] };
       }),
     ),
     implement(
@@ -65,7 +65,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
         async ({ id, tick: expect, enrolmentIds }, { principal, call }) => {
           // The KMS comes first, so that a deleted service gets no further token.
           for (const sid of enrolmentIds) await kms.revokeIdentity(principal, sid, call);
-          return { mutations: [{ kind: 'service.delete', id, expect }], events: [] };
+          return { door: 'settings', mutations: [{ kind: 'service.delete', id, expect }], events: [] };
         },
         (thrown) =>
           asHalfDeleted(thrown, 'its enrolments are revoked, but the service is still there', 'delete it'),

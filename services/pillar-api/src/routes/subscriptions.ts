@@ -56,7 +56,7 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts
       services.remove(async (before) => {
         requireSubscriber(before);
         const { tick: expect, subscription: _, ...record } = before;
-        return { mutations: [{ kind: 'service.put', expect, record }], events: [] };
+        return { door: 'settings', mutations: [{ kind: 'service.put', expect, record }], events: [] };
       }),
     ),
     implement('POST /services/:id/webhook-secret', async (input) => ({

@@ -3,7 +3,7 @@ import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
-import { pillarEvent, taskEvent } from '../estate/estate-events.ts';
+import { taskEvent } from '../estate/estate-events.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -37,10 +37,11 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
         async (keep) => {
           const { store } = estate;
           const drafts = await draftTask({ store, kms, schemas }, input, Date.now());
-          const { record, pillars, mutations, events } = drafts;
+          const { record, pillars, mutations } = drafts;
+          const events = [taskEvent('task.created', { ...record, state: 'created' })];
           const kept = fromPlain({ id: record.id, pillars });
           const result = await estate
-            .write({ by: principal.sub, mutations, events, idempotency: keep(kept) })
+            .submit({ door: 'task', actor: input.actor, mutations, events, idempotency: keep(kept) })
             .catch((thrown) => {
               throw asDefaultsRace(thrown);
             });
@@ -82,8 +83,9 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
       if (conditions.ifMatch !== undefined)
         checkIfMatch(conditions, etagOf(id, await estate.incarnation(), expectTick));
       const { state } = body;
-      const { clock, atMs } = await estate.write({
-        by: principal.sub,
+      const { clock, atMs } = await estate.submit({
+        actor: input.actor,
+        door: 'task',
         mutations: [{ kind: 'task.setState', id, expectTick, state }],
         events: [taskEvent('task.state_changed', { ...task, state })],
       });
@@ -98,14 +100,13 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
         const { id, tick: expectTick } = task;
         const pillars = await readPillars(estate, id);
         return {
+          door: 'task',
           mutations: [
             ...pillars.map(({ pid, tick }) => ({ kind: 'pillar.delete', pid, expectTick: tick }) as const),
             { kind: 'task.delete', id, expectTick },
           ],
-          events: [
-            ...pillars.map((one) => pillarEvent('pillar.deleted', one)),
-            taskEvent('task.deleted', task),
-          ],
+          events: [taskEvent('task.deleted', task)],
+          known: pillars,
         };
       }),
     ),

@@ -4,7 +4,7 @@ import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
-import { pillarEvent, templateEvent } from '../estate/estate-events.ts';
+import { templateEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -52,8 +52,9 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
           const record = { id, name: body.name, schema: body.schema };
           const kept = fromPlain({ id });
           const result = await estate
-            .write({
-              by: principal.sub,
+            .submit({
+              actor: input.actor,
+              door: 'task',
               mutations: [{ kind: 'template.put', expect: 'absent', record }],
               events: [templateEvent('template.created', record)],
               idempotency: keep(kept),
@@ -86,6 +87,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
         const record = { id: template.id, ...body };
         return {
           record: { ...template, ...body },
+          door: 'task',
           mutations: [{ kind: 'template.put', expect: template.tick, record }],
           events: [templateEvent('template.updated', record)],
         };
@@ -99,14 +101,13 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
         const defaults = { tgtTypes: ['task_tpl'], tgtId: id } as const;
         const rows = await Array.fromAsync(everyRow((page) => estate.store.listPillars(defaults, page)));
         return {
+          door: 'task',
           mutations: [
             ...rows.map((one) => ({ kind: 'pillar.delete', pid: one.pid, expectTick: one.tick }) as const),
             { kind: 'template.delete', id, expect: tick },
           ],
-          events: [
-            ...rows.map((pillar) => pillarEvent('pillar.deleted', pillar)),
-            templateEvent('template.deleted', template),
-          ],
+          events: [templateEvent('template.deleted', template)],
+          known: rows,
         };
       }),
     ),
@@ -131,9 +132,9 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
       const { id } = await templates.find({ ...input, permission: 'estate:read' });
       for (const { name } of body.pillars) requireNamePermission(principal, name);
       const change = { pillars: body.pillars, remove: body.remove ?? [] };
-      const drafts = await draftDefaults({ store: estate.store, kms }, input, id, change);
-      if (drafts.mutations.length > 0) {
-        await estate.write({ by: principal.sub, ...drafts }).catch((thrown) => {
+      const mutations = await draftDefaults({ store: estate.store, kms }, input, id, change);
+      if (mutations.length > 0) {
+        await estate.submit({ door: 'task', actor: input.actor, mutations }).catch((thrown) => {
           throw asDefaultsRace(thrown);
         });
       }

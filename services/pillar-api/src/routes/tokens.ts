@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { type Call, ColonnadeError, missing, restartCall } from '@colonnade/contracts';
-import type { ApiTokenRecord, Clock, Mutation } from '@colonnade/estate-store';
+import type { ApiTokenRecord, Clock } from '@colonnade/estate-store';
 import { checkNewToken, longestTokenLifeS, readerRights, revealScopes } from '@colonnade/identity';
 import { makersOf } from '../approvals/people.ts';
 import {
@@ -14,7 +14,7 @@ import {
 } from '../auth/api-token.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { isRevocation } from '../auth/revocations.ts';
-import type { Estate } from '../estate/estate.ts';
+import type { Bookkeeping, Estate } from '../estate/estate.ts';
 import { summarise } from '../estate/reasons.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
@@ -86,7 +86,7 @@ async function makeToken(
   call: Call,
 ): Promise<void> {
   const expiresAtMs = Math.min(record.expiresAtMs ?? Number.POSITIVE_INFINITY, Date.now() + PROVISIONAL_MS);
-  const write = (mutation: Mutation) =>
+  const write = (mutation: Bookkeeping) =>
     estate.write({ by: principal.sub, mutations: [mutation], events: [] });
   let written: Clock | undefined;
   try {
@@ -137,7 +137,7 @@ async function deleteToken(
   token: ApiTokenRecord,
   call: Call,
 ): Promise<void> {
-  const write = (mutations: readonly Mutation[]) =>
+  const write = (mutations: readonly Bookkeeping[]) =>
     estate.write({ by: principal.sub, mutations, events: [] });
   let expect = token.tick;
   if (token.roles.includes('admin')) {
@@ -154,7 +154,7 @@ async function deleteToken(
  * Without an admin, no new admin token could be made. Only the token of this request is surely in somebody's hands,
  * since the answer with another may have been lost. So this one must stay.
  */
-function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
+function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
   if (principal.tokenId === undefined) {
     throw new ColonnadeError(
       'forbidden',
@@ -169,7 +169,7 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Mutation {
 }
 
 /** A signed-in admin has no token that stays. Without any, the next start would bring the bootstrap token back. */
-async function keepAnyAdmin(estate: Estate, token: ApiTokenRecord): Promise<Mutation> {
+async function keepAnyAdmin(estate: Estate, token: ApiTokenRecord): Promise<Bookkeeping> {
   const tokens = await estate.store.listTokens();
   const other = tokens.find((one) => one.id !== token.id && isLiveAdmin(one, Date.now()));
   if (other !== undefined) return { kind: 'token.requireAdmin', id: other.id };

@@ -4,7 +4,6 @@ import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import { isMarker, outlineOf } from '@colonnade/value/outline';
 import { requireOn, selectOn } from '../auth/rights.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
 import { withReasons } from '../estate/reasons.ts';
 import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
@@ -12,7 +11,7 @@ import { checkIfMatch, etagOf } from '../http/etag.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
-import { refuseGenerated, requireNamePermission } from './pillars.ts';
+import { requireDeletable, requireNamePermission } from './pillars.ts';
 
 /** A request leaves this much of its time for its answer, milliseconds. */
 const ANSWER_MS = 500;
@@ -54,26 +53,25 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       return { body: viewDiff(from, to) };
     }),
     // Purges old values that should never have been stored in the clear. The present value stays, so there is no event.
-    implement('POST /pillars/:pid/purge-history', async ({ principal, params: { pid } }) => {
+    implement('POST /pillars/:pid/purge-history', async ({ actor, params: { pid } }) => {
       const mutations = [{ kind: 'pillar.purgeHistory', pid }] as const;
-      await estate.write({ by: principal.sub, mutations, events: [] });
+      await estate.submit({ door: 'settings', actor, mutations });
       return {};
     }),
     // Nothing brings it back, and on SQLite the file is rewritten before the answer.
-    implement('POST /pillars/:pid/purge', async ({ principal, params: { pid }, conditions }) => {
+    implement('POST /pillars/:pid/purge', async ({ principal, actor, params: { pid }, conditions }) => {
       const last = await estate.store.getVersion(pid);
       if (last === undefined) throw noPillar();
       const pillar = await estate.store.getPillar(pid);
       if (pillar !== undefined) {
         requireNamePermission(principal, pillar.name);
-        refuseGenerated(pillar);
+        await requireDeletable(estate, principal, pillar);
         checkIfMatch(conditions, etagOf(pid, await estate.incarnation(), pillar.tick));
       }
-      await estate.write({
-        by: principal.sub,
+      await estate.submit({
+        door: 'pillar',
+        actor,
         mutations: [{ kind: 'pillar.purge', pid, expectTick: last.tick }],
-        // A pillar that was already deleted has no present state to change.
-        events: pillar === undefined ? [] : [pillarEvent('pillar.deleted', pillar)],
       });
       return {};
     }),

@@ -8,10 +8,9 @@ import {
   type TaskCreate,
   taskTarget,
 } from '@colonnade/contracts';
-import type { EstateStore, Mutation, OutboxDraft, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
+import type { EstateStore, Mutation, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { requireOn, requirePermission } from '../auth/rights.ts';
-import { pillarEvent, taskEvent } from '../estate/estate-events.ts';
 import type { Input } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Schemas } from '../schemas/schemas.ts';
@@ -32,7 +31,6 @@ type TaskDrafts = {
   record: TaskDraft;
   pillars: { pid: string; name: string; is_secret: boolean }[];
   mutations: Mutation[];
-  events: OutboxDraft[];
 };
 
 /**
@@ -54,23 +52,18 @@ export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: numbe
     record: { ...draftOf(body, target.tgtId, nowMs), ...storeDelivery(delivery) },
     pillars: [],
     mutations: [],
-    events: [],
   };
   drafts.mutations.push({ kind: 'task.create', record: drafts.record });
-  drafts.events.push(taskEvent('task.created', { ...drafts.record, state: 'created' }));
   for (const { name, value, is_secret: isSecret = false } of values) {
     const context = { ...target, name };
     const kept = isSecret ? await sealForStore(deps.kms, asked, context, value) : value;
     const record = { pid: randomUUID(), ...context, value: kept, isSecret };
     drafts.mutations.push({ kind: 'pillar.create', record });
-    drafts.events.push(pillarEvent('pillar.created', record));
     drafts.pillars.push({ pid: record.pid, name, is_secret: isSecret });
   }
   if (body.save_as_defaults !== true) return drafts;
   const change = { pillars: body.pillars, remove: [] };
-  const saved = await draftDefaults(deps, asked, template.id, change);
-  drafts.mutations.push(...saved.mutations);
-  drafts.events.push(...saved.events);
+  drafts.mutations.push(...(await draftDefaults(deps, asked, template.id, change)));
   return drafts;
 }
 

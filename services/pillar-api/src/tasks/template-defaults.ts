@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { ColonnadeError, LIMITS, type NamedValue, taskTemplateTarget } from '@colonnade/contracts';
-import type { EstateStore, Mutation, OutboxDraft, PillarRecord } from '@colonnade/estate-store';
+import type { EstateStore, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { requireOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
-import { pillarEvent } from '../estate/estate-events.ts';
 import type { Input } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
@@ -33,16 +32,18 @@ export async function draftDefaults(
   asked: Asked,
   templateId: string,
   change: { pillars: readonly NamedValue[]; remove: readonly string[] },
-): Promise<{ mutations: Mutation[]; events: OutboxDraft[] }> {
+): Promise<Mutation[]> {
   const found = await readDefaults(deps.store, templateId, asked.principal.sub);
   const before = new Map(found.map((pillar) => [pillar.name, pillar]));
-  const drafts: { mutations: Mutation[]; events: OutboxDraft[] } = { mutations: [], events: [] };
+  const mutations: Mutation[] = [];
+  const drop = ({ pid, tick }: PillarRecord) =>
+    mutations.push({ kind: 'pillar.delete', pid, expectTick: tick });
   const target = taskTemplateTarget(templateId, asked.principal.sub);
   for (const name of change.remove) {
     const pillar = before.get(name);
     if (pillar === undefined) continue;
     await requireOn(asked.principal, 'pillar:write', pillar);
-    drop(drafts, pillar);
+    drop(pillar);
     before.delete(name);
   }
   for (const { name, value, is_secret: isSecret = false } of change.pillars) {
@@ -53,24 +54,17 @@ export async function draftDefaults(
     const pillar = before.get(name);
     if (pillar !== undefined && !pillar.isSecret) {
       const { pid, tick: expectTick } = pillar;
-      drafts.mutations.push({ kind: 'pillar.update', pid, expectTick, value: kept, isSecret });
-      drafts.events.push(pillarEvent('pillar.updated', { ...pillar, isSecret }));
+      mutations.push({ kind: 'pillar.update', pid, expectTick, value: kept, isSecret });
       continue;
     }
-    if (pillar !== undefined) drop(drafts, pillar);
+    if (pillar !== undefined) drop(pillar);
     const record = { pid: randomUUID(), ...context, value: kept, isSecret };
     before.set(name, record as unknown as PillarRecord);
-    drafts.mutations.push({ kind: 'pillar.create', record });
-    drafts.events.push(pillarEvent('pillar.created', record));
+    mutations.push({ kind: 'pillar.create', record });
   }
-  if (before.size <= LIMITS.pillarsPerTask) return drafts;
+  if (before.size <= LIMITS.pillarsPerTask) return mutations;
   const why = `pillars: a template has at most ${LIMITS.pillarsPerTask} defaults of one user`;
   throw new ColonnadeError('unprocessable', why, { field: 'pillars' });
-}
-
-function drop(drafts: { mutations: Mutation[]; events: OutboxDraft[] }, pillar: PillarRecord): void {
-  drafts.mutations.push({ kind: 'pillar.delete', pid: pillar.pid, expectTick: pillar.tick });
-  drafts.events.push(pillarEvent('pillar.deleted', pillar));
 }
 
 /** Another request saved defaults at the same time, so what this one read is out of date. */

@@ -9,14 +9,12 @@ import {
 import {
   type CollectionRecord,
   type InventoryRecord,
-  joinMemberships,
   type MinionRecord,
-  type Mutation,
   namedCollections,
-  type OutboxDraft,
 } from '@colonnade/estate-store';
 import { compareCodePoints } from '@colonnade/value';
-import { AUTOMATIC, type Estate, everyRow } from '../../estate/estate.ts';
+import { actorNamed, type Write } from '../../estate/change.ts';
+import { type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
 import { type Candidate, readRule, ruleHolds } from './rule.ts';
 
@@ -38,42 +36,19 @@ export async function findRuled(
   return heldBy(candidate, await readRules(store)).slice(0, LIMITS.collectionsPerMinion);
 }
 
-/** The mutation for a minion that a user writes, and the minion as its event names it. */
-export async function putMinion(
-  store: Pick<Store, 'listCollections'>,
-  record: Omit<MinionRecord, 'tick'>,
-  { before, facts }: { before: MinionRecord | undefined; facts?: InventoryFacts | undefined },
-): Promise<{ mutation: Mutation; written: Omit<MinionRecord, 'tick'> }> {
-  const byRule = withJoined(await readRules(store), { ...record, facts }, before);
-  return {
-    mutation: { kind: 'minion.put', expect: before?.tick ?? 'absent', record, byRule },
-    written: { ...record, ...joinMemberships(record.collections, byRule ?? []) },
-  };
-}
-
 /**
- * The memberships by rule of a minion that a user writes, so that the guard sees the protected trees that it joins. The
- * rules of those need no facts. Undefined: it joins nothing.
+ * The memberships by rule that an imported minion has before its facts are known.
  * @param minion with its new memberships by name
  */
 export function withJoined(
   ruling: Ruling,
   minion: Candidate & Pick<MinionRecord, 'collections'>,
-  { byRule = [] }: Pick<MinionRecord, 'byRule'> = {},
+  byRule: readonly string[] = [],
 ): string[] | undefined {
   const { collections: named } = minion;
   const all = [...new Set([...byRule, ...heldBy(minion, ruling)])].filter((id) => !named.includes(id));
-  if (all.every((id) => byRule.includes(id))) return undefined;
+  if (all.length === 0) return undefined;
   return all.sort(compareCodePoints).slice(0, Math.max(0, LIMITS.collectionsPerMinion - named.length));
-}
-
-/** Whether these facts leave the memberships of a minion as they are. */
-export async function keepsMemberships(
-  store: Pick<Store, 'listCollections'>,
-  minion: MinionRecord,
-  inventory: Pick<InventoryRecord, 'facts'>,
-): Promise<boolean> {
-  return changeOf(minion, inventory, await readRules(store)) === undefined;
 }
 
 /**
@@ -165,29 +140,35 @@ export function changeOf(
   return { minion, facts, collections };
 }
 
-export function ruledEvent({ minion, facts, collections }: Change): OutboxDraft {
-  const now = { ...minion, collections: [...collections, ...namedCollections(minion)] };
-  return minionEvent('minion.updated', now, facts);
+/** The write that gives minions their memberships by rule. A minion with the tick 0 is written earlier in the same change. */
+export function writeRuled(changes: readonly Change[]): Required<Write> {
+  return {
+    mutations: changes.map(({ minion: { master, id, tick }, collections }) => {
+      return { kind: 'minion.ruled', master, id, expect: tick || undefined, collections };
+    }),
+    events: changes.map(({ minion, facts, collections }) => {
+      const now = { ...minion, collections: [...collections, ...namedCollections(minion)] };
+      return minionEvent('minion.updated', now, facts);
+    }),
+  };
 }
 
 /** @returns false: one of them has changed since it was read */
 async function write(estate: Estate, changes: readonly Change[], by: string): Promise<boolean> {
   try {
-    await estate.write({
-      by,
-      mutations: changes.map(({ minion: { master, id, tick: expect }, collections }) => {
-        return { kind: 'minion.ruled', master, id, expect, collections };
-      }),
-      events: changes.map(ruledEvent),
-      // The write that changed a rule or an inventory has passed the guard.
-      clearance: AUTOMATIC,
-    });
+    // The write that changed a rule or an inventory has passed the guard.
+    await estate.submit({ door: 'automatic', actor: actorNamed(by), ...writeRuled(changes) });
     return true;
   } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError) || !MOVED.has(thrown.code)) throw thrown;
+    if (!isOutdated(thrown)) throw thrown;
     return false;
   }
 }
 
-/** The minion has changed or is gone, or a collection is. */
-const MOVED: ReadonlySet<string> = new Set(['precondition_failed', 'not_found', 'unprocessable']);
+/** Whether the store may have refused a write because a minion has changed or is gone, or a collection is. */
+export function isOutdated(thrown: unknown): boolean {
+  return (
+    thrown instanceof ColonnadeError &&
+    ['precondition_failed', 'not_found', 'unprocessable'].includes(thrown.code)
+  );
+}

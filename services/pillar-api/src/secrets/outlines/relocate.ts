@@ -4,7 +4,6 @@ import type { Principal } from '../../auth/authenticate.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { resealOne } from '../seal.ts';
 import { requireOutlinePlace } from './plan.ts';
-import { requireRelocationRights } from './rights.ts';
 
 /**
  * A pillar's value as it must be stored at another place.
@@ -19,10 +18,7 @@ export async function relocateValue(
 ): Promise<Value> {
   if (!pillar.isSecret) return pillar.value;
   const outline = readOutline(pillar.value);
-  if (outline !== undefined) {
-    requireOutlinePlace(to);
-    await requireRelocationRights(principal, pillar);
-  }
+  if (outline !== undefined) requireOutlinePlace(to);
   if (outline?.sealed.length !== 0) return await resealOne(kms, principal, pillar, to, call);
   // There is no secret to move, so no grant is needed.
   const [empty] = await kms.changeFields([{ context: to, set: [], generate: [] }], call);

@@ -15,7 +15,6 @@ import type { Kms } from '../../kms/kms.ts';
 import { checkOpenValue } from '../pillar-value.ts';
 import { fillMade, recipeAt } from './made.ts';
 import { checkSent, checkStoredSize, type OutlinePlan, planOutline, requireOutlinePlace } from './plan.ts';
-import { requireOutlineRights } from './rights.ts';
 
 type Stored = { value: Value; isSecret: boolean };
 
@@ -43,8 +42,6 @@ export async function prepareOutline(
   const before = stored && readOutline(stored.value);
   const hidden = sent.hidden ?? before?.hidden ?? false;
   const plan = planOutline(sent.outline, before?.value ?? null);
-  const newIds = new Set(plan.set.map(({ id }) => id));
-  await requireOutlineRights(principal, place, { before, after: { value: plan.outline, hidden }, newIds });
 
   const plain = hidden ? undefined : plainOf(plan.outline);
   if (plain !== undefined) {

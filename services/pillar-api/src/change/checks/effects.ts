@@ -1,0 +1,102 @@
+import { ColonnadeError, type Effects, hasOutline, hasWrittenOutline } from '@colonnade/contracts';
+import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import { describeBroken, describeMisfits } from '../../effects/describe.ts';
+import { findEffects } from '../../effects/effects.ts';
+import { follow, targetsOf } from '../../effects/graph.ts';
+import type { SchemaRunner } from '../../effects/misfits.ts';
+import { namesOf, newValueOf, pidOf, reachesMinions } from '../../effects/mutated.ts';
+import { inPieces } from '../../effects/pieces.ts';
+import { readPillarChanges } from '../../effects/read-change.ts';
+import { hasOutlines, type ReferenceCache } from '../../effects/reference-cache.ts';
+import type { Change, Fault } from '../../estate/change.ts';
+import type { Verdicts } from '../doors.ts';
+
+type Store = Pick<
+  EstateStore,
+  'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas' | 'getCollection' | 'getMaster'
+>;
+export type EffectParts = { store: Store; references: ReferenceCache; schemas: SchemaRunner };
+
+/**
+ * Compares the minions in one walk, and finds the references and schemas that newly break. Most writes need no walk,
+ * because no reference and no schema depends on their names.
+ * @throws ColonnadeError as `findEffects`
+ */
+export async function compareMinions(
+  parts: EffectParts,
+  { mutations, showsEffects, signal }: Pick<Change, 'mutations' | 'showsEffects' | 'signal'>,
+  verdicts: Verdicts,
+): Promise<{ effects: Effects | undefined; faults: Fault[] }> {
+  const { store, references, schemas } = parts;
+  const firstBroken =
+    !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(parts, mutations));
+  const checksSchemas = showsEffects
+    ? verdicts.schemas !== 'skip'
+    : verdicts.schemas === 'refuse' && (await touchesSchemas(parts, mutations));
+  if (!showsEffects && !firstBroken && !checksSchemas) return { effects: undefined, faults: [] };
+  const fitting = checksSchemas ? { schemas, onlyMisfits: !showsEffects && !firstBroken } : {};
+  const effects = await findEffects(store, references, mutations, { firstBroken, signal, ...fitting });
+  const faults: Fault[] = [];
+  if (effects.broken.length > 0 && verdicts.references !== 'skip') {
+    const detail = `this would break references: ${describeBroken(effects.broken)}`;
+    const summary = `${detail}. Nothing was written. Mend these first`;
+    const error = new ColonnadeError('conflict', `${summary}, or write anyway with --force (?force=true)`, {
+      reason: 'breaks_references',
+      details: { summary },
+    });
+    const isRefused = verdicts.references === 'refuse' && (showsEffects || firstBroken);
+    faults.push({ check: 'references', isRefused, detail, error });
+  }
+  if (effects.misfits !== undefined) {
+    const detail = describeMisfits(effects.misfits);
+    const advice = 'Nothing was written. Mend the values, or change the schema';
+    const error = new ColonnadeError('unprocessable', `${detail}. ${advice}`, { reason: 'breaks_schema' });
+    faults.push({ check: 'schemas', isRefused: verdicts.schemas === 'refuse', detail, error });
+  }
+  return { effects, faults };
+}
+
+async function touchesReferences({ store, references }: EffectParts, mutations: readonly Mutation[]) {
+  if (!mutations.some(changesWrittenPillar)) return false;
+  if (mutations.some((mutation) => targetsOf({ value: newValueOf(mutation) })?.length !== 0)) return true;
+  if (!(await hasOutlines(store))) return false;
+  const { targets, referrers } = await references();
+  if (targets.size === 0) return false;
+  const { removed, added } = await readPillarChanges(store, mutations);
+  return namesOf([...removed, ...added]).some((name) => targets.has(name) || referrers.has(name));
+}
+
+async function touchesSchemas({ store, references }: EffectParts, mutations: readonly Mutation[]) {
+  if (mutations.some(({ kind }) => kind === 'schema.put')) return true;
+  const ofScopes = mutations.filter(mayChangeScopes);
+  if (ofScopes.length === 0 && !mutations.some(changesWrittenPillar)) return false;
+  if (!(await store.hasSchemas())) return false;
+  for (const mutation of ofScopes) if (await changesScopes(store, mutation)) return true;
+  const { removed, added } = await readPillarChanges(store, mutations);
+  const graphs = (await hasOutlines(store)) ? [await references()] : [];
+  for await (const names of inPieces(follow(graphs, 'referrers', namesOf([...removed, ...added]))))
+    if (await store.hasSchemas(names)) return true;
+  return false;
+}
+
+function mayChangeScopes(mutation: Mutation): boolean {
+  if (mutation.kind === 'collection.put' || mutation.kind === 'master.put')
+    return mutation.expect !== 'absent';
+  return mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled';
+}
+
+/** A collection may keep its parent, and a master its environments. */
+async function changesScopes(store: Store, mutation: Mutation): Promise<boolean> {
+  if (mutation.kind === 'collection.put')
+    return (await store.getCollection(mutation.record.id))?.parentId !== mutation.record.parentId;
+  if (mutation.kind === 'master.put')
+    return (await store.getMaster(mutation.record.id))?.envs.join() !== mutation.record.envs.join();
+  return true;
+}
+
+/** Minions' own generated values do not count. */
+function changesWrittenPillar(mutation: Mutation): boolean {
+  const value = newValueOf(mutation);
+  if (hasOutline(value) && !hasWrittenOutline(value)) return false;
+  return mutation.kind === 'pillar.create' ? reachesMinions(mutation.record) : pidOf(mutation) !== undefined;
+}

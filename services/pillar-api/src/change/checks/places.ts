@@ -1,0 +1,195 @@
+// The place of a secret decides who can read it. So an editor may change a port, but not put a password into a banner.
+import { ColonnadeError, durationMs, isWholeSecret, pillarAad, readOutline } from '@colonnade/contracts';
+import type { EstateStore, PillarDraft, PillarRecord } from '@colonnade/estate-store';
+import { canonicalText, isMapping, type Value } from '@colonnade/value';
+import {
+  type Found,
+  findStep,
+  isMarker,
+  markersIn,
+  memberOf,
+  type Reference,
+  recipeOf,
+  referencesOf,
+  type Step,
+  sealedIn,
+  showPath,
+  tagOf,
+} from '@colonnade/value/outline';
+import type { Principal } from '../../auth/authenticate.ts';
+import { holdsEverywhere, requireOn } from '../../auth/rights.ts';
+import { follow } from '../../effects/graph.ts';
+import type { ReferenceCache } from '../../effects/reference-cache.ts';
+import type { PillarChange } from '../../estate/change.ts';
+import { everyRow } from '../../estate/estate.ts';
+
+export type PlaceParts = {
+  store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines'>;
+  references: ReferenceCache;
+};
+
+const HOUR_MS = 3_600_000;
+
+/**
+ * Demands `secret:reveal` for each secret that gets a new scope, name, path or visibility.
+ * @throws ColonnadeError `forbidden`
+ */
+export async function requirePlaces(
+  parts: PlaceParts,
+  principal: Principal,
+  { before, after, isRestored = false }: PillarChange,
+): Promise<void> {
+  if (after === undefined || principal.access.whole.has('secret:reveal')) return;
+  const last = before ?? (isRestored ? await parts.store.getVersion(after.pid) : undefined);
+  const outline = readOutline(after.value);
+  const isUnhidden = last !== undefined && readOutline(last.value)?.hidden === true && !outline?.hidden;
+  if (isUnhidden) await requireReveal(principal, last, 'to unhide a pillar');
+  const markers = markersIn(outline?.value ?? null);
+  const isMoved = last !== undefined && pillarAad(last) !== pillarAad(after);
+  if (isMoved && isWholeSecret(after)) await requireReveal(principal, last, 'to move it');
+  if (isMoved && markers.some(({ tag }) => tag === '!sealed' || tag === '!generate'))
+    await requireReveal(principal, last, 'to move its secret fields');
+  if (outline === undefined || (outline.generated && !isMoved)) return;
+
+  if (!isMoved) await requireFields(parts, principal, after, last, isRestored);
+  const findEarlier = createMatcher(isMoved || isUnhidden ? undefined : before, after);
+  for (const found of markers.filter((one) => !isSameMarker(findEarlier(one), one))) {
+    if (isSecretReference(found)) await requireTargets(parts, principal, found);
+    // A restored recipe was allowed at this place before.
+    else if (found.tag === '!generate' && (isMoved || !isRestored)) requireRecipe(principal, found);
+  }
+}
+
+/** A field that the change supplies is free, and so is one that returns to the last place it had. */
+async function requireFields(
+  { store }: PlaceParts,
+  principal: Principal,
+  after: PillarDraft,
+  last: PillarDraft | undefined,
+  isRestored: boolean,
+): Promise<void> {
+  const idsIn = (value: Value | undefined) => new Set(sealedIn(value ?? null).map(({ id }) => id));
+  let fields = markersIn(outlineIn(after)).flatMap((found) =>
+    [...idsIn(found.marker)].map((id) => ({ ...found, id })),
+  );
+  for (let version = last; version !== undefined && fields.length > 0; ) {
+    const [held, findEarlier] = [idsIn(outlineIn(version)), createMatcher(version, after)];
+    const isElsewhere = pillarAad(version) !== pillarAad(after);
+    const moved = fields.find(
+      (one) => held.has(one.id) && (isElsewhere || !idsIn(findEarlier(one)).has(one.id)),
+    );
+    if (moved !== undefined)
+      await requireReveal(principal, version, `to move a secret field to ${showPath(moved.path)}`);
+    fields = fields.filter(({ id }) => !held.has(id));
+    version = isRestored
+      ? await store.getVersionBefore(after.pid, (version as PillarRecord).tick)
+      : undefined;
+  }
+}
+
+/** Gives a function that finds what `before` has at the place of a marker of `after`. */
+function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
+  const pairings = new Map<Value, (number | undefined)[]>();
+  const [earlier, later] = [before && outlineIn(before), outlineIn(after)];
+  return ({ path }: Found): Value | undefined => {
+    let [was, is] = [earlier, later];
+    for (const step of path) {
+      if (Array.isArray(was) && Array.isArray(is)) {
+        if (!pairings.has(is)) pairings.set(is, pairItems(was, is));
+        was = was[pairings.get(is)?.[step as number] ?? -1];
+      } else {
+        const isThere = typeof step === 'string' && was !== undefined && isMapping(was) && !isMarker(was);
+        was = isThere && Object.hasOwn(was as object, step) ? memberOf(was as Value, step) : undefined;
+      }
+      is = memberOf(is, step);
+    }
+    return was;
+  };
+}
+
+/** The earlier position of each item. Equal items are paired first, so that reordering is free, and the rest in order. */
+function pairItems(before: readonly Value[], after: readonly Value[]): (number | undefined)[] {
+  const byText = Map.groupBy(before.keys(), (at) => canonicalText(before[at] as Value));
+  const equal = after.map((item) => byText.get(canonicalText(item))?.shift());
+  const rest = new Set(before.keys()).difference(new Set(equal)).values();
+  return equal.map((at) => at ?? rest.next().value);
+}
+
+function outlineIn({ value }: Pick<PillarDraft, 'value'>): Value {
+  return readOutline(value)?.value ?? null;
+}
+
+function isSameMarker(earlier: Value | undefined, { tag, marker }: Found): boolean {
+  if (earlier === undefined || tagOf(earlier) !== tag) return false;
+  const textOf = (one: typeof marker) => canonicalText(tag === '!generate' ? recipeOf(one) : one);
+  return textOf(earlier as typeof marker) === textOf(marker);
+}
+
+function isSecretReference({ tag }: Found): boolean {
+  return tag === '!secret-ref' || tag === '!secret-text';
+}
+
+/** A secret reference places every secret that it can lead to, through any chain and in any scope. */
+async function requireTargets({ store, references }: PlaceParts, principal: Principal, found: Found) {
+  const isDenied = (name: string) =>
+    name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
+  const check = ({ name }: Reference) => {
+    if (!isDenied(name)) return;
+    const purpose = `to write the ${found.tag} at ${showPath(found.path)}`;
+    throw forbidden(`for ${showPath([], name)} in every scope, ${purpose}`);
+  };
+  const targets = referencesOf(found.marker);
+  targets.forEach(check);
+  const names = follow(
+    [await references()],
+    'targets',
+    targets.map(({ name }) => name),
+  );
+  if (![...names].some(isDenied)) return;
+  // The graph knows only names, and keeps former edges. The stored outlines tell which chains are real.
+  const links: (Found & { name: string })[] = [];
+  for await (const pillar of everyRow((page) => store.listOutlines(page))) {
+    const own = names.has(pillar.name) ? markersIn(outlineIn(pillar)).filter(isSecretReference) : [];
+    links.push(...own.map((one) => ({ ...one, name: pillar.name })));
+  }
+  const unfollowed = new Set(links);
+  for (const target of targets) {
+    check(target);
+    for (const link of unfollowed)
+      if (link.name === target.name && overlaps(link.path, target.keys) && unfollowed.delete(link))
+        targets.push(...referencesOf(link.marker));
+  }
+}
+
+/** Whether one path may lead into the other. A merge can shift the items of a list, so any position matches. */
+function overlaps(path: readonly Step[], keys: readonly string[]): boolean {
+  return keys.slice(0, path.length).every((key, i) => {
+    const step = path[i] as Step;
+    return typeof step === 'number' || findStep({ [step]: null }, key) !== undefined;
+  });
+}
+
+function requireRecipe(principal: Principal, { path, marker }: Found): void {
+  if (holdsEverywhere(principal, 'secret:reveal')) return;
+  const { type, every } = recipeOf(marker);
+  if (type === 'certificate')
+    throw forbidden(`for the whole estate, to write the certificate at ${showPath(path)}`);
+  // Each rotation adds a version, an event and a run of hooks for every minion.
+  if (durationMs(String(every)) < HOUR_MS)
+    throw forbidden(`for the whole estate, to rotate ${showPath(path)} more often than once an hour`);
+}
+
+async function requireReveal(principal: Principal, place: PillarDraft, purpose: string): Promise<void> {
+  await requireOn(principal, 'secret:reveal', place).catch((thrown) => {
+    throw thrown instanceof ColonnadeError && thrown.code === 'forbidden'
+      ? forbidden(`for this pillar, ${purpose}`)
+      : thrown;
+  });
+}
+
+function forbidden(where: string): ColonnadeError {
+  return new ColonnadeError('forbidden', `this needs the permission secret:reveal ${where}`, {
+    reason: 'needs_right',
+    details: { permission: 'secret:reveal', place: 'target' },
+  });
+}

@@ -1,0 +1,69 @@
+import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { type Clearance, type EstateStore, HeldError, type WriteBatch } from '@colonnade/estate-store';
+import { inSpan } from '@colonnade/service-kit/spans';
+import type { Change, Outcome, Write } from '../estate/change.ts';
+import type { Written } from '../estate/estate.ts';
+import { withTrace } from '../estate/outbox-trace.ts';
+import { presentReason } from '../estate/reasons.ts';
+import { eventsOf } from './events.ts';
+import { openStage } from './stage.ts';
+
+/**
+ * Writes an outcome in one transaction, together with `also`.
+ * @throws HeldError, and the store's other errors
+ */
+export async function commit(
+  store: EstateStore,
+  change: Change,
+  outcome: Outcome,
+  clearance: Clearance,
+  also: Write = { mutations: [] },
+): Promise<Written> {
+  const { actor, bulk, idempotency } = change;
+  const { mutations, ruled } = outcome;
+  const events = [...eventsOf(change, outcome), ...ruled.events, ...(also.events ?? [])];
+  const head = { by: actor.name, events, clearance };
+  if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
+    // A trial must not be answered like an earlier request.
+    const kept = idempotency === undefined || clearance.isTrial ? {} : { idempotency };
+    const all = [...also.mutations, ...mutations, ...ruled.mutations];
+    return await writeBatch(store, { ...head, ...kept, mutations: all });
+  }
+  const stage = bulk?.stage ?? openStage(store);
+  try {
+    await stage.add(stage === bulk?.stage ? also.mutations : [...also.mutations, ...mutations]);
+    await stage.finish(ruled.mutations);
+    const batch = stamped({ ...head, changes: stage.count() });
+    return { replayed: false, clock: (await store.applyImport(stage.id, batch)).clock, atMs: batch.atMs };
+  } catch (thrown) {
+    // The gate may try the caller's stage again.
+    if (stage !== bulk?.stage) await stage.drop();
+    throw thrown;
+  }
+}
+
+/** @throws the store's errors, with their fields named as in HTTP bodies */
+export async function writeBatch(store: EstateStore, draft: Omit<WriteBatch, 'atMs'>): Promise<Written> {
+  const batch = stamped(draft);
+  try {
+    const result = await inSpan('store write', { kind: 'client' }, () => store.write(batch));
+    return { ...result, atMs: batch.atMs };
+  } catch (thrown) {
+    throw thrown instanceof HeldError ? thrown : asHttpError(thrown);
+  }
+}
+
+function stamped<T extends Pick<WriteBatch, 'events'>>(batch: T) {
+  return { ...batch, events: withTrace(batch.events), atMs: Date.now(), reason: presentReason() };
+}
+
+/**
+ * Renames fields: `parentId` → `parent_id`. A missing record that the body names is refused content (422), not a
+ * missing page (404).
+ */
+function asHttpError(thrown: unknown): unknown {
+  if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;
+  const field = thrown.field.replace(/[A-Z]/gu, (c) => `_${c.toLowerCase()}`);
+  const code = thrown.code === 'not_found' || thrown.code === 'bad_request' ? 'unprocessable' : thrown.code;
+  return new ColonnadeError(code, `${field}: ${thrown.message}`, { field, cause: thrown });
+}

@@ -1,0 +1,94 @@
+// The first half of the pipeline: everything up to the gate. It writes nothing.
+import { ColonnadeError } from '@colonnade/contracts';
+import type { Mutation, PillarRecord } from '@colonnade/estate-store';
+import type { Principal } from '../auth/authenticate.ts';
+import { selectOn } from '../auth/rights.ts';
+import type { Change, Check, Fault, Outcome, PillarChange } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
+import type { Kms } from '../kms/kms.ts';
+import { compareMinions, type EffectParts } from './checks/effects.ts';
+import { findRecipeFaults } from './checks/recipes.ts';
+import { checkPillar, type RecordParts, requireMemberships } from './checks/records.ts';
+import { DOORS, verdictsOf } from './doors.ts';
+import { deriveEvents } from './events.ts';
+import { completeMemberships } from './memberships.ts';
+import { comparePillars, completeDeletions } from './pillars.ts';
+
+export type EvaluateParts = EffectParts &
+  RecordParts & { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'> };
+
+const CHECKS: readonly Check[] = ['references', 'schemas', 'certificates'];
+
+/**
+ * Completes a change, compares its records, and checks each of them.
+ * @throws ColonnadeError for a record that is invalid, or that the actor may not write
+ */
+export async function evaluateRecords(parts: EvaluateParts, change: Change): Promise<Outcome> {
+  const { store } = parts;
+  const { door, actor, bulk, proposal } = change;
+  const isNew = bulk === undefined && proposal === undefined;
+  const asked = isNew ? await completeDeletions(store, change.mutations) : change.mutations;
+  const { minions, ...completed } = await completeMemberships(store, asked, change);
+  const pillars = bulk === undefined ? await comparePillars(store, asked, change.known) : [];
+  const principal = isNew ? actor.request?.principal : undefined;
+  if (principal !== undefined) {
+    const estate = { findPillar: findAfter(store, pillars) };
+    for (const minion of minions) await requireMemberships(principal, minion);
+    for (const pillar of pillars) await checkPillar(parts, { door, principal, estate }, pillar);
+  }
+  const events = isNew ? deriveEvents(completed, pillars, minions) : [];
+  return { ...completed, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
+}
+
+/** Adds what the change does to minions, and its faults. @throws ColonnadeError as `findEffects` */
+export async function evaluateMinions(
+  parts: EvaluateParts,
+  change: Change,
+  outcome: Outcome,
+): Promise<Outcome> {
+  const { door, actor, showsEffects } = change;
+  const mutations = withRuled(outcome);
+  const waived = verdictsOf(door, actor);
+  const isOverridden = DOORS[door].references === 'refuse' && waived.references !== 'refuse';
+  const principal = isOverridden && change.proposal === undefined ? actor.request?.principal : undefined;
+  const isDenied = principal !== undefined && !(await mayBreakMerges(principal, outcome.pillars));
+  const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
+
+  const { effects, faults } = await compareMinions(parts, { ...change, mutations }, verdicts);
+  const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
+  // The limit on recipes cannot be forced.
+  const limit = DOORS[door].certificates;
+  if (limit === 'refuse' || certificates !== 'skip')
+    faults.push(...(await findRecipeFaults(parts, mutations, { limit, certificates })));
+  const skipped = CHECKS.filter((check) => verdicts[check] !== 'refuse');
+  return { ...outcome, effects, faults: isDenied ? faults.map(asDenied) : faults, skipped };
+}
+
+export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {
+  return ruled.mutations.length === 0 ? mutations : [...mutations, ...ruled.mutations];
+}
+
+/** A failed merge takes away a minion's whole pillar, including the names that a narrow role may not write. */
+async function mayBreakMerges(principal: Principal, pillars: readonly PillarChange[]): Promise<boolean> {
+  const mayWrite = await selectOn(principal, 'pillar:write');
+  const written = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
+  return written.every(({ tgtType, tgtId }) => mayWrite({ tgtType, tgtId }));
+}
+
+function asDenied(fault: Fault): Fault {
+  if (fault.check !== 'references' && fault.check !== 'certificates') return fault;
+  const why = 'To write anyway, you need the permission pillar:write for all names of this scope';
+  const error = new ColonnadeError('forbidden', `${fault.detail}. Nothing was written. ${why}`, {
+    reason: 'needs_right',
+    details: { permission: 'pillar:write', place: 'target' },
+  });
+  return { ...fault, error };
+}
+
+/** A directive is checked against the technique that the same change writes. */
+function findAfter(store: Estate['store'], pillars: readonly PillarChange[]): Estate['store']['findPillar'] {
+  return async (tgtType, tgtId, name, pillarenv) => {
+    const written = pillars.find(({ after }) => after?.name === name && after.pillarenv === pillarenv)?.after;
+    return (written as PillarRecord | undefined) ?? (await store.findPillar(tgtType, tgtId, name, pillarenv));
+  };
+}

@@ -1,0 +1,50 @@
+import { ColonnadeError, collectionEnv } from '@colonnade/contracts';
+import { checkProtectedRules, findHits, type Mutation } from '@colonnade/estate-store';
+import { both } from '../effects/compare.ts';
+import { readChange } from '../effects/read-change.ts';
+import type { Fault, Outcome } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
+
+/** The protections that would hold a change, or that rule it out. Unlike a trial, this keeps no writer waiting. */
+export async function foreseeHeld(
+  store: Estate['store'],
+  mutations: readonly Mutation[],
+): Promise<Pick<Outcome, 'held' | 'faults'>> {
+  const protections = mutations.length === 0 ? [] : await store.listProtections();
+  if (protections.length === 0) return { held: [], faults: [] };
+  await using view = await store.openView();
+  const { pillars, fleets, minions } = await readChange(view, mutations);
+  const schemas = await Promise.all(
+    mutations.flatMap((one) =>
+      one.kind === 'schema.delete' ? store.getSchema(one.id) : one.kind === 'schema.put' ? one.record : [],
+    ),
+  );
+  const ofSchemas = schemas.map((one) =>
+    one?.collectionId === undefined ? 'base' : collectionEnv(one.collectionId),
+  );
+  const touched = {
+    scopes: new Set([
+      ...[...pillars.removed, ...pillars.added].map(({ pillarenv }) => pillarenv),
+      ...ofSchemas,
+    ]),
+    collections: both(fleets, ({ collections }) => [...collections.values()]),
+    minions: new Map([...minions[1]].map(([key, after]) => [key, [minions[0].get(key), after] as const])),
+  };
+  try {
+    checkProtectedRules(protections, touched.collections[1]);
+  } catch (thrown) {
+    if (thrown instanceof ColonnadeError) return { held: [], faults: [faultOf(thrown)] };
+    throw thrown;
+  }
+  const faults = protections
+    .filter(({ collection }) => collection !== undefined && !fleets[1].collections.has(collection))
+    .map(({ id, collection }) => {
+      const why = `the collection ${collection} cannot be deleted while the protection ${id} covers it; delete the protection first`;
+      return faultOf(new ColonnadeError('conflict', why));
+    });
+  return { held: (await findHits(protections, touched, store)).map(({ protection }) => protection), faults };
+}
+
+function faultOf(error: ColonnadeError): Fault {
+  return { check: 'protection', isRefused: true, detail: error.message, error };
+}

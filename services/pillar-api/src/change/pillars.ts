@@ -1,0 +1,45 @@
+import type { Mutation, PillarRecord } from '@colonnade/estate-store';
+import { pidOf, pillarAfter } from '../effects/mutated.ts';
+import { inPieces } from '../effects/pieces.ts';
+import type { PillarChange } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
+import { readOwnPillars } from '../generated/find.ts';
+import { isGenerated } from '../generated/slots.ts';
+
+type Store = Estate['store'];
+
+/** Adds the deletion of the generated values that a deleted minion would leave behind. */
+export async function completeDeletions(
+  store: Store,
+  mutations: readonly Mutation[],
+): Promise<readonly Mutation[]> {
+  const at = mutations.findIndex(({ kind }) => kind === 'minion.delete');
+  const minion = mutations[at];
+  if (minion?.kind !== 'minion.delete') return mutations;
+  const taken = new Set(mutations.map(pidOf));
+  const left = (await readOwnPillars(store, minion)).filter((one) => isGenerated(one) && !taken.has(one.pid));
+  return mutations.toSpliced(at, 0, ...left.map(deletionOf));
+}
+
+/** The generator may renew a value at any time, so this takes any version. */
+export function deletionOf({ pid }: PillarRecord): Mutation {
+  return { kind: 'pillar.delete', pid, expectTick: undefined };
+}
+
+/** Each changed pillar as it is and as it would be, in the order of the mutations. */
+export async function comparePillars(
+  store: Store,
+  mutations: readonly Mutation[],
+  known: readonly PillarRecord[] = [],
+): Promise<PillarChange[]> {
+  const stored = new Map(known.map((pillar) => [pillar.pid, pillar]));
+  const unread = mutations.flatMap((one) => pidOf(one) ?? []).filter((pid) => !stored.has(pid));
+  for await (const pid of inPieces(unread))
+    for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
+  return mutations
+    .filter((one) => one.kind === 'pillar.create' || pidOf(one) !== undefined)
+    .map((one) => {
+      const before = stored.get(pidOf(one) ?? '');
+      return { before, after: pillarAfter(one, before), isRestored: one.kind === 'pillar.restore' };
+    });
+}

@@ -1,0 +1,438 @@
+// The same rule must hold whichever entry point a change comes through.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade/contracts';
+import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
+import { openSqliteStore } from '@colonnade/estate-store';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { DOORS } from '../src/change/doors.ts';
+import type { Check, Door } from '../src/estate/change.ts';
+import { type ApiWorld, assertProblem, plain, readStream, sendPlain, startWorld } from './support.ts';
+
+type Row = Record<string, unknown>;
+
+let world: ApiWorld;
+let editor: ApiClient;
+before(async () => {
+  world = await startWorld();
+  editor = await world.as(['editor']);
+  for (const id of ['east', 'west']) ok(await send('POST', '/masters', { id }));
+  ok(await send('PUT', '/review', { enabled: true }));
+  ok(await send('POST', '/authorities', { name: 'ca', hosts: ['east/*.example'] }));
+  await world.tokenOf(['admin'], 'lead');
+});
+after(() => world[Symbol.asyncDispose]());
+
+const REASON = { 'colonnade-reason': 'Testing' };
+const NEW = { 'if-none-match': '*' };
+
+function send(
+  method: string,
+  url: string,
+  body?: object,
+  client = world.admin,
+  headers?: Record<string, string>,
+) {
+  const isCreation = method === 'POST' && url.split('/').length === 2;
+  return sendPlain(client, method, url, body, {
+    ...REASON,
+    ...(headers ?? (isCreation ? {} : { 'if-match': '*' })),
+  });
+}
+
+function ok(answer: ApiAnswer): Row {
+  assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
+  return plain(answer);
+}
+
+function assertDenied(answer: ApiAnswer, why: RegExp): void {
+  assertProblem(answer, 403, 'forbidden');
+  assert.match(String(plain(answer).detail), why);
+}
+
+async function sendLines(url: string, records: readonly object[], client = world.admin): Promise<Row> {
+  const body = new Blob(records.map((one) => `${JSON.stringify(one)}\n`)).stream();
+  const headers = { 'content-type': BULK_MEDIA_TYPES.json };
+  return await client.stream('POST', url, { body, headers }).then(
+    (answer) => answer.json() as Promise<Row>,
+    ({ code, message }: ColonnadeError) => ({ code, detail: message }),
+  );
+}
+
+const inCollection = (id: string) => ({ tgt_type: 'collection', collection_id: id });
+const urlOf = (id: string) => `/masters/east/minions/${id}`;
+const addCollection = async (id: string) => ok(await send('POST', '/collections', { id, name: id }));
+const addMinion = async (id: string, collections: string[] = []) =>
+  ok(await send('PUT', urlOf(id), { collections }, world.admin, NEW));
+const addPillar = async (collection: string, name: string, content: object, client = world.admin) =>
+  ok(await send('POST', '/pillars', { ...inCollection(collection), name, ...content }, client));
+const edit = (pillar: Row, outline: unknown, client = editor) =>
+  send('PUT', `/pillars/${pillar.pid}/outline`, { outline }, client);
+const undo = (pillar: Row, client = editor, headers?: Record<string, string>) =>
+  send('POST', `/pillars/${pillar.pid}/restore`, { tick: pillar.clock }, client, headers);
+const ruledOf = async (url: string) => ok(await send('GET', url)).rule_collections;
+const byId = (id: string) => ({ field: 'minion_id', op: 'eq', value: id });
+const protect = async (collection: string) =>
+  ok(await send('PUT', `/protections/${collection}`, { collection, approvers: ['lead'] }, world.admin, NEW));
+
+/** The data of a minion's events of one type, once there are that many. */
+function eventsOf(id: string, type: string, count: number): Promise<Row[]> {
+  return waitFor(`${type} of ${id}`, async () => {
+    const all = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
+    const found = all.filter((one) => one.type.includes(type) && one.data.id === id);
+    return found.length >= count ? found.map(({ data }) => data) : undefined;
+  });
+}
+
+/** Gives a function that plans or applies the files of a new repository, which owns one collection. */
+async function addRepository(id: string) {
+  const { clock: seen } = ok(await send('POST', '/repositories', { id, owns: [{ kind: 'collection', id }] }));
+  return (step: 'plan' | 'apply', records: readonly object[]) => {
+    const head = { kind: 'head', records: records.length, repository: id, seen, commit: '1'.repeat(40) };
+    return sendLines(`/estate-files/${step}`, [{ ...head, max_deletions: 10 }, ...records]);
+  };
+}
+
+describe('an editor cannot give a secret a new place', () => {
+  before(async () => {
+    await addCollection('banners');
+    await addPillar('banners', 'shared/main', { value: 'hunter2', is_secret: true });
+  });
+
+  test('by putting it into another item of its list, but may reorder and edit the items', async () => {
+    const motd = { path: '/etc/motd', contents: 'Welcome' };
+    const outline = [{ path: '/etc/db.pw', contents: { '!secret': 'hunter2' } }, motd];
+    const files = await addPillar('banners', 'files', { outline });
+    const [db = {}] = files.outline as Row[];
+    const leaked = [db, { ...motd, contents: db.contents }];
+    assertDenied(await edit(files, leaked), /to move a secret field/u);
+    const record = { kind: 'pillar', ...inCollection('banners'), name: 'files', outline: leaked };
+    assert.equal((await sendLines('/import', [record], editor)).code, 'forbidden');
+    ok(await edit(files, [motd, db]));
+    ok(await edit(files, [motd, { ...db, mode: '0600' }]));
+  });
+
+  test('by restoring a reference that was removed or deleted', async () => {
+    const banner = await addPillar('banners', 'banner', {
+      outline: { text: { '!secret-ref': 'shared/main' } },
+    });
+    ok(await edit(banner, { text: 'Welcome' }, world.admin));
+    assertDenied(await undo(banner), /shared\/main/u);
+    ok(await undo(banner, world.admin));
+    ok(await send('DELETE', `/pillars/${banner.pid}`));
+    assertDenied(await undo(banner, editor, NEW), /shared\/main/u);
+  });
+
+  test('by restoring a field to an earlier place, but may return it to its last one', async () => {
+    const first = await addPillar('banners', 'login', { outline: { text: { '!secret': 'hunter2' } } });
+    const second = ok(await edit(first, { password: (first.outline as Row).text }, world.admin));
+    assertDenied(await undo(first), /to move a secret field to text/u);
+    ok(await edit(first, { port: 22 }));
+    assertDenied(await undo(first), /to move a secret field to text/u);
+    ok(await undo(second));
+  });
+
+  test('through a chain of references, but may refer to a field next to that chain', async () => {
+    const outline = { pw: { '!secret-ref': 'shared/main' }, own: { '!secret': 'mine' } };
+    await addPillar('banners', 'app_db', { outline });
+    const narrow = await world.scoped(
+      ['editor', 'secret-reader'].map((role) => ({ role, name_prefixes: ['app_'] })),
+    );
+    const motd = await addPillar('banners', 'app_motd', { outline: { '!secret-ref': 'app_db:own' } }, narrow);
+    assertDenied(await edit(motd, { '!secret-text': `Welcome \${app_db:pw}` }, narrow), /shared\/main/u);
+    assertDenied(await edit(motd, { '!secret-ref': 'app_db' }, narrow), /shared\/main/u);
+  });
+
+  test('with the right to reveal its target in only some scopes', async () => {
+    const reader = { role: 'secret-reader', name_prefixes: ['shared/'] };
+    const pillar = await addPillar('banners', 'app_link', { value: 'none' });
+    const writer = { role: 'editor', collections: ['banners'] };
+    const link = { '!secret-ref': 'shared/main' };
+    for (const scope of [{ collections: ['banners'] }, { tgt_types: ['collection'] }])
+      assertDenied(
+        await edit(pillar, link, await world.scoped([writer, { ...reader, ...scope }])),
+        /every scope/u,
+      );
+    ok(await edit(pillar, link, await world.scoped([writer, reader])));
+    assertDenied(
+      await send('POST', `/pillars/${pillar.pid}/rename`, { name: 'motd' }, editor),
+      /every scope/u,
+    );
+  });
+
+  test('by restoring a pillar from before it was hidden', async () => {
+    const pillar = await addPillar('banners', 'shown', { value: 1 });
+    ok(await send('PUT', `/pillars/${pillar.pid}/outline`, { outline: 2, hidden: true }));
+    assertDenied(await undo(pillar), /to unhide/u);
+  });
+
+  test('by restoring a scope from before the secret was renamed', async () => {
+    const {
+      pid,
+      pillarenv,
+      clock: at,
+    } = await addPillar('banners', 'issue_text', { value: 'x', is_secret: true });
+    ok(await send('POST', `/pillars/${pid}/rename`, { name: 'db_root' }));
+    const { etag } = ok(await send('POST', '/scopes/restore', { pillarenv, at, dry_run: true }, editor, {}));
+    assertDenied(
+      await send('POST', '/scopes/restore', { pillarenv, at }, editor, { 'if-match': `${etag}` }),
+      /reveal/u,
+    );
+  });
+});
+
+describe('narrow roles', () => {
+  const recipes = (count: number) =>
+    Object.fromEntries(
+      Array.from({ length: count }, (_, i) => [
+        `k${i}`,
+        { '!generate': { type: 'password', per: 'minion' } },
+      ]),
+    );
+  const generatedOf = async (id: string) =>
+    ok(await send('POST', '/pillars/list', { master: 'east', minion_id: id, limit: 500 }, world.admin, {}))
+      .items as Row[];
+  let narrow: ApiClient;
+  before(async () => {
+    await addCollection('db');
+    await addMinion('db-1', ['db']);
+    narrow = await world.scoped([{ role: 'editor', collections: ['db'], name_prefixes: ['app_'] }]);
+  });
+
+  test('forcing a merge to fail needs the right to write all names of the scope', async () => {
+    const body = { ...inCollection('db'), name: 'app_x', outline: { '!ref': 'backup:nokey' } };
+    assertDenied(await send('POST', '/pillars?force=true', body, narrow), /all names of this scope/u);
+    ok(await send('POST', '/pillars?force=true', { ...body, name: 'app_y', outline: 1 }, narrow));
+    const wide = await world.scoped([{ role: 'editor', collections: ['db'] }]);
+    const { pid } = ok(await send('POST', '/pillars?force=true', body, wide));
+    ok(await send('DELETE', `/pillars/${pid}`));
+  });
+
+  test('moving a minion to another master needs the right on its collections', async () => {
+    await addMinion('db-2', ['db']);
+    const ofMinions = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
+    assertDenied(await send('POST', `${urlOf('db-2')}/move`, { master: 'west' }, ofMinions), /minion:write/u);
+    ok(await send('DELETE', urlOf('db-2')));
+  });
+
+  test('a minion gets at most 100 recipes, even by force', async () => {
+    await addCollection('many');
+    await addMinion('many-1', ['many']);
+    const create = (name: string, count: number) =>
+      send('POST', '/pillars?force=true', { ...inCollection('many'), name, outline: recipes(count) });
+    assertProblem(await create('a', 101), 422, 'unprocessable');
+    ok(await create('b', 2));
+    assert.match(String(plain(await create('c', 99)).detail), /east\/many-1 would have 101 recipes/u);
+  });
+
+  test('values whose recipe is gone stay, an admin can delete them, and they do not block a rename', async () => {
+    for (const count of [70, 140, 210]) {
+      const { pid } = await addPillar('db', 'app_keys', { outline: recipes(70) }, narrow);
+      await waitFor('the values', async () => (await generatedOf('db-1')).length === count, {
+        limitMs: 120_000,
+      });
+      ok(await send('DELETE', `/pillars/${pid}`, undefined, narrow));
+    }
+    const [first, second, ...orphans] = await generatedOf('db-1');
+    ok(await send('DELETE', `/pillars/${first?.pid}`));
+    ok(await send('POST', `/pillars/${second?.pid}/purge`));
+    assertProblem(await send('DELETE', `/pillars/${orphans[0]?.pid}`, undefined, editor), 403, 'forbidden');
+    await addPillar('db', 'app_keys', { outline: recipes(1) });
+    const live = await waitFor(
+      'the new value',
+      async () => (await generatedOf('db-1')).find(({ pid }) => !orphans.some((one) => one.pid === pid)),
+      { limitMs: 120_000 },
+    );
+    assertProblem(await send('DELETE', `/pillars/${live.pid}`), 409, 'conflict');
+    ok(await send('POST', `${urlOf('db-1')}/move`, { id: 'db-9' }));
+    assert.deepEqual(
+      (await generatedOf('db-9')).map(({ pid }) => pid),
+      [live.pid],
+    );
+  });
+});
+
+describe('memberships by rule', () => {
+  test('a rule commits together with its members, also with more than one batch holds', async () => {
+    await addCollection('fleet');
+    const ids = Array.from({ length: 201 }, (_, i) => `fleet-${i}`);
+    const minions = ids.map((id) => ({ kind: 'minion', master: 'west', id }));
+    assert.equal((await sendLines('/import', minions)).detail, undefined);
+    for (const pattern of ['fleet-1?', 'fleet-*']) {
+      const { clock } = ok(
+        await send('PUT', '/collections/fleet/rule', { field: 'minion_id', op: 'glob', pattern }),
+      );
+      const members = ok(await send('GET', '/minions?collection=fleet&limit=500')).items as Row[];
+      assert.equal(members.length, pattern === 'fleet-*' ? 201 : 10);
+      assert.equal(Math.max(...members.map((one) => Number(one.clock))), clock);
+    }
+    ok(await send('DELETE', '/collections/fleet/rule'));
+    assert.deepEqual(ok(await send('GET', '/minions?collection=fleet')).items, []);
+  });
+
+  test('a running process finishes the rule that another one stored before it died', async () => {
+    await addCollection('late');
+    await addMinion('late-1');
+    await using store = await openSqliteStore({ path: world.storePath });
+    const rule = JSON.stringify(byId('late-1'));
+    const mutations = [{ kind: 'collection.rule', id: 'late', expect: undefined, rule }] as const;
+    await store.write({ mutations, events: [], by: 'ann', atMs: Date.now() });
+    assert.deepEqual(await waitFor('the member', () => ruledOf(urlOf('late-1')), { limitMs: 30_000 }), [
+      'late',
+    ]);
+  });
+
+  test('the event of a changed minion names them, after a write and after an import', async () => {
+    for (const id of ['ruled', 'named']) await addCollection(id);
+    ok(await send('PUT', '/collections/ruled/rule', byId('both-1')));
+    await addMinion('both-1');
+    ok(await send('PUT', urlOf('both-1'), { collections: ['named'] }));
+    await sendLines('/import', [{ kind: 'minion', master: 'east', id: 'both-1', collections: [] }]);
+    const told = (await eventsOf('both-1', 'minion.updated', 2)).map(({ collections }) => collections);
+    assert.deepEqual(told, [['ruled', 'named'], ['ruled']]);
+  });
+
+  test('a moved minion keeps those that depend on its facts, in the same write', async () => {
+    await addCollection('edge');
+    ok(await send('PUT', '/collections/edge/rule', { field: 'roles', op: 'eq', value: 'edge' }));
+    await addMinion('edge-1');
+    ok(await send('POST', '/inventories', { master: 'east', minion_id: 'edge-1', roles: ['edge'] }));
+    ok(await send('POST', `${urlOf('edge-1')}/move`, { master: 'west' }));
+    assert.deepEqual((await eventsOf('edge-1', 'minion.moved', 1))[0]?.collections, ['edge']);
+    assert.equal((ok(await send('GET', '/masters/west/minions/edge-1/history')).items as Row[]).length, 1);
+  });
+});
+
+describe('records are checked at every door', () => {
+  test('a pillar that is renamed to a directive must fit its technique', async () => {
+    const create = async (name: string, value: object) =>
+      ok(await send('POST', '/pillars', { tgt_type: 'root', name, value }));
+    const parameters = { type: 'object', properties: { port: { type: 'integer' } } };
+    await create('technique/sshd/1', {
+      instances: 'one',
+      path: 'sshd/1',
+      files: { 'init.sls': '0'.repeat(64) },
+      parameters,
+    });
+    const { pid } = await create('tmp', { technique: 'sshd/1', parameters: { port: 'ssh' } });
+    assertProblem(
+      await send('POST', `/pillars/${pid}/rename`, { name: 'directive/x' }),
+      422,
+      'unprocessable',
+    );
+  });
+
+  test("invalid merge options cannot replace a template's default", async () => {
+    ok(await send('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} }));
+    const save = (value: object) =>
+      send(
+        'PUT',
+        '/tasks/template/deploy/defaults',
+        { pillars: [{ name: 'colonnade_merge', value }] },
+        world.admin,
+        {},
+      );
+    ok(await save({}));
+    assertProblem(await save({ nginx: 'sideways' }), 422, 'value_invalid');
+  });
+});
+
+describe('the table of doors matches what the API refuses', () => {
+  /** For each check, a pillar that is faulty for any minion with it, and how the refusal reads. */
+  const FAULTS: Record<Check, { outline: unknown; refusal: RegExp }> = {
+    references: { outline: { '!ref': 'nowhere' }, refusal: /would break references/u },
+    schemas: { outline: 'text', refusal: /must be integer/u },
+    certificates: {
+      outline: { '!generate': { type: 'certificate', per: 'minion', ca: 'ca' } },
+      refusal: /would get no pillar/u,
+    },
+  };
+  type Scene = { id: string; outline: unknown };
+  const join = async ({ id }: Scene) => plain(await send('PUT', urlOf(id), { collections: [id] }));
+  const write = async ({ id, outline }: Scene) =>
+    plain(await send('POST', '/pillars', { ...inCollection(id), name: id, outline }));
+  const setRule = async ({ id }: Scene, rule: object) =>
+    plain(await send('PUT', `/collections/${id}/rule`, rule));
+  const inTurn =
+    (...steps: ((scene: Scene) => Promise<Row>)[]) =>
+    async (scene: Scene) => {
+      let answer: Row = {};
+      for (const step of steps) {
+        assert.equal(answer.detail, undefined);
+        answer = await step(scene);
+      }
+      return answer;
+    };
+  /** Each ends with a change through its door that gives the faulty pillar to a minion. */
+  const WAYS: Partial<Record<Door, (scene: Scene) => Promise<Row>>> = {
+    pillar: inTurn(join, write),
+    git: inTurn(join, async ({ id, outline: form }) =>
+      (await addRepository(id))('apply', [
+        { kind: 'collection', id, name: id },
+        { kind: 'pillar', scope: { kind: 'collection', id }, name: id, form, hidden: false },
+      ]),
+    ),
+    // The minion joins only by the rule that the same file brings.
+    import: ({ id, outline }) =>
+      sendLines('/import', [
+        { kind: 'collection', id, name: id, rule: byId(id) },
+        { kind: 'pillar', ...inCollection(id), name: id, outline },
+      ]),
+    membership: inTurn(write, join),
+    rule: inTurn(write, (scene) => setRule(scene, byId(scene.id))),
+    inventory: inTurn(
+      write,
+      (scene) => setRule(scene, { field: 'roles', op: 'eq', value: scene.id }),
+      async ({ id }) =>
+        plain(await send('POST', '/inventories', { master: 'east', minion_id: id, roles: [id] })),
+    ),
+    minion: inTurn(
+      write,
+      (scene) => setRule(scene, byId(`${scene.id}-2`)),
+      async ({ id }) => plain(await send('POST', `${urlOf(id)}/move`, { id: `${id}-2` })),
+    ),
+  };
+
+  for (const [door, way] of Object.entries(WAYS)) {
+    for (const [check, { outline, refusal }] of Object.entries(FAULTS)) {
+      test(`${door}: ${check}`, async () => {
+        const id = `${door}-${check}`;
+        await addCollection(id);
+        await addMinion(id);
+        const url = `/schemas/${encodeURIComponent(`root:${id}`)}`;
+        if (check === 'schemas')
+          ok(await send('PUT', url, { schema: { type: 'integer' } }, world.admin, NEW));
+        const { detail = 'accepted' } = await way({ id, outline });
+        assert.match(
+          String(detail),
+          DOORS[door as Door][check as Check] === 'refuse' ? refusal : /^accepted$/u,
+        );
+      });
+    }
+  }
+});
+
+describe('under a protection', () => {
+  test('a plan says that a protected collection cannot be deleted', async () => {
+    await addCollection('kept');
+    const run = await addRepository('kept');
+    await protect('kept');
+    assert.match(JSON.stringify((await run('plan', [])).problems), /while the protection kept covers it/u);
+    assert.equal((await run('apply', [])).code, 'unprocessable');
+  });
+
+  test('the hooks are asked about a deletion only once it may proceed', async () => {
+    await addCollection('prod');
+    await addMinion('prod-1', ['prod']);
+    await protect('prod');
+    // No hook-runner runs, so a request that asks the hooks fails with 503.
+    const asking = createApiClient(
+      (await world.startApi({ DELETION_HOOKS: 'required' })).url,
+      world.adminToken,
+    );
+    assertProblem(await send('DELETE', urlOf('prod-1'), undefined, asking), 409, 'conflict');
+    assertProblem(await send('POST', `${urlOf('prod-1')}/move`, { id: 'prod-2' }, asking), 409, 'conflict');
+    assert.equal((await send('DELETE', `${urlOf('prod-1')}?propose=true`, undefined, asking)).status, 202);
+    assert.equal((await send('DELETE', `${urlOf('prod-1')}?emergency=true`, undefined, asking)).status, 503);
+  });
+});
