@@ -182,6 +182,20 @@ groups:
         annotations:
           summary: "{{ $labels.about }} does not answer pillar-api."
           runbook: docs/operate/monitoring.md#what-health-checks
+      - alert: HostLacksServices
+        expr: max by (about) (colonnade_health_problem{check="host"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "Services on the host {{ $labels.about }} do not answer."
+          runbook: docs/operate/monitoring.md#what-health-checks
+      - alert: SeveralLeaders
+        expr: max by (about) (colonnade_health_problem{check="leaders"})
+        for: 2m
+        labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
+        annotations:
+          summary: "More than one {{ $labels.about }} leads."
+          runbook: docs/operate/monitoring.md#what-health-checks
       - alert: MasterIsSilent
         expr: max by (about) (colonnade_health_problem{check="silent_master"})
         for: 2m
@@ -222,7 +236,7 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The stream {{ $labels.about }} is nearly full."
+          summary: "The stream {{ $labels.about }} is filling up."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: CopiesAreLost
         expr: max by (about) (colonnade_health_problem{check="copies"})

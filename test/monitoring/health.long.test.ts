@@ -40,13 +40,18 @@ const ca = makeCa(own, 'Own CA');
 const ingest = ca.issue('ingest');
 const sinkEnv = { INGEST_TLS_CERT_FILE: ingest.certFile };
 const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000', MASTER_SILENCE_S: '8' };
+const ownEnv: Record<string, object> = { 'audit-sink': sinkEnv, 'pillar-api': apiEnv };
+const hostOf = (service: string) => (['hook-runner', 'audit-sink'].includes(service) ? 'first' : 'second');
 const stack = owned.use(
   await startStack({
     dir,
     report: () => {},
     exchangePort: 0,
     maxSharedFilesBytes: MIB,
-    env: async ({ name }) => ({ 'audit-sink': sinkEnv, 'pillar-api': apiEnv })[name as string] ?? {},
+    env: async ({ name }) => ({
+      HOST_NAME: hostOf(name),
+      ...ownEnv[name],
+    }),
   }),
 );
 const { admin, register } = outsideOf(stack);
@@ -200,6 +205,30 @@ test('a reference into a whole secret that only a merge finds broken, until it i
   assert.doesNotMatch(await lines(), /hunter2|References are broken/u);
   await admin(`PUT /pillars/${pid}/outline`, { outline: { login: { '!secret-ref': 'db:password' } } }, ANY);
   await untilGone(/Merges fail/u);
+});
+
+test('a lost host with what has stopped, and a second hook-runner that leads', async () => {
+  const services = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'];
+  await provisioner.writeDeployNotes({
+    placement: services.map((service) => ({ service, host: hostOf(service) })),
+  });
+  await provisioner.provisionStreams({});
+  const lost = [stack.hooks, stack.sink];
+  await Promise.all(lost.map((service) => service.kill('SIGKILL')));
+  await untilNamed(
+    'host',
+    /The host first does not answer\. It ran audit-sink, hook-runner\..*audit searches fail.*refreshes.*deletions.*serve: generation.*no minion is told/u,
+  );
+  await Promise.all(lost.map((service) => service.restart()));
+  await untilGone(/does not answer|missing/u);
+
+  const nkeySeed = seedOf('hook-runner');
+  await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
+  await using _leader = await other.serve(
+    { name: 'hook-runner', version: '0.3.0', description: 'leads too' },
+    [],
+  );
+  await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);
 });
 
 test('a service reads the certificate that its NATS server shows', async () => {

@@ -2,7 +2,7 @@ export { type Bus, connectBus } from './bus.ts';
 export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';
-export type { LastBackup } from './deploy-notes.ts';
+export type { LastBackup, Placement } from './deploy-notes.ts';
 export type { BucketEntry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';
 export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';

@@ -51,6 +51,8 @@ export type StreamFill = {
   maxBytes: number;
   firstSeq: number;
   lastSeq: number;
+  /** When it stored the oldest message that it still holds, milliseconds since 1970. */
+  firstAtMs: number;
   /** When it stored its last message, milliseconds since 1970. */
   lastAtMs: number;
   /** How many servers should have it, and the names of those that are unreachable. */
@@ -207,6 +209,7 @@ async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Pr
         maxBytes: info.config.max_bytes,
         firstSeq,
         lastSeq,
+        firstAtMs: Math.max(0, Date.parse(info.state.first_ts)),
         lastAtMs: Math.max(0, Date.parse(info.state.last_ts)),
       },
     ];

@@ -15,7 +15,7 @@ import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 export function answerVitals(
   connection: NatsConnection,
   service: string,
-  read: () => Promise<OwnVitals & Partial<Pick<Vitals, 'unanswered'>>>,
+  read: () => Promise<OwnVitals & Partial<Pick<Vitals, 'unanswered' | 'host'>>>,
   logger: BusLogger,
 ): Subscription {
   const nothing = { disks: [], certificates: [], master_tokens: [], unanswered: [] };

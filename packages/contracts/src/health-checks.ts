@@ -14,6 +14,8 @@ type HealthCheck = {
  */
 export const HEALTH_CHECKS = {
   service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ does not answer pillar-api.' },
+  host: { kind: 'service', alert: 'HostLacksServices', summary: 'Services on the host @ do not answer.' },
+  leaders: { kind: 'service', alert: 'SeveralLeaders', summary: 'More than one @ leads.' },
   silent_master: {
     kind: 'service',
     alert: 'MasterIsSilent',
@@ -23,7 +25,7 @@ export const HEALTH_CHECKS = {
   backup: { kind: 'service', alert: 'BackupIsOld', summary: 'The last backup of the @ is over a week old.' },
   provisioned: { kind: 'stream', alert: 'StreamIsMissing', summary: 'NATS lacks @.' },
   storing: { kind: 'stream', alert: 'NatsStoresNothing', summary: 'NATS stores nothing in @.' },
-  stream: { kind: 'stream', alert: 'StreamFills', summary: 'The stream @ is nearly full.' },
+  stream: { kind: 'stream', alert: 'StreamFills', summary: 'The stream @ is filling up.' },
   copies: { kind: 'stream', alert: 'CopiesAreLost', summary: 'Streams lack their copy on @.' },
   reader: { kind: 'stream', alert: 'ReaderIsBehind', summary: 'The reader @ has stopped, or is far behind.' },
   outbox: { kind: 'stream', alert: 'EventsWait', summary: 'Events wait in the @.' },

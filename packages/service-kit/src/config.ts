@@ -94,6 +94,9 @@ export function busSettings(user: string) {
     natsCaFile: optionalSetting('NATS_CA_FILE', filePath, {
       help: 'CA of the NATS servers. Set it to use TLS',
     }),
+    hostName: optionalSetting('HOST_NAME', plainText, {
+      help: "The name under which `colonnade health` lists this host. `colonnade deploy` sets it. Unset: the system's host name",
+    }),
   };
 }
 

@@ -36,6 +36,7 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...(site.ports[service] !== DEFAULT_PORTS[service] && {
       [service === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT']: String(site.ports[service]),
     }),
+    ...(site.description.kubernetes === undefined && { HOST_NAME: host }),
     ...ownSettings(site, service, isFirst),
     ...signInSettings(site, service),
   };

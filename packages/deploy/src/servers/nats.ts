@@ -4,8 +4,8 @@ import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP } from '../backup/manifest.ts';
 import { natsUrl } from '../config/nats.ts';
-import { addressesOf, hostsOf, type Installation } from '../installation.ts';
-import { LEAST_CLUSTER_NATS, type NatsPart } from '../parts.ts';
+import { addressesOf, hostsOf, type Installation, instancesOf } from '../installation.ts';
+import { LEAST_CLUSTER_NATS, type NatsPart, SERVICES } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
 
 /** A logger for the bus of a command, which reports faults itself. */
@@ -140,6 +140,10 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
   await bus.writeDeployNotes({
     backupAt: site.secrets.find(LAST_BACKUP) || undefined,
     certificates: listUnseenCertificates(site),
+    // Kubernetes chooses the nodes of its pods, and replaces those that it loses.
+    placement: site.description.kubernetes
+      ? []
+      : instancesOf(site, SERVICES).map(({ part, host }) => ({ service: part, host })),
   });
   if (plan.changes.length > 0)
     site.say(`NATS: ${quantity(plan.changes.length, 'change')} to streams and readers`);

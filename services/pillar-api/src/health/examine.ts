@@ -22,6 +22,7 @@ import { judgeGenerated } from './judge-generated.ts';
 import { judgeMerges } from './judge-merges.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
+import { judgeServices } from './judge-services.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
 import { watchSilentMasters } from './silent-masters.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
@@ -102,9 +103,8 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
     .filter(({ stream }) => stream === SERVICE_EVENTS_STREAM)
     .map(({ name, handledSeq }) => ({ reader: name, handledUntil: () => handledSeq }));
   const ofServices = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
-  const start = 'Start it, or look in its log for why it cannot reach NATS.';
   return [
-    ...silent.map((service) => unanswering(service, `${service} does not answer`, start)),
+    ...judgeServices(silent, vitals, notes.placement),
     ...judgeSaltBox(vitals),
     ...judgeMerges(vitals),
     ...judgeProvisioned(streams, consumers),

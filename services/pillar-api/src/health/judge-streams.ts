@@ -21,6 +21,9 @@ import { describeFill, FILLING, type Finding } from './finding.ts';
 
 /** The next message may not fit any more. */
 const FULL = 0.95;
+/** AUDIT is nearly empty while its readers work, and replacing a lost host can take days. */
+const AUDIT_FILLING = 0.1;
+const HOUR_MS = 3_600_000;
 /** One service may hold 80 % of the stream of services' events. The bytes of both sides are estimates. */
 const SHARE_OF_ONE = 0.79;
 const PROVISION = '"colonnade deploy apply" or "node lib/provision.cjs streams"';
@@ -28,7 +31,8 @@ const RAISE_EVENTS = adviseMoreSpace('events');
 
 /** What a full stream stops, and what to do. The streams that are not here drop their oldest messages. */
 const WHEN_FULL: Readonly<Record<string, string>> = {
-  [AUDIT_STREAM]: 'When it is full, changes and merges are refused. Look in the log of audit-sink.',
+  [AUDIT_STREAM]:
+    'When it is full, changes and merges are refused. It keeps each record until every audit-sink has it, so check that all of them run, and look in their logs.',
   [AUDIT_DEAD_STREAM]: `When it is full, a record that a backend refuses holds up the rest. "colonnade audit dead" says why they were refused. ${adviseMoreSpace('audit')}`,
   [EVENTS_STREAM]: `When it is full, hooks, generations and subscribers get no new events. ${RAISE_EVENTS}`,
   [SERVICE_EVENTS_STREAM]: `A service that holds 80 % cannot publish. Let that reader catch up. If a subscriber is gone, run "colonnade subscription delete SERVICE". ${RAISE_EVENTS}`,
@@ -45,21 +49,39 @@ const WHEN_FULL: Readonly<Record<string, string>> = {
 /** What the slowest reader of services' events has not handled. Only that takes space which cannot be freed. */
 export type Unhandled = { reader: string; bytes: number };
 
+type Fill = Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
+
 /** How full each stream is that refuses messages when it is full. */
-export function judgeFill(
-  streams: readonly Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'>[],
-  unhandled: Unhandled,
-): Finding[] {
-  return streams.flatMap(({ name, bytes, maxBytes }): Finding[] => {
-    const detail = WHEN_FULL[name];
-    if (detail === undefined || maxBytes <= 0) return [];
+export function judgeFill(streams: readonly Fill[], unhandled: Unhandled): Finding[] {
+  return streams.flatMap((stream): Finding[] => {
+    const { name, bytes, maxBytes } = stream;
+    const advice = WHEN_FULL[name];
+    if (advice === undefined || maxBytes <= 0) return [];
+    const isAudit = name === AUDIT_STREAM;
     const isOfServices = name === SERVICE_EVENTS_STREAM;
     const used = (isOfServices ? unhandled.bytes : bytes) / maxBytes;
     const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events that wait for ${unhandled.reader}` : ''}`;
     const isFull = isOfServices ? used + LIMITS.serviceEventBytes / maxBytes >= SHARE_OF_ONE : used >= FULL;
+    const detail = isAudit && !isFull ? `${describeTimeLeft(stream)}${advice}` : advice;
     const problem = { urgency: isFull ? 'now' : 'soon', title, detail } as const;
-    return [{ check: 'stream', about: name, used, problem: used >= FILLING ? problem : undefined }];
+    return [
+      {
+        check: 'stream',
+        about: name,
+        used,
+        problem: used >= (isAudit ? AUDIT_FILLING : FILLING) ? problem : undefined,
+      },
+    ];
   });
+}
+
+/** Assumes that messages keep arriving as fast as since the oldest one, and that none is removed. */
+function describeTimeLeft({ bytes, maxBytes, firstAtMs }: Fill): string {
+  if (firstAtMs === undefined || bytes === 0) return '';
+  const hours = Math.floor(((Date.now() - firstAtMs) * (maxBytes / bytes - 1)) / HOUR_MS);
+  if (hours < 1) return 'At this rate, it will be full within an hour. ';
+  const left = hours < 48 ? quantity(hours, 'hour') : quantity(Math.floor(hours / 24), 'day');
+  return `At this rate, it will be full in about ${left}. `;
 }
 
 /** The streams and readers that every installation needs, and NATS lacks. */

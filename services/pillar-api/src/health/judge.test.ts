@@ -23,6 +23,16 @@ test('a reader is a problem when it is far behind or away, and not while it work
   assert.deepEqual(judge({}), []);
 });
 
+test('AUDIT is a problem from a tenth of its space, with the time that is left', () => {
+  const judge = (name: string, percent: number, hours: number) => {
+    const stream = { name, bytes: percent, maxBytes: 100, firstAtMs: Date.now() - hours * 3_600_000 };
+    return judgeFill([stream], { reader: '', bytes: 0 })[0]?.problem?.detail ?? '';
+  };
+  assert.deepEqual([judge('AUDIT', 9, 1), judge('EVENTS', 50, 1)], ['', '']);
+  assert.match(judge('AUDIT', 20, 2.1), /full in about 8 hours/u);
+  assert.match(judge('AUDIT', 10, 25), /full in about 9 days/u);
+});
+
 test('a large disk with room and a small one that is nearly empty are no problem', () => {
   const judge = (freeGib: number, totalGib: number) => {
     const disks = [{ folder: '/state', free_bytes: freeGib * GIB, total_bytes: totalGib * GIB }];

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { judgeServices } from './judge-services.ts';
+
+const on = (host: string, ...services: string[]) => services.map((service) => ({ service, host }));
+const A = on('a', 'audit-sink', 'pillar-api', 'hook-runner');
+const B = on('b', 'audit-sink', 'pillar-api');
+const C = on('c', 'pillar-merger', 'pillar-merger');
+const PLACEMENT = [...A, ...B, ...C];
+
+function judge(running: Parameters<typeof judgeServices>[1], silent: string[] = []): string {
+  return judgeServices(silent, running, PLACEMENT)
+    .map(({ problem }) => `${problem?.urgency}: ${problem?.title}. ${problem?.detail}`)
+    .join('\n');
+}
+
+const runnerOn = (host: string, role: 'leader' | 'standby') => ({
+  service: 'hook-runner',
+  host,
+  hook_runner: { role, can_lead: true, hooks_digest: '' },
+});
+
+test('a lost host is urgent only if something has stopped with it', () => {
+  assert.equal(judge(PLACEMENT), '');
+  assert.match(judge([...A, ...C]), /^soon: The host b does not answer\..*The copy of the audit log is not/u);
+  assert.match(
+    judge([...B, ...C], ['hook-runner']),
+    /^now: The host a does not answer\..*refreshes.*The first audit log and its anchors/u,
+  );
+});
+
+test('one of two mergers on a host is noticed', () => {
+  assert.match(judge(PLACEMENT.slice(0, -1)), /^soon: A process is missing on c: pillar-merger\./u);
+});
+
+test('processes that report other host names are not taken for missing', () => {
+  assert.equal(judge([...A, ...C, ...on('b.internal', 'audit-sink', 'pillar-api')]), '');
+  assert.doesNotMatch(judge(on('laptop', 'pillar-api'), ['pillar-merger']), /host/u);
+});
+
+test('a standby is not a second leader, and is named while nobody leads', () => {
+  assert.equal(judge([...PLACEMENT, runnerOn('b', 'standby')]), '');
+  assert.match(
+    judge([...PLACEMENT, runnerOn('b', 'leader')]),
+    /^now: 2 hook-runners lead at once, on a and b/u,
+  );
+  assert.match(
+    judge([...B, ...C, runnerOn('b', 'standby')], ['hook-runner']),
+    /The standby on b should take over/u,
+  );
+});

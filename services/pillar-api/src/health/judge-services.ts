@@ -1,0 +1,104 @@
+import type { Placement } from '@colonnade/bus';
+import { plural, type Vitals } from '@colonnade/contracts';
+import { type Finding, unanswering } from './finding.ts';
+
+type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
+
+const START = 'Start it, or look in its log for why it cannot reach NATS.';
+const WITHOUT_HOOK_RUNNER =
+  'Hooks, generations and refreshes of minions have stopped, and so have deletions of minions. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but no minion is told.';
+const WITHOUT_LOG = 'AUDIT keeps the records for it, and refuses changes and merges once it is full.';
+
+/** What the loss of every process of a service stops, where its name doesn't make that obvious. */
+const STOPS: Readonly<Record<string, string>> = {
+  'hook-runner': WITHOUT_HOOK_RUNNER,
+  'audit-sink': `No audit log is being written, and audit searches fail. ${WITHOUT_LOG}`,
+};
+
+/**
+ * The services and hosts that do not answer, and what has stopped because of them.
+ * @param silent the services of which no process answers
+ * @param placement the processes that `colonnade deploy` has installed, if it did
+ */
+export function judgeServices(
+  silent: readonly string[],
+  running: readonly Process[],
+  placement: Placement,
+): Finding[] {
+  const hosts = Map.groupBy(findMissing(running, placement), ({ host }) => host);
+  return [
+    ...Array.from(hosts, ([host, missing]) =>
+      judgeHost(host, missing, { silent, running, placement }),
+    ).flat(),
+    ...silent.map((service) => {
+      const detail = [STOPS[service], service === 'hook-runner' && describeStandbys(running), START];
+      return unanswering(service, `${service} does not answer`, detail.filter(Boolean).join(' '));
+    }),
+    ...judgeLeaders(running),
+  ];
+}
+
+function findMissing(running: readonly Process[], placement: Placement): Placement {
+  const hosts = new Set(placement.map(({ host }) => host));
+  // The placement came with a backup of another installation.
+  if (!running.some(({ host }) => hosts.has(host))) return [];
+  // A process of an earlier release reports the system's host name, so it could be any of its service.
+  const unsure = new Set(running.filter(({ host }) => !hosts.has(host)).map(({ service }) => service));
+  const unmatched = [...running];
+  return placement.filter(({ service, host }) => {
+    const index = unmatched.findIndex((one) => one.service === service && one.host === host);
+    if (index >= 0) unmatched.splice(index, 1);
+    return index < 0 && !unsure.has(service);
+  });
+}
+
+function judgeHost(
+  host: string,
+  missing: Placement,
+  seen: { silent: readonly string[]; running: readonly Process[]; placement: Placement },
+): Finding[] {
+  const { silent, running, placement } = seen;
+  const services = [...new Set(missing.map(({ service }) => service))];
+  const isGone =
+    missing.length === placement.filter((one) => one.host === host).length &&
+    !running.some((one) => one.host === host);
+  const stopped = services.filter((service) => silent.includes(service));
+  // A service without any process has a finding of its own.
+  if (!isGone && stopped.length === services.length) return [];
+  const effects = stopped.map((service) => STOPS[service] ?? `No other ${service} is running.`);
+  if (services.includes('audit-sink') && !stopped.includes('audit-sink')) {
+    const isFirst = placement.find(({ service }) => service === 'audit-sink')?.host === host;
+    const log = isFirst ? 'The first audit log and its anchors are' : 'The copy of the audit log is';
+    effects.push(`${log} not being written, and searches use the other log. ${WITHOUT_LOG}`);
+  }
+  if (effects.length === 0) effects.push('Nothing has stopped, because other processes do the same work.');
+  const names = services.join(', ');
+  const told = isGone
+    ? {
+        title: `The host ${host} does not answer`,
+        detail: `It ran ${names}. ${effects.join(' ')} Bring it back, or set up an empty host with the same name and run "colonnade deploy apply".`,
+      }
+    : {
+        title: `${plural(missing.length, 'A process is', `${missing.length} processes are`)} missing on ${host}: ${names}`,
+        detail: `${effects.join(' ')} Run "colonnade doctor" to see why.`,
+      };
+  return [{ check: 'host', about: host, problem: { urgency: stopped.length > 0 ? 'now' : 'soon', ...told } }];
+}
+
+function describeStandbys(running: readonly Process[]): string | undefined {
+  const standby = running.find(({ hook_runner: own }) => own?.role === 'standby' && own.can_lead);
+  return standby && `The standby on ${standby.host} should take over within about 30 seconds.`;
+}
+
+/** A hook-runner of an earlier release reports no role, and answers only while it leads. */
+function judgeLeaders(running: readonly Process[]): Finding[] {
+  const leaders = running.filter(
+    (one) => one.service === 'hook-runner' && one.hook_runner?.role !== 'standby',
+  );
+  if (leaders.length < 2) return [];
+  const hosts = [...new Set(leaders.map(({ host }) => host))].sort().join(' and ');
+  const title = `${leaders.length} hook-runners lead at once, on ${hosts}`;
+  const detail =
+    'Each sees only some of the changes, so minions can miss refreshes or get outdated pillars. Stop all but one. To add a standby, use "instances" in colonnade.yaml.';
+  return [{ check: 'leaders', about: 'hook-runner', problem: { urgency: 'now', title, detail } }];
+}
