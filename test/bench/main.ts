@@ -29,6 +29,7 @@ import { policies } from './figures/policies.ts';
 import { realShape } from './figures/real-shape.ts';
 import { rewrap } from './figures/rewrap.ts';
 import { saltExport } from './figures/salt-export.ts';
+import { scale } from './figures/scale.ts';
 import { size } from './figures/size.ts';
 import { start } from './figures/start.ts';
 import { storm } from './figures/storm.ts';
@@ -45,6 +46,7 @@ const figures: readonly Figure[] = [
     policies,
     outlines,
     storm,
+    scale,
     realShape,
     peers,
     saltExport,

@@ -1,0 +1,49 @@
+import { existsSync, readFileSync } from 'node:fs';
+import { mkdir, readFile, rmdir, writeFile } from 'node:fs/promises';
+import path from 'node:path';
+
+const ROOT = '/sys/fs/cgroup';
+const PERIOD_US = 10_000;
+const IS_V2 = existsSync(path.join(ROOT, 'cgroup.controllers'));
+const HIERARCHY = IS_V2 ? ROOT : path.join(ROOT, 'cpu');
+
+/** A cgroup for one process. Disposing of it moves the process back and removes the cgroup. */
+export type CpuQuota = AsyncDisposable & {
+  /** @param cores such as 0.1, which is 1 ms in every 10 ms */
+  limitTo(cores: number): Promise<void>;
+  /** The periods in which the process ran so far, and those in which it used up its quota. */
+  readPeriods(): { all: number; throttled: number };
+};
+
+/** @throws Error without root, or without the cgroup controller `cpu` */
+export async function createCpuQuota(pid: number): Promise<CpuQuota> {
+  await using created = new AsyncDisposableStack();
+  const membership = await readFile(`/proc/${pid}/cgroup`, 'utf8');
+  const [, own = '/'] = (IS_V2 ? /^0::(.*)$/mu : /^\d+:(?:\w+,)*cpu(?:,\w+)*:(.*)$/mu).exec(membership) ?? [];
+  const home = path.join(HIERARCHY, own);
+  // In version 2, a cgroup that holds processes cannot give a controller to its children.
+  const dir = path.join(IS_V2 ? ROOT : home, `colonnade-bench-${pid}`);
+  const moveTo = (cgroup: string) => writeFile(path.join(cgroup, 'cgroup.procs'), String(pid));
+  await mkdir(dir).catch((cause: unknown) => {
+    throw new Error(`cannot create the cgroup ${dir}; run this figure as root`, { cause });
+  });
+  created.defer(() => rmdir(dir));
+  await moveTo(dir);
+  // A process that has ended has left the cgroup already.
+  created.defer(() => moveTo(home).catch(() => {}));
+  const owned = created.move();
+  return {
+    async limitTo(cores) {
+      const quotaUs = Math.round(cores * PERIOD_US);
+      if (IS_V2) return writeFile(path.join(dir, 'cpu.max'), `${quotaUs} ${PERIOD_US}`);
+      await writeFile(path.join(dir, 'cpu.cfs_period_us'), String(PERIOD_US));
+      await writeFile(path.join(dir, 'cpu.cfs_quota_us'), String(quotaUs));
+    },
+    readPeriods() {
+      const stat = readFileSync(path.join(dir, 'cpu.stat'), 'utf8');
+      const count = (name: string) => Number(new RegExp(`^${name} (\\d+)$`, 'mu').exec(stat)?.[1]);
+      return { all: count('nr_periods'), throttled: count('nr_throttled') };
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}
