@@ -36,6 +36,7 @@ const RULES: readonly Rule[] = [
       details: { kind, obstacle, summary },
     }),
   ],
+  [/^[\w.]+: is missing/u, () => ({ reason: 'missing_field' })],
   [/propose again$/u, () => ({ reason: 'outdated' })],
   [/needs an API token/u, () => ({ reason: 'needs_api_token' })],
   [/is not a secret/u, () => ({ reason: 'not_secret' })],

@@ -10,6 +10,8 @@ const summary = z.string();
 export const ERROR_REASONS = {
   /** A record that the request names does not exist. `kind` is its type, such as `collection`. */
   missing: { kind: z.string() },
+  /** The request lacks the required field that `field` names. */
+  missing_field: {},
   /** The record cannot be deleted yet. `obstacle` says why, such as `pillars`, `members` or `children`. */
   in_use: { kind: z.string(), obstacle: z.string(), summary },
   /** The listed protections hold the change. Propose it instead. */

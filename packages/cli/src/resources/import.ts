@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { Answer, Query } from '@colonnade/api-client';
+import { inferReason } from '@colonnade/api-client/legacy-reasons';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
 import { orderedText, type Value } from '@colonnade/value';
 import { defineCommand } from '../command.ts';
@@ -191,8 +192,8 @@ export async function showReport(
   if (!report.acceptable) out.note('nothing was imported, because a record is refused');
 }
 
-function lacksKind({ field, detail }: Report['problems'][number]): boolean {
-  return field === 'kind' && /is missing/u.test(detail);
+function lacksKind({ field, reason, detail }: Report['problems'][number]): boolean {
+  return field === 'kind' && (reason ?? inferReason(detail)?.reason) === 'missing_field';
 }
 
 function valueText(value: Value | undefined): string {

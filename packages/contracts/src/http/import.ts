@@ -190,7 +190,13 @@ export const zImportReport = z.strictObject({
   diff_more: z.boolean(),
   /** The first hundred records that a dry run refuses. */
   problems: z.array(
-    z.strictObject({ line: int(), code: z.string(), field: z.string().optional(), detail: z.string() }),
+    z.strictObject({
+      line: int(),
+      code: z.string(),
+      reason: z.string().optional(),
+      field: z.string().optional(),
+      detail: z.string(),
+    }),
   ),
   /** What may not be stored as it was meant: at most a hundred warnings, those of secrets first. */
   warnings: z.array(z.strictObject({ line: int(), detail: z.string() })),

@@ -200,7 +200,7 @@ function decodeRecord<R>(tree: Value, line: number, format: BulkFormat, schema: 
     const { message, field } = thrown;
     return {
       line,
-      fault: new ColonnadeError('unprocessable', message, field === undefined ? {} : { field }),
+      fault: new ColonnadeError('unprocessable', message, { field, cause: thrown }),
     };
   }
 }

@@ -47,7 +47,7 @@ export function decodeInput<S extends z.ZodType>(schema: S, tree: unknown): z.ou
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'bad_request') throw thrown;
     const { message, field } = thrown;
-    throw new ColonnadeError('unprocessable', message, field === undefined ? {} : { field });
+    throw new ColonnadeError('unprocessable', message, { field, cause: thrown });
   }
 }
 
