@@ -1,11 +1,52 @@
 import assert from 'node:assert/strict';
 import { DatabaseSync } from 'node:sqlite';
 import { after, before, describe, test } from 'node:test';
-import { type ApiClient, createApiClient } from '@colonnade/embedded';
+import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
 import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
 
 const ROUNDS = generatedCases(1000);
+
+const skip = await skipWithoutMongo();
+const ANY = { 'if-match': '*' };
+const NEW = { 'if-none-match': '*' };
+
+function ok(answer: ApiAnswer) {
+  assert.ok(answer.status < 300, JSON.stringify(plain(answer)));
+  return plain(answer);
+}
+
+async function assertOneWins(reason: string, ...rivals: Promise<ApiAnswer>[]): Promise<void> {
+  const ends = (await Promise.all(rivals)).map((one) => (one.status < 300 ? 'written' : plain(one).reason));
+  assert.deepEqual(ends.toSorted(), [reason, 'written']);
+}
+
+/** src/change/races.test.ts has the variations, in both orders. */
+async function raceForTargets(world: ApiWorld, otherUrl: string): Promise<void> {
+  const clients = [world.admin, createApiClient(otherUrl, world.adminToken)] as const;
+  const create = (client: ApiClient, pillar: object) =>
+    sendPlain(client, 'POST', '/pillars', { tgt_type: 'root', ...pillar });
+  ok(await sendPlain(world.admin, 'PUT', '/review', { enabled: true }));
+  for (let round = 0; round < 6; round++) {
+    const [one, other] = round % 2 === 0 ? clients : [clients[1], clients[0]];
+    const [db, port] = [`db${round}`, `port${round}`];
+    const target = ok(await create(one, { name: db, value: { host: 'db-1' } }));
+    await assertOneWins(
+      'breaks_references',
+      create(one, { name: `app${round}`, outline: { host: { '!ref': `${db}:host` } } }),
+      other.send('DELETE', `/pillars/${target.pid}`, undefined, ANY),
+    );
+    const value = ok(await create(one, { name: port, value: 80 }));
+    await assertOneWins(
+      'breaks_schema',
+      sendPlain(one, 'PUT', `/schemas/root:${port}`, { schema: { type: 'integer' } }, NEW),
+      sendPlain(other, 'PUT', `/pillars/${value.pid}`, { value: 'http' }, ANY),
+    );
+  }
+}
+
+const ONE_WINS = 'of a new reference or schema and a write that would break it, exactly one wins';
 
 describe('two at once', () => {
   let world: ApiWorld;
@@ -173,4 +214,14 @@ describe('two at once', () => {
     assert.ok(rows.length > 0);
     assert.ok(!JSON.stringify(rows).includes(canary));
   });
+
+  test(`${ONE_WINS} on SQLite`, () => raceForTargets(world, elsewhere));
+});
+
+test(`${ONE_WINS} on MongoDB`, { skip }, async () => {
+  await using mongo = await mongoForTests();
+  await using world = await startWorld({
+    env: { STORE_PATH: '', ...storeEnv(mongo, mongo.freshDatabase()) },
+  });
+  await raceForTargets(world, (await world.startApi()).url);
 });

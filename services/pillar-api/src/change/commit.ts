@@ -22,7 +22,7 @@ export async function commit(
   const { actor, bulk, idempotency } = change;
   const { mutations, ruled } = outcome;
   const events = [...eventsOf(change, outcome), ...ruled.events, ...(also.events ?? [])];
-  const head = { by: actor.name, events, clearance };
+  const head = { by: actor.name, events, clearance, basis: clearance.isTrial ? undefined : outcome.basis };
   if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
     // A trial must not be answered like an earlier request.
     const kept = idempotency === undefined || clearance.isTrial ? {} : { idempotency };

@@ -9,6 +9,7 @@ import type { Kms } from '../kms/kms.ts';
 import { compareMinions, type EffectParts } from './checks/effects.ts';
 import { findRecipeFaults } from './checks/recipes.ts';
 import { checkPillar, type RecordParts, requireMemberships } from './checks/records.ts';
+import { basisOf } from './claims.ts';
 import { DOORS, verdictsOf } from './doors.ts';
 import { deriveEvents } from './events.ts';
 import { completeMemberships } from './memberships.ts';
@@ -54,14 +55,16 @@ export async function evaluateMinions(
   const isDenied = principal !== undefined && !(await mayBreakMerges(principal, outcome.pillars));
   const verdicts = isDenied ? ({ ...waived, references: 'refuse', certificates: 'refuse' } as const) : waived;
 
-  const { effects, faults } = await compareMinions(parts, { ...change, mutations }, verdicts);
+  const { effects, faults, ...compared } = await compareMinions(parts, { ...change, mutations }, verdicts);
+  const pillars = change.bulk === undefined ? outcome.pillars : undefined;
+  const basis = basisOf({ ...compared, mutations, pillars, verdicts });
   const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
   // The limit on recipes cannot be forced.
   const limit = DOORS[door].certificates;
   if (limit === 'refuse' || certificates !== 'skip')
     faults.push(...(await findRecipeFaults(parts, mutations, { limit, certificates })));
   const skipped = CHECKS.filter((check) => verdicts[check] !== 'refuse');
-  return { ...outcome, effects, faults: isDenied ? faults.map(asDenied) : faults, skipped };
+  return { ...outcome, effects, faults: isDenied ? faults.map(asDenied) : faults, skipped, basis };
 }
 
 export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {

@@ -1,21 +1,22 @@
 // The one way into the estate: complete, compare, check, gate, ask the hooks, commit, tell.
-import { ColonnadeError } from '@colonnade/contracts';
+import { ColonnadeError, detailsOf } from '@colonnade/contracts';
 import { type Clearance, type EstateStore, HeldError, type Mutation } from '@colonnade/estate-store';
 import { noteChange, notePillars } from '../estate/audit-changes.ts';
 import type { Change, Gate, Offered, Outcome, Write } from '../estate/change.ts';
 import type { Estate, Written } from '../estate/estate.ts';
-import { readChanges } from '../estate/read-snapshot.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
 import { isOutdated, settleAll, settleMinion, writeRuled } from '../minions/membership/settle.ts';
 import { checkPillar } from './checks/records.ts';
+import { createKnownClock } from './clock.ts';
 import { commit, writeBatch } from './commit.ts';
 import { type EvaluateParts, evaluateMinions, evaluateRecords, withRuled } from './evaluate.ts';
 import { eventsOf } from './events.ts';
 import { foreseeHeld } from './foresee.ts';
 import { mayChangeMemberships } from './memberships.ts';
 import { deletesCollection, openStage } from './stage.ts';
+import { createTurns } from './turns.ts';
 
-type Parts = EvaluateParts & {
+type Parts = Omit<EvaluateParts, 'clock'> & {
   store: EstateStore;
   lifecycle: Lifecycle;
   createGate(estate: Pick<Estate, 'store' | 'write'>): Gate;
@@ -29,27 +30,60 @@ type Parts = EvaluateParts & {
 
 /** How often a change is evaluated while the minions that it affects keep changing. */
 const TRIES = 5;
+/** How often, and for how long, a change that keeps losing races to other processes is checked again. */
+const RACE_TRIES = 20;
+const RACE_MS = 60_000;
 
-export function createEstate(parts: Parts): Estate {
-  const { store, lifecycle } = parts;
+export function createEstate(given: Parts): Estate {
+  const { store, lifecycle } = given;
+  const clock = createKnownClock(store);
+  const parts = { ...given, clock };
+  const turns = createTurns();
 
   async function submit(change: Change, previewed?: Outcome): Promise<Written> {
+    const { written, outcome } = await checkAndCommit(change, previewed);
+    clock.note(written.clock);
+    await tell(change, outcome);
+    return written;
+  }
+
+  /** Starts over if another write gets in between the checks and the commit. */
+  async function checkAndCommit(change: Change, previewed?: Outcome) {
+    const endMs = performance.now() + RACE_MS;
+    using turn = new DisposableStack();
+    let hasTurn = false;
     for (let tried = 1; ; tried += 1) {
-      const outcome =
-        previewed ?? (await evaluateMinions(parts, change, await evaluateRecords(parts, change)));
+      const outcome = await evaluate(change, previewed, tried);
       const refusal = outcome.faults.find(({ isRefused }) => isRefused);
       if (refusal !== undefined) throw refusal.error;
+      const { basis } = outcome;
+      if (basis !== undefined && !hasTurn) await turns.giveWay(basis);
       // Members that do not fit the transaction, or that keep changing, join their rule after the commit.
-      const isDeferred = tried === TRIES || isTooLarge(change, outcome);
+      const isDeferred = (tried >= TRIES && previewed === undefined) || isTooLarge(change, outcome);
       try {
         const written = await pass(change, isDeferred ? { ...outcome, ruled: writeRuled([]) } : outcome);
-        await tell(change, outcome);
-        return written;
+        return { written, outcome };
       } catch (thrown) {
-        const isRaced = outcome.ruled.mutations.length > 0 && isOutdated(thrown);
-        if (!isRaced || previewed !== undefined || tried === TRIES) throw thrown;
+        if (basis === undefined || detailsOf(thrown, 'raced') === undefined) {
+          const hasOldMembers = outcome.ruled.mutations.length > 0 && isOutdated(thrown);
+          if (!hasOldMembers || previewed !== undefined || tried >= TRIES) throw thrown;
+          continue;
+        }
+        if (!mayRepeat(change) || tried === RACE_TRIES || performance.now() > endMs) throw thrown;
+        if (!hasTurn) turn.use(await turns.take(basis));
+        hasTurn = true;
+        await clock.read();
       }
     }
+  }
+
+  async function evaluate(change: Change, previewed: Outcome | undefined, tried: number): Promise<Outcome> {
+    if (previewed === undefined)
+      return await evaluateMinions(parts, change, await evaluateRecords(parts, change));
+    // The caller has staged these records and shown their effects, so only the checks are repeated.
+    return tried === 1
+      ? previewed
+      : await evaluateMinions(parts, { ...change, showsEffects: false }, previewed);
   }
 
   async function preview(change: Change): Promise<Outcome> {
@@ -131,7 +165,7 @@ export function createEstate(parts: Parts): Estate {
     preview,
     openStage: () => openStage(store),
     checkPillar: (asked, pillar) => checkPillar(parts, asked, pillar),
-    incarnation: async () => (await readChanges(store)).clock.incarnation,
+    incarnation: async () => (await clock.read()).incarnation,
     async write({ by, mutations, events = [] }) {
       const written = await writeBatch(store, { by, mutations, events });
       parts.onWritten(mutations, false);
@@ -140,4 +174,12 @@ export function createEstate(parts: Parts): Estate {
   };
   const gate = parts.createGate(estate);
   return estate;
+}
+
+/**
+ * A proposal must be planned again, because its approvals bind its effects. A staged emergency already holds the
+ * record that the gate would add again.
+ */
+function mayRepeat({ proposal, bulk, actor }: Change): boolean {
+  return proposal === undefined && (bulk === undefined || actor.way !== 'emergency');
 }

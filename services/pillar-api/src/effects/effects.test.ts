@@ -84,8 +84,10 @@ function createWriteCheck(
   references: EffectParts['references'],
   verdicts = verdictsOf('pillar', WRITE),
 ) {
+  const read = async () => ({ incarnation: '', tick: 0 });
+  const clock = { read, recall: read, note() {} };
   return async (mutations: Mutation[]) => {
-    const { faults } = await compareMinions({ store, references, schemas }, { mutations }, verdicts);
+    const { faults } = await compareMinions({ store, references, schemas, clock }, { mutations }, verdicts);
     for (const { isRefused, error } of faults) if (isRefused) throw error;
   };
 }

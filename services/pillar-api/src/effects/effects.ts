@@ -4,6 +4,7 @@ import type { EstateStore, EstateView, Mutation, SchemaDraft } from '@colonnade/
 import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
 import { keyOf } from '../minions/reach.ts';
 import { type Both, both, createComparer, type Outcome } from './compare.ts';
+import { type Dependencies, findDependencies } from './dependencies.ts';
 import { addPillar, createGraph, follow, type Graph } from './graph.ts';
 import type { Scope } from './merging.ts';
 import { createJudge, type SchemaRunner } from './misfits.ts';
@@ -35,6 +36,8 @@ type Options = {
   schemas?: SchemaRunner;
   /** Compares no values, and only the names that have a schema. */
   onlyMisfits?: boolean;
+  /** Gets the names that the faults in the result depend on. */
+  onDependencies?(dependencies: Dependencies): void;
   signal?: AbortSignal | undefined;
 };
 
@@ -60,7 +63,9 @@ export async function findEffects(
   const added = createGraph();
   for (const pillar of change.pillars.added) addPillar(added, pillar);
   const held = options.schemas && (await readSchemaChange(view, mutations, change));
-  return await compareAll(view, change, [await references(), added], options, held);
+  const graphs = [await references(), added];
+  options.onDependencies?.(findDependencies(change, graphs, held));
+  return await compareAll(view, change, graphs, options, held);
 }
 
 /**

@@ -85,7 +85,7 @@ export function reachesMinions({ tgtType, value }: PillarDraft): boolean {
 }
 
 /** The names whose merged values depend on these pillars without a reference. Merge options stand for their keys. */
-export function namesOf(pillars: Iterable<PillarRecord>): string[] {
+export function namesOf(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>): string[] {
   return [...pillars].flatMap(({ name, value }) =>
     name === MERGE_OPTIONS ? Object.keys(isMapping(value) ? value : {}) : name,
   );

@@ -3,6 +3,7 @@ import type { Changed } from '@colonnade/audit';
 import type { Call, ColonnadeError, Effects, ProposalView } from '@colonnade/contracts';
 import type {
   AnswerDraft,
+  Basis,
   Clearance,
   Mutation,
   OutboxDraft,
@@ -95,6 +96,8 @@ export type Outcome = Required<Write> & {
   effects: Effects | undefined;
   faults: readonly Fault[];
   skipped: readonly Check[];
+  /** What the checks relied on. The store refuses the commit if that has changed. */
+  basis?: Basis | undefined;
   /** Only a preview of effects or of a proposal looks for these. A write leaves that to the store's guard. */
   held: readonly ProtectionRecord[];
 };

@@ -49,7 +49,9 @@ export async function whileRaced<T>(change: () => Promise<T>): Promise<T> {
     try {
       return await change();
     } catch (thrown) {
-      const raced = thrown instanceof ColonnadeError && thrown.code === 'precondition_failed';
+      const raced =
+        thrown instanceof ColonnadeError &&
+        (thrown.code === 'precondition_failed' || thrown.reason === 'raced');
       if (!raced || tried === TRIES) throw thrown;
     }
   }

@@ -1,4 +1,11 @@
-import { AUDIT_DIGEST, ColonnadeError, collectionEnv, type ErrorCode, type Plan } from '@colonnade/contracts';
+import {
+  AUDIT_DIGEST,
+  ColonnadeError,
+  collectionEnv,
+  type ErrorCode,
+  type ErrorOptions,
+  type Plan,
+} from '@colonnade/contracts';
 import type {
   Clock,
   CollectionRecord,
@@ -57,7 +64,9 @@ export async function applyFiles(parts: PlanParts, ask: ApplyAsk): Promise<Plan>
         throw refuse('precondition_failed', 'the repository has changed meanwhile, perhaps by another apply');
       if (tried === TRIES && thrown.code === 'conflict') throw thrown;
       if (tried === TRIES)
-        throw refuse('precondition_failed', `the estate kept changing (${thrown.message})`);
+        throw refuse('precondition_failed', `the estate kept changing (${thrown.message})`, {
+          reason: 'raced',
+        });
     }
   }
 }
@@ -68,8 +77,8 @@ function checkPlan({ problems: [first], digest }: Plan, confirm: string | undefi
     throw refuse('precondition_failed', 'the files or the estate have changed since the confirmed plan');
 }
 
-function refuse(code: ErrorCode, why: string): ColonnadeError {
-  return new ColonnadeError(code, `${why}; nothing was applied`);
+function refuse(code: ErrorCode, why: string, options?: ErrorOptions): ColonnadeError {
+  return new ColonnadeError(code, `${why}; nothing was applied`, options);
 }
 
 /** @returns the clock after the write */

@@ -1,5 +1,6 @@
 import { ColonnadeError, type Effects, hasOutline, hasWrittenOutline } from '@colonnade/contracts';
-import type { EstateStore, Mutation } from '@colonnade/estate-store';
+import type { Clock, EstateStore, Mutation } from '@colonnade/estate-store';
+import type { Dependencies } from '../../effects/dependencies.ts';
 import { describeBroken, describeMisfits } from '../../effects/describe.ts';
 import { findEffects } from '../../effects/effects.ts';
 import { follow, targetsOf } from '../../effects/graph.ts';
@@ -9,13 +10,27 @@ import { inPieces } from '../../effects/pieces.ts';
 import { readPillarChanges } from '../../effects/read-change.ts';
 import { hasOutlines, type ReferenceCache } from '../../effects/reference-cache.ts';
 import type { Change, Fault } from '../../estate/change.ts';
+import type { KnownClock } from '../clock.ts';
 import type { Verdicts } from '../doors.ts';
 
 type Store = Pick<
   EstateStore,
   'openView' | 'listOutlines' | 'pickPillars' | 'pickMinions' | 'hasSchemas' | 'getCollection' | 'getMaster'
 >;
-export type EffectParts = { store: Store; references: ReferenceCache; schemas: SchemaRunner };
+export type EffectParts = {
+  store: Store;
+  references: ReferenceCache;
+  schemas: SchemaRunner;
+  clock: KnownClock;
+};
+
+/** `clock` precedes every read of the comparison. */
+type Compared = {
+  effects: Effects | undefined;
+  faults: Fault[];
+  clock: Clock;
+  dependencies: Dependencies | undefined;
+};
 
 /**
  * Compares the minions in one walk, and finds the references and schemas that newly break. Most writes need no walk,
@@ -26,16 +41,33 @@ export async function compareMinions(
   parts: EffectParts,
   { mutations, showsEffects, signal }: Pick<Change, 'mutations' | 'showsEffects' | 'signal'>,
   verdicts: Verdicts,
-): Promise<{ effects: Effects | undefined; faults: Fault[] }> {
+): Promise<Compared> {
   const { store, references, schemas } = parts;
-  const firstBroken =
+  const mayBreakReferences = async () =>
     !showsEffects && verdicts.references === 'refuse' && (await touchesReferences(parts, mutations));
-  const checksSchemas = showsEffects
-    ? verdicts.schemas !== 'skip'
-    : verdicts.schemas === 'refuse' && (await touchesSchemas(parts, mutations));
-  if (!showsEffects && !firstBroken && !checksSchemas) return { effects: undefined, faults: [] };
+  const mayBreakSchemas = async () =>
+    showsEffects
+      ? verdicts.schemas !== 'skip'
+      : verdicts.schemas === 'refuse' && (await touchesSchemas(parts, mutations));
+  let clock = await parts.clock.recall();
+  let [firstBroken, checksSchemas] = [await mayBreakReferences(), await mayBreakSchemas()];
+  let dependencies: Dependencies | undefined;
+  if (!showsEffects && !firstBroken && !checksSchemas)
+    return { effects: undefined, faults: [], clock, dependencies };
+  // A walk is too slow to repeat for an old clock. Whatever it skips must still be true at the new one.
+  clock = await parts.clock.read();
+  firstBroken ||= await mayBreakReferences();
+  checksSchemas ||= await mayBreakSchemas();
+  const onDependencies = (found: Dependencies) => {
+    dependencies = found;
+  };
   const fitting = checksSchemas ? { schemas, onlyMisfits: !showsEffects && !firstBroken } : {};
-  const effects = await findEffects(store, references, mutations, { firstBroken, signal, ...fitting });
+  const effects = await findEffects(store, references, mutations, {
+    firstBroken,
+    signal,
+    onDependencies,
+    ...fitting,
+  });
   const faults: Fault[] = [];
   if (effects.broken.length > 0 && verdicts.references !== 'skip') {
     const detail = `this would break references: ${describeBroken(effects.broken)}`;
@@ -53,7 +85,7 @@ export async function compareMinions(
     const error = new ColonnadeError('unprocessable', `${detail}. ${advice}`, { reason: 'breaks_schema' });
     faults.push({ check: 'schemas', isRefused: verdicts.schemas === 'refuse', detail, error });
   }
-  return { effects, faults };
+  return { effects, faults, clock, dependencies };
 }
 
 async function touchesReferences({ store, references }: EffectParts, mutations: readonly Mutation[]) {

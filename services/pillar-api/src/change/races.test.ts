@@ -1,0 +1,196 @@
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { collectionTarget, joinOutline, minionTarget, rootTarget } from '@colonnade/contracts';
+import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
+import { fromPlain } from '@colonnade/value';
+import { tempDir } from '../../../../test/support/temp.ts';
+import { createReferenceCache } from '../effects/reference-cache.ts';
+import { actorNamed, type Change, type Door } from '../estate/change.ts';
+import { draftSchema } from '../estate/schema-form.ts';
+import { createSchemas } from '../schemas/schemas.ts';
+import { createEstate } from './submit.ts';
+
+const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
+after(() => schemas[Symbol.asyncDispose]());
+
+const through = (door: Door, ...mutations: Mutation[]): Change => ({
+  door,
+  actor: actorNamed('ann'),
+  mutations,
+});
+
+/** The scope is `base`, the collection `web`, or a minion. A value with a marker becomes an outline. */
+function create(scope: string, name: string, plain: unknown): Change {
+  const target = { base: rootTarget, web: collectionTarget('web', 'ann') }[scope] ?? minionTarget(scope, 'm');
+  const isSecret = JSON.stringify(plain).includes('"!');
+  const value = isSecret
+    ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: false })
+    : fromPlain(plain);
+  const record = { pid: `${scope}/${name}`, ...target, name, value, isSecret };
+  return through('pillar', { kind: 'pillar.create', record });
+}
+
+const remove = (pid: string) => through('pillar', { kind: 'pillar.delete', pid, expectTick: undefined });
+
+function putMinion(door: Door, id: string, collections: string[], expect?: 'absent'): Change {
+  return through(door, {
+    kind: 'minion.put',
+    expect,
+    record: { master: 'm', id, collections, registeredBy: 'ann' },
+  });
+}
+
+function requireInteger(name: string, collectionId?: string): Change {
+  const record = draftSchema({ collectionId, name }, { schema: fromPlain({ type: 'integer' }) });
+  return through('schema', { kind: 'schema.put', expect: 'absent', record });
+}
+
+/** An estate with the empty collection `web` and the minions `a` and `b`. `calls` names the store's methods as they are used. */
+async function openEstate(...changes: Change[]) {
+  const owned = new AsyncDisposableStack();
+  const real = owned.use(
+    await openSqliteStore({ path: `${owned.use(await tempDir('races')).path}/estate.sqlite` }),
+  );
+  const calls: string[] = [];
+  const store = new Proxy({} as EstateStore, {
+    get: (_, name: keyof EstateStore) => {
+      calls.push(String(name));
+      return real[name];
+    },
+  });
+  const unused = {
+    kms: { listAuthorities: async () => [] },
+    lifecycle: {},
+    onWritten() {},
+    onUnsettled() {},
+  };
+  const estate = createEstate({
+    ...(unused as unknown as Parameters<typeof createEstate>[0]),
+    store,
+    schemas,
+    references: createReferenceCache(store),
+    maxMutations: 1000,
+    createGate: () => (attempt) => attempt.commit({}),
+  });
+  const master = { id: 'm', envs: [], tokenIds: [], onUnknownMinion: 'register' as const };
+  await estate.write({ by: 'ann', mutations: [{ kind: 'reviews.switch', isOn: true }] });
+  const fleet = through(
+    'automatic',
+    { kind: 'master.put', expect: 'absent', record: master },
+    {
+      kind: 'collection.put',
+      expect: 'absent',
+      record: { id: 'web', name: 'web', parentId: undefined, owner: 'ann' },
+    },
+  );
+  const minions = ['a', 'b'].map((id) => putMinion('automatic', id, [], 'absent'));
+  for (const change of [fleet, ...minions, ...changes]) await estate.submit(change);
+  return { ...estate, calls, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+}
+
+const refTo = (path: string) => ({ host: { '!ref': path } });
+const DB = create('base', 'db', { host: 'db-1' });
+
+const RIVALS: Record<string, { given: Change[]; rivals: [Change, Change]; reason: string }> = {
+  'a new reference, and the deletion of its target': {
+    given: [DB],
+    rivals: [create('base', 'app', refTo('db:host')), remove('base/db')],
+    reason: 'breaks_references',
+  },
+  'a new reference, and an override of its target for one minion': {
+    given: [DB],
+    rivals: [create('base', 'app', refTo('db:host')), create('a', 'db', 'none')],
+    reason: 'breaks_references',
+  },
+  'two references that form a cycle': {
+    given: [create('base', 'x', { host: 1 }), create('base', 'y', { host: 2 })],
+    rivals: [create('a', 'x', refTo('y:host')), create('a', 'y', refTo('x:host'))],
+    reason: 'breaks_references',
+  },
+  'a new schema, and a value that violates it': {
+    given: [],
+    rivals: [requireInteger('port'), create('a', 'port', 'http')],
+    reason: 'breaks_schema',
+  },
+  'a new schema, and a value that reaches it through a reference': {
+    given: [create('base', 'http', 80), create('base', 'port', { '!ref': 'http' })],
+    rivals: [requireInteger('port'), create('a', 'http', 'none')],
+    reason: 'breaks_schema',
+  },
+  'a new schema of a collection, and a new member that violates it': {
+    given: [create('a', 'port', 'http')],
+    rivals: [requireInteger('port', 'web'), putMinion('membership', 'a', ['web'])],
+    reason: 'breaks_schema',
+  },
+  'a bad value in an empty collection, and its first member': {
+    given: [requireInteger('port')],
+    rivals: [create('web', 'port', 'http'), putMinion('membership', 'a', ['web'])],
+    reason: 'breaks_schema',
+  },
+};
+
+for (const [title, { given, rivals, reason }] of Object.entries(RIVALS)) {
+  test(`${title}: both pass their check, and the second to commit is refused`, async () => {
+    for (const [first, second] of [rivals, [rivals[1], rivals[0]]] as const) {
+      await using estate = await openEstate(...given);
+      const [ofFirst, ofSecond] = [await estate.preview(first), await estate.preview(second)];
+      assert.deepEqual([ofFirst.faults, ofSecond.faults], [[], []]);
+      await estate.submit(first, ofFirst);
+      await assert.rejects(estate.submit(second, ofSecond), { reason });
+    }
+  });
+}
+
+test('an import that meets a new schema is checked again without being staged again', async () => {
+  await using estate = await openEstate();
+  const race = async (name: string, value: unknown) => {
+    const { mutations } = create('a', name, value);
+    const stage = estate.openStage();
+    await stage.add(mutations);
+    const change = { ...through('import', ...mutations), bulk: { stage, audited: [] } };
+    const outcome = await estate.preview(change);
+    await estate.submit(requireInteger(name));
+    await estate.submit(change, outcome);
+    return await estate.store.getPillar(`a/${name}`);
+  };
+  assert.equal((await race('port', 80))?.value, 80n);
+  await assert.rejects(race('workers', 'many'), { reason: 'breaks_schema' });
+});
+
+test('registrations, other names and other minions never make a change repeat its check', async () => {
+  await using estate = await openEstate(requireInteger('port'));
+  const [shared, own] = [create('base', 'port', 80), create('a', 'port', 81)];
+  const cases = [
+    [shared, putMinion('automatic', 'c', ['web'], 'absent'), create('base', 'motd', 'Hello')],
+    [own, create('b', 'port', 82), putMinion('membership', 'b', ['web'])],
+  ] as const;
+  for (const [change, ...others] of cases) {
+    const outcome = await estate.preview(change);
+    for (const other of others) await estate.submit(other);
+    estate.calls.length = 0;
+    await estate.submit(change, outcome);
+    assert.deepEqual(estate.calls, ['write']);
+  }
+});
+
+test('a plain write does not read the clock', async () => {
+  await using estate = await openEstate(DB);
+  estate.calls.length = 0;
+  await estate.submit(create('base', 'motd', 'Hello'));
+  assert.ok(!estate.calls.includes('snapshot') && !estate.calls.includes('openView'), estate.calls.join());
+});
+
+test('many valid changes that all conflict take turns, and all are written', async () => {
+  await using estate = await openEstate(DB);
+  const changes = Array.from({ length: 30 }, (_, i) =>
+    through('pillar', {
+      kind: 'pillar.update',
+      pid: 'base/db',
+      expectTick: undefined,
+      value: fromPlain({ host: i }),
+      isSecret: false,
+    }),
+  );
+  await estate.submit(create('base', 'app', refTo('db:host')));
+  await Promise.all(changes.map((change) => estate.submit(change)));
+});

@@ -1,0 +1,25 @@
+import { follow, type Graph } from './graph.ts';
+import type { EstateChange } from './read-change.ts';
+import type { SchemaChange } from './read-schemas.ts';
+
+/** The pillar names that decide whether a change breaks a reference or a schema. */
+export type Dependencies = {
+  /** The names whose merged values or schemas may change. */
+  affected: readonly string[];
+  /** The affected names that have a reference or a schema, and everything that they refer to. */
+  checked: readonly string[];
+  /** Whether an affected name has a schema. */
+  hasSchemas: boolean;
+};
+
+export function findDependencies(
+  change: Pick<EstateChange, 'names'>,
+  graphs: readonly Graph[],
+  schemas: Pick<SchemaChange, 'moved' | 'names'> | undefined,
+): Dependencies {
+  const affected = [...follow(graphs, 'referrers', change.names), ...(schemas?.moved ?? [])];
+  const withSchema = affected.filter((name) => schemas?.names.has(name));
+  const withReference = affected.filter((name) => graphs.some(({ targets }) => targets.has(name)));
+  const checked = [...follow(graphs, 'targets', [...withSchema, ...withReference])];
+  return { affected, checked, hasSchemas: withSchema.length > 0 };
+}
