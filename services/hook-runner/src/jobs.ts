@@ -18,6 +18,8 @@ import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import type { Telemetry } from './telemetry.ts';
 
+const LONGEST_FILL_MS = 200;
+
 /** The job of every process. One round waits for the lock `leader.lock`, and leads until the lock is lost. */
 export function leadJob(
   config: HookRunnerConfig,
@@ -49,6 +51,7 @@ export type LeaderParts = {
 export function leaderJobs(parts: LeaderParts) {
   const { config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: hooks } = parts;
   const { generations, retries } = store;
+  const touchFillMs = Math.min(config.generationDebounceMs / 5, LONGEST_FILL_MS);
   /** A consumer of NATS is one long round. It retries its batches by itself. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
@@ -80,7 +83,9 @@ export function leaderJobs(parts: LeaderParts) {
       backoff: { firstMs: 1000, maxMs: 10_000 },
       logFailure: telemetry.retriesFailed,
     },
-    noteTouches: consumerJob((signal) => takeTouches(bus, checkSubject, noteTouched, telemetry, signal)),
+    noteTouches: consumerJob((signal) =>
+      takeTouches(bus, checkSubject, noteTouched, telemetry, signal, touchFillMs),
+    ),
     generate: {
       everyMs: LOOK_EVERY_MS,
       run: ({ signal }) => scheduler.generateIfDue({ taking: signal, hooks }),

@@ -92,6 +92,21 @@ test('a minion is gone when the hooks of its deletion have ended, or when it has
   assert.deepEqual(gone, [east('gone'), east('web-1')]);
 });
 
+test('events without hooks list their folder once and run nothing, and a deleted minion is still gone', async () => {
+  const pillar: Sent = ['pillar.updated', {}];
+  const { bus, kinds } = busWith([pillar, ['minion.deleted', east('gone')], pillar]);
+  const [listed, gone]: [string[], MinionName[]] = [[], []];
+  const runner: Runner = {
+    ended: () => undefined,
+    hasHooks: async (event) => listed.push(event) === 0,
+    run: () => assert.fail(),
+  };
+  const source = { consumer: hooksConsumer, plan: planRun, noteGone: (one: MinionName) => gone.push(one) };
+  await takeEvents(bus, source, runner, 2, telemetry, { taking: never, hooks: never });
+  assert.deepEqual(await kinds(), ['done', 'done', 'done']);
+  assert.deepEqual([listed, gone], [['pillar-changed', 'node-post-deletion'], [east('gone')]]);
+});
+
 test('of a deletion that no hooks can be run for nobody is gone', async () => {
   const end = takeBatch([['minion.deleted', { id: 7 }]], () => assert.fail());
   assert.deepEqual(await end(), ['poison']);

@@ -8,8 +8,10 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import { inSpan } from '@colonnade/service-kit/spans';
+import { forEachAtOnce } from './generation/for-each.ts';
 import { causeOf, EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
+import type { HookEventName } from './run/hook-events.ts';
 import type { Runner } from './runner.ts';
 import type { MinionName, Touch } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
@@ -46,7 +48,8 @@ const IDLE_FILL_MS = 50;
 
 /**
  * Takes events from the stream and runs their hooks, until the signal. Events about one subject keep their order, and
- * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored.
+ * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored. After a batch without
+ * hooks, the next one waits briefly to fill.
  */
 export function takeEvents(
   bus: Pick<Bus, 'consume'>,
@@ -68,13 +71,18 @@ export function takeEvents(
       }),
       confirm: false,
       handle: async (batch) => {
-        isIdle = (await from.hasHooks?.()) === false;
-        if (isIdle) {
+        if ((await from.hasHooks?.()) === false) {
+          isIdle = true;
           telemetry.taken('no hooks', batch.length);
           return batch.map(() => DONE);
         }
         const taken = batch.map((delivery) => readDelivery(delivery, from.check));
-        const verdicts = await handleBatch(taken, from, runner, concurrency, telemetry, stop.hooks);
+        const verdicts = batch.map((): Verdict => DONE);
+        const queues = await planBatch(taken, verdicts, from, runner, telemetry);
+        isIdle = queues.length === 0;
+        await forEachAtOnce(queues, concurrency, (queue) =>
+          runQueue(queue, verdicts, from, runner, telemetry, stop.hooks),
+        );
         return taken.map((one, i) => {
           const verdict = verdicts[i] as Verdict;
           return verdict.kind === 'done' ? (noteGone(one, from) ?? verdict) : verdict;
@@ -98,32 +106,32 @@ function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
   }
 }
 
-async function handleBatch(
+/** @returns the events that have something to run, in a queue for each subject. Each folder of hooks is listed once. */
+async function planBatch(
   batch: readonly Taken[],
+  verdicts: Verdict[],
   from: EventSource,
   runner: Runner,
-  concurrency: number,
   telemetry: Telemetry,
-  signal: AbortSignal,
-): Promise<readonly Verdict[]> {
-  const verdicts = batch.map((): Verdict => DONE);
+): Promise<Task[][]> {
+  const hasHooks = new Map<HookEventName, boolean>();
   const bySubject = new Map<string, Task[]>();
   for (const [index, one] of batch.entries()) {
     const planned = plan(one, from, telemetry, (verdict) => {
       verdicts[index] = verdict;
     });
     if (planned === undefined) continue;
+    if (!hasHooks.has(planned.event)) hasHooks.set(planned.event, await runner.hasHooks(planned.event));
+    // An unusable inventory is written to a file even without hooks.
+    if (!hasHooks.get(planned.event) && planned.inventory === undefined) {
+      telemetry.hadNoHooks(planned.event);
+      telemetry.taken('no hooks');
+      continue;
+    }
     const queue = bySubject.get(planned.subject) ?? [];
     bySubject.set(planned.subject, [...queue, { index, planned, delivery: one.delivery }]);
   }
-  const queues = [...bySubject.values()];
-  const work = async () => {
-    for (let queue = queues.shift(); queue !== undefined; queue = queues.shift()) {
-      await runQueue(queue, verdicts, from, runner, telemetry, signal);
-    }
-  };
-  await Promise.all(Array.from({ length: concurrency }, work));
-  return verdicts;
+  return [...bySubject.values()];
 }
 
 /**
@@ -189,12 +197,11 @@ async function runQueue(
   }
 }
 
-const AT_ONCE = 64;
-
 /**
  * Notes the minions that events touch, until the signal. It does not wait for the events' hooks, which may be slow.
  * Noting twice does no harm, so an event is acknowledged once it is noted. A batch is noted at once, because an import
  * touches thousands.
+ * @param fillMs how long a batch waits for further events, since each batch costs a sync
  */
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
@@ -202,6 +209,7 @@ export function takeTouches(
   note: (touched: readonly Touch[]) => void,
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
+  fillMs = 0,
 ): Promise<void> {
   const noteAll = async (batch: readonly Taken[]): Promise<Verdict> => {
     try {
@@ -214,7 +222,12 @@ export function takeTouches(
       return { kind: 'retry', error };
     }
   };
-  const pull = { maxMessages: AT_ONCE, maxBytes: 8 * LIMITS.natsPayloadBytes, waitMs: WAIT_MS, fillMs: 0 };
+  const pull = {
+    maxMessages: touchesConsumer.maxAckPending,
+    maxBytes: 8 * LIMITS.natsPayloadBytes,
+    waitMs: WAIT_MS,
+    fillMs,
+  };
   return bus.consume(
     touchesConsumer,
     {

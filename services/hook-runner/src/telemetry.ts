@@ -53,6 +53,7 @@ function hookEvents(logger: Logger, metrics: Metrics) {
         },
       };
     },
+    hadNoHooks: (event: HookEventName) => runs.inc({ event, status: 'ok' }),
     ran(event: HookEventName, run: string, subject: string, result: RunResult) {
       runs.inc({ event, status: result.status });
       if (result.results.length === 0 && result.fault === undefined) return;

@@ -2,6 +2,7 @@ import type { TouchedMinion } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
 import {
   createTouches,
+  lastOfEach,
   type MinionName,
   minionNamed,
   nameOf,
@@ -98,7 +99,7 @@ export function createGenerationStore(db: Database, write: Write, nowMs: () => n
   return {
     touch: (touched, how) =>
       write(() => {
-        for (const one of touched) touches.add(one, how);
+        for (const one of lastOfEach(touched)) touches.add(one, how);
       }),
     pending: touches.pending,
     dueInMs: touches.dueInMs,

@@ -81,6 +81,17 @@ export function createTouches(db: Database, nowMs: () => number) {
   };
 }
 
+/** Drops the touches that a later one would replace in the table. */
+export function lastOfEach(touches: readonly Touch[]): Iterable<Touch> {
+  const last = new Map<string, Touch>();
+  for (const touch of touches) {
+    const whom = JSON.stringify({ ...touch, cause: undefined });
+    last.delete(whom);
+    last.set(whom, touch);
+  }
+  return last.values();
+}
+
 /** As it stands in the table. */
 export function touchOf({ master, id }: MinionName): Touched {
   return { kind: 'minion', master, id };
