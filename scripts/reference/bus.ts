@@ -58,7 +58,7 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
   [
     HOOK_HISTORY_STREAM,
     `${HOOK_HISTORY_PREFIX}.>`,
-    "with `colonnade deploy`: a copy of hook-runner's history",
+    "with `colonnade deploy`: hook-runner's lease, a copy of its history, and accepted policies for standbys",
   ],
   [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'which tasks live: a key-value bucket'],
 ];

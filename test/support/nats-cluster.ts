@@ -18,8 +18,9 @@ const NAME = 'nats';
 /**
  * Three nats-servers on 127.0.0.1 with one JetStream, which can be killed, stopped and restarted one by one.
  * @param configText of each, as for a single server
+ * @param advertise whether clients learn of the servers that they were not given
  */
-export async function startNatsCluster(configText: string): Promise<NatsCluster> {
+export async function startNatsCluster(configText: string, advertise = true): Promise<NatsCluster> {
   const routePorts: number[] = [];
   while (routePorts.length < SERVERS) {
     const port = await freePort();
@@ -32,7 +33,7 @@ export async function startNatsCluster(configText: string): Promise<NatsCluster>
     const own = [
       configText.replace(/^server_name:.*$/mu, ''),
       `server_name: "${NAME}-${at}"`,
-      `cluster { name: "${NAME}", listen: "127.0.0.1:${port}", routes: [${routes}] }\n`,
+      `cluster { name: "${NAME}", listen: "127.0.0.1:${port}", routes: [${routes}], no_advertise: ${!advertise} }\n`,
     ];
     servers.push(started.use(await natsForTests({ configText: own.join('\n') })));
   }

@@ -208,3 +208,16 @@ export async function consumerState(
     },
   };
 }
+
+/** The open requests for a consumer's messages. An idle reader always has one. @throws ColonnadeError `unavailable`, `bus_unavailable` */
+export async function countPulls(
+  connection: NatsConnection,
+  { stream, durable }: ConsumerDefinition,
+): Promise<number> {
+  try {
+    const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 3000 });
+    return (await manager.consumers.info(stream, durable)).num_waiting;
+  } catch (thrown) {
+    throw fromNatsError(thrown, `${stream} ${durable}`);
+  }
+}

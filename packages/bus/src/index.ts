@@ -3,7 +3,7 @@ export type { BusOptions } from './connect.ts';
 export { type BusConfig, connectService } from './connect-service.ts';
 export { type ConsumeOptions, type ConsumerState, DONE, type Verdict } from './consume.ts';
 export type { LastBackup, Placement } from './deploy-notes.ts';
-export type { BucketEntry } from './entries.ts';
+export type { BucketEntry, Entry } from './entries.ts';
 export type { ExchangeClient, Publication } from './exchange/clients.ts';
 export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';

@@ -3,7 +3,7 @@ import { headers, type NatsConnection } from '@nats-io/transport-node';
 
 export type BatchedMessage = {
   subject: string;
-  msgId: string;
+  msgId?: string;
   payload: string | Uint8Array;
   headers?: Readonly<Record<string, string>>;
 };
@@ -29,12 +29,24 @@ export async function publishBatch(
   messages: readonly BatchedMessage[],
   timeoutMs: number,
 ): Promise<boolean> {
-  if (messages.length < SMALLEST_BATCH || !takesBatches(connection)) return false;
+  return (await appendBatch(connection, messages, timeoutMs)) !== undefined;
+}
+
+/**
+ * As `publishBatch`.
+ * @returns the acknowledgement, with the sequence of the last message; undefined if none was stored
+ */
+export async function appendBatch(
+  connection: NatsConnection,
+  messages: readonly BatchedMessage[],
+  timeoutMs: number,
+): Promise<{ seq: number } | undefined> {
+  if (messages.length < SMALLEST_BATCH || !takesBatches(connection)) return undefined;
   const batch = randomUUID();
   for (const [at, { subject, msgId, payload, headers: own = {} }] of messages.entries()) {
     const head = headers();
     for (const [name, value] of Object.entries(own)) head.append(name, value);
-    head.append('Nats-Msg-Id', msgId);
+    if (msgId !== undefined) head.append('Nats-Msg-Id', msgId);
     head.append('Nats-Batch-Id', batch);
     head.append('Nats-Batch-Sequence', String(at + 1));
     if (at + 1 < messages.length) {
@@ -43,7 +55,8 @@ export async function publishBatch(
     }
     head.append('Nats-Batch-Commit', '1');
     const answer = await connection.request(subject, payload, { headers: head, timeout: timeoutMs });
-    return answer.json<{ count?: number }>().count === messages.length;
+    const ack = answer.json<{ count?: number; seq: number }>();
+    if (ack.count === messages.length) return ack;
   }
-  return true;
+  return undefined;
 }

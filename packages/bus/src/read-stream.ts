@@ -24,6 +24,8 @@ export type StreamEnds = {
   maxAgeMs: number;
 };
 
+export type StreamSize = StreamEnds & { bytes: number; maxBytes: number };
+
 /** In the metadata of a restored stream: when its original was created. Positions in the original stay valid. */
 export const FIRST_CREATED = 'colonnade.created';
 
@@ -68,10 +70,11 @@ export async function readStream(
 }
 
 /** Which messages a stream holds now. @throws ColonnadeError `unavailable`, `bus_unavailable` */
-export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamEnds> {
+export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamSize> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });
-    return endsOf(await manager.streams.info(stream));
+    const info = await manager.streams.info(stream);
+    return { ...endsOf(info), bytes: info.state.bytes, maxBytes: info.config.max_bytes };
   } catch (thrown) {
     throw fromNatsError(thrown, stream);
   }

@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { endsOf, type StreamEnds } from './read-stream.ts';
+import { endsOf, type StreamSize } from './read-stream.ts';
 import { fromNatsError, isNotPermitted } from './wire-error.ts';
 
 /** A stream's space, and the number of messages under each subject. */
-export type StreamSpace = StreamEnds & { bytes: number; maxBytes: number; subjects: Record<string, number> };
+export type StreamSpace = StreamSize & { subjects: Record<string, number> };
 
 const WAIT_MS = 3000;
 

@@ -78,6 +78,8 @@ export const hooksRetry = defineEndpoint({
   response: z.strictObject({}),
 });
 
-/** With HOOKS_HISTORY_COPY: one message for each row of hook-runner's history. */
+/** With HOOKS_HISTORY_COPY: one message for each row of hook-runner's history, and the lease. */
 export const HOOK_HISTORY_STREAM = 'HOOK_HISTORY';
 export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';
+/** Names the hook-runner that leads. It has the shape of a row's subject, so that earlier releases skip it. */
+export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;

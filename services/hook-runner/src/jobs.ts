@@ -3,11 +3,10 @@ import type { Bus } from '@colonnade/bus';
 import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from './config.ts';
-import { copyChangedRows } from './copy-history.ts';
 import { publishGenerationEnd } from './generation/publish-ends.ts';
 import { RETRY_MS } from './generation/retry-delays.ts';
 import { LOOK_EVERY_MS, type Scheduler } from './generation/scheduler.ts';
-import { leadOnce } from './lead.ts';
+import { type LeadParts, leadOnce } from './lead/lead.ts';
 import { checkSubject, planExternalRun, planRun } from './plan-run.ts';
 import { pruneHistory } from './prune-history.ts';
 import { sendRefreshes } from './refresh-queue.ts';
@@ -20,17 +19,13 @@ import type { Telemetry } from './telemetry.ts';
 
 const LONGEST_FILL_MS = 200;
 
-/** The job of every process. One round waits for the lock `leader.lock`, and leads until the lock is lost. */
-export function leadJob(
-  config: HookRunnerConfig,
-  telemetry: Telemetry,
-  lead: (store: RunStore, lost: AbortSignal) => Promise<void>,
-): Job {
+/** The job of every process. One round waits for the lead, and keeps it until it is lost. The lease has its jobs in `lead/`. */
+export function leadJob(parts: LeadParts): Job {
   return {
     everyMs: 0,
-    run: ({ signal }) => leadOnce(config, telemetry, lead, signal),
+    run: ({ signal }) => leadOnce(parts, signal),
     backoff: { firstMs: 1000 },
-    logFailure: telemetry.leadFailed,
+    logFailure: parts.telemetry.leadFailed,
   };
 }
 
@@ -108,14 +103,6 @@ export function leaderJobs(parts: LeaderParts) {
       everyMs: 3_600_000,
       run: () => pruneHistory(config, store),
       logFailure: telemetry.pruneFailed,
-    },
-    copyHistory: {
-      everyMs: 250,
-      when: () => config.historyCopy,
-      run: () => copyChangedRows(bus, store),
-      backoff: { firstMs: 2000 },
-      logFailure: telemetry.copyFailed,
-      stopsLast: true,
     },
   } satisfies JobTable;
 }

@@ -34,12 +34,15 @@ export type Runner = {
   hasHooks(event: HookEventName): Promise<boolean>;
   /** A run that has ended, however long ago. */
   ended(id: string): RunRecord | undefined;
+  /** Resolves when another host could know of every run so far. */
+  copied(): Promise<void>;
 };
 
 export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner {
   const { store, telemetry, auditor, env } = deps;
   return {
     ended: store.ended,
+    copied: store.copied,
     hasHooks: (event) =>
       listHooks(path.join(config.hooksDir, event), config.ignoredSuffixes).then(
         ({ hooks }) => hooks.length > 0,

@@ -12,21 +12,20 @@ import {
   untilAborted,
 } from '@colonnade/service-kit';
 import { startJob, startJobs } from '@colonnade/service-kit/jobs';
-import { createVitalsReader } from '@colonnade/service-kit/vitals';
 import { createRunAnswerer } from './answer-run.ts';
 import type { HookRunnerConfig } from './config.ts';
-import { restoreHistory } from './copy-history.ts';
 import { type Progress, viewProgress } from './generation/progress.ts';
 import { createScheduler } from './generation/scheduler.ts';
 import { type LeaderParts, leaderJobs, leadJob } from './jobs.ts';
+import type { Lead } from './lead/lead.ts';
+import { leaseLost } from './lead/lease.ts';
 import { prepareFolders } from './prepare-folders.ts';
 import { retryRoute } from './retry-events.ts';
 import { createRunner, type RunnerDeps } from './runner.ts';
-import type { EventRetries } from './store/event-retries.ts';
-import type { RunStore } from './store/run-store.ts';
-import { createTelemetry, type Telemetry } from './telemetry.ts';
+import { createTelemetry } from './telemetry.ts';
 import { acceptedRoutes } from './views/accepted.ts';
 import { viewRoutes } from './views/routes.ts';
+import { createRunnerVitals, type ReadVitals } from './vitals.ts';
 
 export type HookRunner = Running & { url: string };
 
@@ -34,7 +33,7 @@ export type HookRunner = Running & { url: string };
 const LAST_HOOKS_MS = 3000;
 
 /**
- * Starts the runner. One process on a state folder leads and runs hooks, and the others stand by.
+ * Starts the runner. One process leads and runs hooks, and the others stand by.
  * @param deps.env the environment of the process, of which hooks get a part
  * @throws ColonnadeError `misconfigured`, `bus_unavailable`
  */
@@ -59,12 +58,13 @@ export async function createHookRunner(
   const taking = new AbortController();
   const hooks = new AbortController();
   const stop = { taking: taking.signal, hooks: hooks.signal };
-  const lead = async (store: RunStore, lost: AbortSignal) => {
-    if (config.failover === 'standby') return await untilAborted(stop.taking);
-    if (config.historyCopy) await restoreHistory(bus, store, telemetry);
-    await runHooksOf(config, bus, { store, auditor, telemetry, env }, stopWith(stop, lost));
-  };
-  const leading = startJob(leadJob(config, telemetry, lead));
+  const readVitals = createRunnerVitals(config);
+  const work = ({ store, lost, isHeld }: Lead) =>
+    runHooksOf(config, bus, { store, auditor, telemetry, env, readVitals, isHeld }, stopWith(stop, lost));
+  const readStandbyVitals = (canLead: boolean) => readVitals('standby', canLead);
+  const leading = startJob(
+    leadJob({ config, bus, telemetry, readStandbyVitals, stopHooks: stop.hooks, work }),
+  );
   started.defer(async () => {
     taking.abort();
     const late = setTimeout(() => hooks.abort(), LAST_HOOKS_MS);
@@ -81,6 +81,7 @@ export async function createHookRunner(
   };
 }
 
+type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { readVitals: ReadVitals };
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
 /** A process that has lost the lead ends its hooks at once, because the next leader may run others. */
@@ -89,7 +90,7 @@ function stopWith({ taking, hooks }: Stop, lost: AbortSignal): Stop {
 }
 
 /** What the leader does, until it is told to stop or has lost the lead. */
-async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, stop: Stop): Promise<void> {
+async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, stop: Stop): Promise<void> {
   const { store, telemetry } = deps;
   const { generations, retries } = store;
   const runner = createRunner(config, deps);
@@ -116,7 +117,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
     retryRoute(retries),
     ...viewRoutes(config, { ...deps, runner }, stop.hooks),
   ];
-  await using _served = await serve(bus, routes, config.stateDir, telemetry, retries);
+  await using _served = await serve(bus, routes, deps);
   await untilAborted(stop.taking);
   // Requests are answered until the last hook has ended.
   await jobs[Symbol.asyncDispose]();
@@ -125,15 +126,27 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: RunnerDeps, 
 function serve(
   bus: Bus,
   routes: readonly Route[],
-  stateDir: string,
-  telemetry: Telemetry,
-  retries: Pick<EventRetries, 'count'>,
+  { store, telemetry, isHeld, readVitals: readOfRunner }: LeaderDeps,
 ): Promise<ServedService> {
   const description = 'Compiles policies, and runs the executables of hooks.d.';
-  const readOfHost = createVitalsReader({ folders: [stateDir] });
-  const readVitals = async () => ({ ...(await readOfHost()), failed_events: retries.count() });
+  const readVitals = async () => ({
+    ...(await readOfRunner(isHeld() ? 'leader' : 'standby', true)),
+    failed_events: store.retries.count(),
+  });
   return bus.serve(
     { name: 'hook-runner', version: '0.3.0', description, readVitals, onHandled: telemetry.handled },
-    routes,
+    routes.map((one) => onlyWhileLeading(one, isHeld)),
   );
+}
+
+/** A leader that was frozen or cut off has requests waiting, and only old answers to them. */
+function onlyWhileLeading({ endpoint, handle }: Route, isHeld: Lead['isHeld']): Route {
+  return {
+    endpoint,
+    async handle(message, call) {
+      const answer = isHeld() ? await handle(message, call) : undefined;
+      if (!isHeld()) throw leaseLost();
+      return answer;
+    },
+  };
 }

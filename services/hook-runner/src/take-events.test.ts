@@ -46,6 +46,7 @@ function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void
   const { bus, kinds } = busWith(sent);
   const runner: Runner = {
     ended: () => undefined,
+    copied: async () => {},
     hasHooks: async () => true,
     async run() {
       await release.promise;
@@ -99,6 +100,7 @@ test('events without hooks list their folder once and run nothing, and a deleted
   const runner: Runner = {
     ended: () => undefined,
     hasHooks: async (event) => listed.push(event) === 0,
+    copied: () => assert.fail(),
     run: () => assert.fail(),
   };
   const source = { consumer: hooksConsumer, plan: planRun, noteGone: (one: MinionName) => gone.push(one) };

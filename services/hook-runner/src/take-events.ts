@@ -45,10 +45,13 @@ type Taken = {
 const LATER: Verdict = { kind: 'later', delayMs: 500 };
 const WAIT_MS = 5000;
 const IDLE_FILL_MS = 50;
+/** After a batch of at least `FLOOD` events without hooks. */
+const FLOOD_FILL_MS = 200;
+const FLOOD = 8;
 
 /**
  * Takes events from the stream and runs their hooks, until the signal. Events about one subject keep their order, and
- * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored. After a batch without
+ * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored and copied. After a batch without
  * hooks, the next one waits briefly to fill.
  */
 export function takeEvents(
@@ -59,7 +62,8 @@ export function takeEvents(
   telemetry: Telemetry,
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<void> {
-  let isIdle = false;
+  let [isIdle, lastCount] = [false, 0];
+  const idleFillMs = () => (lastCount >= FLOOD ? FLOOD_FILL_MS : IDLE_FILL_MS);
   return bus.consume(
     from.consumer,
     {
@@ -67,10 +71,11 @@ export function takeEvents(
         maxMessages: isIdle ? from.consumer.maxAckPending : 2 * concurrency,
         maxBytes: 2 * concurrency * LIMITS.natsPayloadBytes,
         waitMs: WAIT_MS,
-        fillMs: isIdle ? IDLE_FILL_MS : 0,
+        fillMs: isIdle ? idleFillMs() : 0,
       }),
       confirm: false,
       handle: async (batch) => {
+        lastCount = batch.length;
         if ((await from.hasHooks?.()) === false) {
           isIdle = true;
           telemetry.taken('no hooks', batch.length);
@@ -83,6 +88,7 @@ export function takeEvents(
         await forEachAtOnce(queues, concurrency, (queue) =>
           runQueue(queue, verdicts, from, runner, telemetry, stop.hooks),
         );
+        if (!isIdle) await runner.copied();
         return taken.map((one, i) => {
           const verdict = verdicts[i] as Verdict;
           return verdict.kind === 'done' ? (noteGone(one, from) ?? verdict) : verdict;

@@ -1,5 +1,6 @@
 import type { ColonnadeError } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
+import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Pause } from './generation/retry-delays.ts';
 import type { Stopwatch } from './generation/step-times.ts';
 import type { HookEventName } from './run/hook-events.ts';
@@ -160,6 +161,7 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
   const failures = metrics.counter('hook_failures_total', 'Events that failed and are retried.', ['code']);
   const refreshes = metrics.counter('refresh_minions_total', 'Minions to be refreshed.', ['outcome']);
   const requests = metrics.counter('hook_requests_total', 'Requests on the bus.', ['endpoint', 'code']);
+  const shortenedLines = createRateLimiter({ burst: 1, perMinute: 1 });
   return {
     leads(file: string) {
       leads.set(1);
@@ -170,12 +172,27 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       leads.set(0);
       logger.info({ file }, 'another runner leads');
     },
-    leadLost(file: string) {
-      logger.error(
-        { file },
-        'no longer the leader: another hook-runner took over, or the state files were removed or replaced',
-      );
+    follows(host: string) {
+      leads.set(0);
+      logger.info({ leader: host }, 'standing by for a runner with another state folder');
     },
+    leadLost(file: string, isLeaseLost: boolean) {
+      leads.set(0);
+      const why = isLeaseLost
+        ? 'the lease in NATS could not be renewed'
+        : 'another hook-runner took over, or the state files were removed or replaced';
+      logger.error({ file }, `no longer the leader: ${why}`);
+    },
+    historyShortened: () =>
+      shortenedLines.take('log').allowed &&
+      logger.warn(
+        'the oldest history was removed to make room in its copy: raise streams.hook_history_mib to keep more',
+      ),
+    policiesNotShared: (minions: number) =>
+      logger.error(
+        { minions },
+        'no standby can take over, because the accepted policies do not fit into their copy: raise streams.hook_history_mib, and restart hook-runner',
+      ),
     leadFailed: (error: unknown) => logger.error({ err: error }, 'cannot become the leader; trying again'),
     historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
     copyFailed: (error: unknown) => logger.warn({ err: error }, 'the history cannot be copied; trying again'),

@@ -201,7 +201,7 @@ describe('two runners on one folder', () => {
     using old = openRunStore(file);
     const run = { id: 'r', event: 'pillar-changed', subject: 's' };
     const ledger = old.ledger(run);
-    ledger.begun('10');
+    await ledger.begun('10');
     using _now = openRunStore(file);
     assert.throws(() => ledger.begun('20'), { code: 'conflict' });
     assert.throws(() => old.end(run, { status: 'ok', notRun: [], fault: undefined }), { code: 'conflict' });

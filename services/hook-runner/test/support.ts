@@ -17,7 +17,7 @@ import {
 } from '@colonnade/contracts';
 import { createLogger } from '@colonnade/service-kit';
 import { fromPlain } from '@colonnade/value';
-import { startRealBus } from '../../../test/support/real-bus.ts';
+import { type RealBusOptions, startRealBus } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 import { createHookRunner, readHookRunnerConfig } from '../src/index.ts';
 import type { HookEventName } from '../src/run/hook-events.ts';
@@ -25,10 +25,10 @@ import type { HookEventName } from '../src/run/hook-events.ts';
 export type PreparedRunner = Awaited<ReturnType<typeof prepareRunner>>;
 
 /** A real bus and folders; `start` runs a hook-runner on them, in this process. */
-export async function prepareRunner() {
+export async function prepareRunner(busOptions: RealBusOptions = {}) {
   const stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('runner')).path;
-  const bus = stack.use(await startRealBus());
+  const bus = stack.use(await startRealBus(busOptions));
   const hooksDir = path.join(dir, 'hooks.d');
   const env: Record<string, string> = {
     PATH: process.env.PATH ?? '',

@@ -30,7 +30,7 @@ export async function readPolicy(folder: string): Promise<{ readonly [name: stri
 
 /** Beside the pillar of a minion that has rules, or whose master serves generations. */
 const ORIGIN_FILE = 'generation.json';
-const zOrigin = hooksAccepted.response.omit({ pillar: true });
+export const zOrigin = hooksAccepted.response.omit({ pillar: true });
 export type Origin = Omit<Accepted, 'pillar'>;
 
 /** Which generation wrote a folder of policies, and where its secrets come from; empty if the folder does not say. */

@@ -21,7 +21,8 @@ export type RunResult = {
 export type RunLedger = {
   /** The result of a hook that has ended, or `begun` if its end was not seen. */
   known(hook: string): HookResult | 'begun' | undefined;
-  begun(hook: string): void;
+  /** The hook must not start before a returned promise has resolved. */
+  begun(hook: string): Promise<void> | void;
   /** Its process, which leads a group of its own. */
   started(hook: string, pid: number): void;
   ended(result: HookResult): void;
@@ -168,7 +169,7 @@ async function run(
     killMs: stated.killMs ?? options.timeouts.killMs,
   };
   const { folder, graceMs, captureBytes } = options;
-  ledger.begun(name);
+  await ledger.begun(name);
   const TRACEPARENT = currentTraceparent();
   return runHook(
     {

@@ -25,7 +25,8 @@ export function openDatabase(file: string): Database {
   return guard(() => {
     closeSync(openSync(file, 'a', 0o600));
     const raw = new DatabaseSync(file, { timeout: 5000, enableForeignKeyConstraints: true });
-    raw.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL');
+    // An accepted policy may hold a value that is sealed later, so free pages are overwritten.
+    raw.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON');
     const database = wrap(raw);
     migrate(raw, database);
     return database;

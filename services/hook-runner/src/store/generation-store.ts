@@ -1,5 +1,6 @@
 import type { TouchedMinion } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
+import type { SharedPolicies } from './shared-policies.ts';
 import {
   createTouches,
   lastOfEach,
@@ -42,6 +43,7 @@ export type Swapped = { minion: TouchedMinion; digest: string };
 
 /** What is to be generated, what has been, and what is in force. Every write is under the fence of the leader. */
 export type GenerationStore = {
+  shared: SharedPolicies;
   /** All of them in one transaction: an import may touch thousands, and each transaction waits for the disk. */
   touch(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
   pending(): Pending | undefined;
@@ -88,15 +90,23 @@ export type GenerationStore = {
   /** Newest first; those before one of them. */
   history(limit: number, before?: string): readonly GenerationSummary[];
   find(id: string): GenerationRecord | undefined;
+  /** The generations since a time whose minions still wait for their refresh. */
+  unrefreshed(since: string): readonly GenerationRecord[];
   forgetBefore(ms: number): void;
   /** The oldest generation whose event is not published yet. */
   nextUnpublished(): string | undefined;
   notePublished(id: string): void;
 };
 
-export function createGenerationStore(db: Database, write: Write, nowMs: () => number): GenerationStore {
+export function createGenerationStore(
+  db: Database,
+  write: Write,
+  nowMs: () => number,
+  shared: SharedPolicies,
+): GenerationStore {
   const touches = createTouches(db, nowMs);
   return {
+    shared,
     touch: (touched, how) =>
       write(() => {
         for (const one of lastOfEach(touched)) touches.add(one, how);
@@ -105,7 +115,7 @@ export function createGenerationStore(db: Database, write: Write, nowMs: () => n
     dueInMs: touches.dueInMs,
     causesOf: touches.causesOf,
     notePublished: (id) => write(() => db.run('DELETE FROM unpublished WHERE generation = ?', id)),
-    ...policiesOf(db, write),
+    ...policiesOf(db, write, shared),
     lost: (minions, forMs) => noteLost(db, write, minions, nowMs(), forMs),
     forgetDigests: (minions) =>
       write(() => {
@@ -121,6 +131,7 @@ export function createGenerationStore(db: Database, write: Write, nowMs: () => n
         );
         db.run('INSERT OR IGNORE INTO unpublished (generation) VALUES (?)', record.id);
         if (pending !== undefined) touches.drop(pending, lookedAt);
+        shared.report(pending?.touched.some(({ kind }) => kind === 'all') ? lookedAt : undefined);
         db.run('DELETE FROM swapped');
         for (const { minion, inMs, ...how } of again) touches.add(touchOf(minion), { ...how, inMs });
       }),
@@ -140,8 +151,18 @@ export function createGenerationStore(db: Database, write: Write, nowMs: () => n
   };
 }
 
-function recordsOf(db: Database): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished'> {
+function recordsOf(
+  db: Database,
+): Pick<GenerationStore, 'history' | 'find' | 'nextUnpublished' | 'unrefreshed'> {
   return {
+    unrefreshed: (since) =>
+      db
+        .all<{ record: string }>(
+          `SELECT record FROM generations WHERE id > ? AND id NOT IN (SELECT generation FROM refreshes)
+             AND record ->> '$.refresh' = 'waiting'`,
+          since,
+        )
+        .map(({ record }) => JSON.parse(record) as GenerationRecord),
     nextUnpublished: () =>
       db.get<{ id: string }>('SELECT generation AS id FROM unpublished ORDER BY 1 LIMIT 1')?.id,
     history: (limit, before = '~') =>
@@ -196,10 +217,13 @@ type Noted = { minion: string; digest: string };
 const digestsIn = (rows: readonly Noted[]) => new Map(rows.map(({ minion, digest }) => [minion, digest]));
 
 function dropDigests(db: Database, minions: readonly MinionName[]): void {
-  for (const minion of minions) db.run('DELETE FROM policies WHERE minion = ?', nameOf(minion));
+  for (const minion of minions) {
+    for (const table of ['policies', 'inherited'])
+      db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
+  }
 }
 
-function policiesOf(db: Database, write: Write): Pick<GenerationStore, PolicyParts> {
+function policiesOf(db: Database, write: Write, shared: SharedPolicies): Pick<GenerationStore, PolicyParts> {
   const swapped = (where: string) =>
     db
       .all<{ facts: string; owed: string | null }>(`SELECT facts, owed FROM swapped ${where} ORDER BY rowid`)
@@ -219,6 +243,7 @@ function policiesOf(db: Database, write: Write): Pick<GenerationStore, PolicyPar
       write(() => {
         for (const { minion, digest } of minions) {
           const name = nameOf(minion);
+          db.run('DELETE FROM inherited WHERE minion = ?', name);
           db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', name, digest);
           db.run(
             'INSERT OR REPLACE INTO swapped (minion, facts, owed) VALUES (?, ?, ?)',
@@ -232,6 +257,7 @@ function policiesOf(db: Database, write: Write): Pick<GenerationStore, PolicyPar
       write(() => db.run('UPDATE swapped SET owed = NULL WHERE minion = ?', nameOf(minion))),
     forget: (minion) =>
       write(() => {
+        shared.forget(minion);
         for (const table of ['policies', 'swapped', 'lost']) {
           db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
         }

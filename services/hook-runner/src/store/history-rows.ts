@@ -1,6 +1,6 @@
 import type { SQLInputValue } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
-import type { Database } from './database.ts';
+import type { Database, Write } from './database.ts';
 
 /** What a new host cannot compute again. Process ids stay out: there they would name other processes. */
 const COLUMNS: Readonly<Record<string, string>> = {
@@ -9,6 +9,9 @@ const COLUMNS: Readonly<Record<string, string>> = {
   generations: 'id, record',
   refreshes: 'generation, outcome, at_ms',
   retries: 'run, subject, seq, payload, tries, since_ms, due_ms',
+  unpublished: 'generation',
+  accepted: 'minion, packed',
+  reported: 'minion, digest',
 };
 /**
  * A copied row is an array of the values above, and the last release refuses a longer one. So later columns are named
@@ -18,7 +21,10 @@ const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   runs: ['event_id'],
   retries: ['is_asked'],
 };
-const TABLES = Object.keys(COLUMNS);
+export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
+/** The other tables hold only for the state folder that wrote them, and for its replicas. */
+const HISTORY_TABLES = ['runs', 'results', 'generations', 'refreshes', 'retries'];
+export const CREATE_UNCOPIED = 'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
 
 /** The payload of a deleted row. */
 export const DELETED = Buffer.from('deleted');
@@ -26,10 +32,11 @@ export const DELETED = Buffer.from('deleted');
 export type HistoryRow = { table: string; id: number; payload: Uint8Array };
 export type HistoryRows = ReturnType<typeof createHistoryRows>;
 
-type Write = (work: () => void) => void;
+type Note = { place: number; name: string; id: number };
 
 /** The history row by row, for its copy. The table `uncopied` notes each change in the transaction that makes it. */
 export function createHistoryRows(db: Database, write: Write) {
+  let sent = 0;
   const read = (table: string, id: number): HistoryRow => {
     const row = db.get<Record<string, unknown>>(`SELECT * FROM ${table} WHERE rowid = ?`, id);
     if (row === undefined) return { table, id, payload: DELETED };
@@ -43,7 +50,7 @@ export function createHistoryRows(db: Database, write: Write) {
       if (!db.get("SELECT 1 FROM sqlite_schema WHERE name = 'uncopied'")) await join(db, write, readCopy());
       // Without this, REPLACE deletes a row unnoticed.
       db.run('PRAGMA recursive_triggers = ON');
-      for (const table of TABLES) {
+      for (const table of COPIED_TABLES) {
         for (const [verb, row] of Object.entries({ INSERT: 'new', UPDATE: 'new', DELETE: 'old' })) {
           db.run(`CREATE TEMP TRIGGER ${table}_${verb} AFTER ${verb} ON ${table}
             BEGIN INSERT INTO uncopied VALUES ('${table}', ${row}.rowid); END`);
@@ -51,45 +58,122 @@ export function createHistoryRows(db: Database, write: Write) {
       }
     },
     /** Gives the oldest changed rows to `send`, and forgets them if it succeeds. @returns whether there were any */
-    async sendChanged(limit: number, send: (rows: HistoryRow[]) => Promise<unknown>): Promise<boolean> {
-      const notes = db.all<{ name: string; id: number; last: number }>(
-        `SELECT name, id, max(place) AS last FROM (SELECT rowid AS place, * FROM uncopied ORDER BY rowid LIMIT ?)
-         GROUP BY name, id ORDER BY last`,
-        limit,
-      );
-      const last = notes.at(-1)?.last;
-      if (last === undefined) return false;
-      await send(notes.map(({ name, id }) => read(name, id)));
-      write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last));
+    async sendChanged(
+      limit: number,
+      send: (rows: HistoryRow[]) => Promise<unknown>,
+      mostBytes = Number.POSITIVE_INFINITY,
+    ): Promise<boolean> {
+      const notes = db.all<Note>('SELECT rowid AS place, * FROM uncopied ORDER BY rowid LIMIT ?', limit);
+      const rows = new Map<string, HistoryRow>();
+      let [count, bytes, last] = [0, 0, 0];
+      for (const { name, id, place } of notes) {
+        if (bytes >= mostBytes) break;
+        const key = `${name}.${id}`;
+        const row = rows.get(key) ?? read(name, id);
+        // A row goes where its last change is.
+        if (!rows.delete(key)) bytes += row.payload.length;
+        rows.set(key, row);
+        [count, last] = [count + 1, place];
+      }
+      if (count === 0) return false;
+      await send([...rows.values()]);
+      // After a loss of power, the rows are only sent again.
+      write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last), 'unsynced');
+      sent += count;
       return true;
+    },
+    /** @returns a function that tells whether all changes made so far have been sent */
+    watchChanges(): () => boolean {
+      const sql = 'SELECT (SELECT max(rowid) FROM uncopied) - (SELECT min(rowid) FROM uncopied) + 1 AS n';
+      const wanted = sent + (db.get<{ n: number | null }>(sql)?.n ?? 0);
+      return () => sent >= wanted;
+    },
+    forgetOldest: (bytes: number) => forgetOldest(db, write, bytes),
+    /** The next `track` copies the whole history. */
+    untrack: () => write(() => db.run('DROP TABLE IF EXISTS uncopied')),
+    /** Makes a replica follow these rows of the copy. It is built again after a restart, so nothing is synced. */
+    apply(rows: readonly HistoryRow[]): void {
+      const known = rows.filter(({ table }) => COPIED_TABLES.includes(table));
+      if (known.length === 0) return;
+      // Replacing a run must not delete its results.
+      db.run('PRAGMA foreign_keys = OFF');
+      using _checked = { [Symbol.dispose]: () => db.run('PRAGMA foreign_keys = ON') };
+      write(() => {
+        for (const row of known) {
+          if (DELETED.equals(row.payload)) db.run(`DELETE FROM ${row.table} WHERE rowid = ?`, row.id);
+          else insert(db, row, 'REPLACE');
+        }
+      }, 'unsynced');
+    },
+    /** The accepted policies among rows that are not applied yet, by minion; undefined for those that were deleted. */
+    policiesIn(rows: readonly HistoryRow[]): Map<string, Uint8Array | undefined> {
+      const policies = new Map<string, Uint8Array | undefined>();
+      for (const { id, payload } of rows.filter(({ table }) => table === 'accepted')) {
+        const [minion, packed] = DELETED.equals(payload)
+          ? [db.get<{ minion: string }>('SELECT minion FROM accepted WHERE id = ?', id)?.minion]
+          : deserialize(payload);
+        if (minion !== undefined) policies.set(minion, packed);
+      }
+      return policies;
     },
   };
 }
 
+/** Runs that have not ended stay, and so does the newest generation, from which the next id follows. */
+const OLDEST = `
+  SELECT * FROM (SELECT 'runs' AS name, rowid AS place, begun_ms AS ms,
+      100 + (SELECT total(length(result)) FROM results WHERE run = runs.id) AS bytes
+    FROM runs WHERE ended_ms IS NOT NULL ORDER BY begun_ms LIMIT 100)
+  UNION ALL
+  SELECT * FROM (SELECT 'generations', rowid, unixepoch(id) * 1000, length(record)
+    FROM generations WHERE id < (SELECT max(id) FROM generations) ORDER BY id LIMIT 100)
+  ORDER BY ms LIMIT 100`;
+
+/** Forgets the oldest history: about so many bytes, but at most 100 runs and generations. @returns the deleted rows */
+function forgetOldest(db: Database, write: Write, wantedBytes: number): HistoryRow[] {
+  const newest = db.get<{ place: number | null }>('SELECT max(rowid) AS place FROM uncopied')?.place ?? 0;
+  write(() => {
+    let left = wantedBytes;
+    for (const { name, place, bytes } of db.all<{ name: string; place: number; bytes: number }>(OLDEST)) {
+      if (left <= 0) break;
+      db.run(`DELETE FROM ${name} WHERE rowid = ?`, place);
+      left -= bytes;
+    }
+  });
+  const notes = db.all<Note>('SELECT * FROM uncopied WHERE rowid > ?', newest);
+  return notes.map(({ name: table, id }) => ({ table, id, payload: DELETED }));
+}
+
 /** Can be interrupted: `uncopied` is created last. */
 async function join(db: Database, write: Write, copy: AsyncIterable<readonly HistoryRow[]>): Promise<void> {
-  const filled = TABLES.filter((table) => db.get(`SELECT 1 FROM ${table}`));
+  const filled = HISTORY_TABLES.filter((table) => db.get(`SELECT 1 FROM ${table}`));
   // The results of a run are copied before its end.
   db.run('PRAGMA foreign_keys = OFF');
-  for await (const rows of copy) write(() => insert(db, rows));
+  for await (const rows of copy) {
+    const kept = rows.filter(
+      ({ table, payload }) => HISTORY_TABLES.includes(table) && !DELETED.equals(payload),
+    );
+    write(() => {
+      for (const row of kept) insert(db, row, 'IGNORE');
+    });
+  }
   db.run('PRAGMA foreign_keys = ON');
   write(() => {
     db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');
-    db.run('CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT');
+    db.run(CREATE_UNCOPIED);
     for (const table of filled) db.run(`INSERT INTO uncopied SELECT '${table}', rowid FROM ${table}`);
   });
 }
 
-function insert(db: Database, rows: readonly HistoryRow[]): void {
-  for (const { table, id, payload } of rows) {
-    if (DELETED.equals(payload) || !TABLES.includes(table)) continue;
-    const row = deserialize(payload);
-    const named = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
-    const values: SQLInputValue[] = [id, ...row, ...named.map((column) => row[column])];
-    const marks = values.map(() => '?').join();
-    db.run(
-      `INSERT OR IGNORE INTO ${table} (${['rowid', COLUMNS[table], ...named].join()}) VALUES (${marks})`,
-      ...values,
-    );
-  }
+function insert(db: Database, { table, id, payload }: HistoryRow, onConflict: 'IGNORE' | 'REPLACE'): void {
+  const row = deserialize(payload);
+  // After a downgrade, the last release sends this for a table that it does not know.
+  if (row[0] === undefined) return;
+  const named = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
+  const values: SQLInputValue[] = [id, ...row, ...named.map((column) => row[column])];
+  const marks = values.map(() => '?').join();
+  db.run(
+    `INSERT OR ${onConflict} INTO ${table} (${['rowid', COLUMNS[table], ...named].join()}) VALUES (${marks})`,
+    ...values,
+  );
 }

@@ -7,10 +7,12 @@ import {
   SAID_CHARACTERS,
   saidBy,
 } from '../run/run-hooks.ts';
-import { openDatabase, type Write } from './database.ts';
+import { type Database, openDatabase, type Write } from './database.ts';
 import { createEventRetries, type EventRetries } from './event-retries.ts';
 import { createGenerationStore, type GenerationStore } from './generation-store.ts';
 import { createHistoryRows, type HistoryRows } from './history-rows.ts';
+import { createLineage, type Lineage } from './lineage.ts';
+import { type CopyLink, createSharedPolicies } from './shared-policies.ts';
 
 export type RunId = { id: string; event: string; subject: string; eventId?: string | undefined };
 
@@ -43,6 +45,11 @@ export type RunStore = Disposable & {
   generations: GenerationStore;
   retries: EventRetries;
   rows: HistoryRows;
+  lineage: Lineage;
+  /** The store has a copy from now on. */
+  attach(link: CopyLink): void;
+  /** Resolves when the copy, if there is one, has every change made so far. @throws ColonnadeError `unavailable` */
+  copied(): Promise<void>;
   /** Where the hooks of a run are written down; a run of which nothing ran leaves no trace. */
   ledger(run: RunId): RunLedger;
   /** @throws ColonnadeError `conflict`: another leads now */
@@ -96,6 +103,8 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
       }
       work();
     }, durability);
+  let link: CopyLink | undefined;
+  const shared = createSharedPolicies(db, write, () => link);
   const begin = ({ id, event, subject, eventId }: RunId) =>
     db.run(
       'INSERT OR IGNORE INTO runs (id, event, subject, event_id, begun_ms) VALUES (?, ?, ?, ?, ?)',
@@ -143,9 +152,14 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     notRun: JSON.parse(row.not_run) as string[],
   });
   return {
-    generations: createGenerationStore(db, write, nowMs),
+    generations: createGenerationStore(db, write, nowMs, shared),
     retries: createEventRetries(db, write, nowMs),
     rows: createHistoryRows(db, write),
+    lineage: createLineage(db, write, fence ?? 0),
+    attach(to) {
+      link = to;
+    },
+    copied: shared.copied,
     ledger(run) {
       const before = new Map(resultsOf(run.id).map(({ hook, result }) => [hook, result]));
       return {
@@ -154,7 +168,15 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           if (result === undefined) return undefined;
           return result === null ? 'begun' : parseResult(result);
         },
-        begun: (hook) => write(() => put(run, hook, undefined)),
+        begun(hook) {
+          write(() => put(run, hook, undefined));
+          // Only an event comes again, maybe to another host. The other runs have ids that never recur.
+          if (link === undefined || !run.id.startsWith('event:')) return undefined;
+          return link.flush().catch((thrown: unknown) => {
+            takeBack(db, run.id, hook, before.get(hook));
+            throw thrown;
+          });
+        },
         started(hook, pid) {
           const sql = 'UPDATE results SET pid = ?, pid_birth = ? WHERE run = ? AND hook = ?';
           // The process does not outlast a loss of power either.
@@ -194,6 +216,12 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
     forgetBefore: (ms) => write(() => db.run('DELETE FROM runs WHERE begun_ms < ?', ms)),
     [Symbol.dispose]: () => db[Symbol.dispose](),
   };
+}
+
+/** The hook was noted as begun but never started, so it may still run. This holds even though the lease is lost. */
+function takeBack(db: Database, run: string, hook: string, result: string | null | undefined): void {
+  if (result === undefined) db.run('DELETE FROM results WHERE run = ? AND hook = ?', run, hook);
+  else db.run('UPDATE results SET result = ? WHERE run = ? AND hook = ?', result, run, hook);
 }
 
 /** Written by this program only, and nothing in it is a value of the estate. */

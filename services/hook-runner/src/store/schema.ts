@@ -80,4 +80,12 @@ export const MIGRATIONS: readonly string[] = [
   ALTER TABLE runs ADD COLUMN event_id TEXT;
   ALTER TABLE retries ADD COLUMN is_asked INTEGER NOT NULL DEFAULT 0;
   `,
+  // For standbys; see shared-policies.ts and lineage.ts. An id names one minion for ever, because it is a subject of the copy.
+  `
+  CREATE TABLE accepted (id INTEGER PRIMARY KEY AUTOINCREMENT, minion TEXT NOT NULL UNIQUE, packed BLOB NOT NULL) STRICT;
+  CREATE TABLE reported (id INTEGER PRIMARY KEY AUTOINCREMENT, minion TEXT NOT NULL UNIQUE, digest TEXT NOT NULL) STRICT;
+  CREATE TABLE inherited (minion TEXT NOT NULL PRIMARY KEY, digest TEXT NOT NULL) STRICT;
+  CREATE TABLE lineage (folder TEXT, fence INTEGER NOT NULL, has_led_alone INTEGER NOT NULL) STRICT;
+  INSERT INTO lineage VALUES (NULL, 0, 0);
+  `,
 ];

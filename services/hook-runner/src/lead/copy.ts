@@ -1,0 +1,146 @@
+import type { Bus, Entry, StoredMessage } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  HOOK_HISTORY_PREFIX,
+  HOOK_HISTORY_STREAM,
+  HOOK_LEASE_SUBJECT,
+  LIMITS,
+} from '@colonnade/contracts';
+import { pause } from '@colonnade/service-kit';
+import { type NextRound, startJobs } from '@colonnade/service-kit/jobs';
+import { DELETED, type HistoryRow } from '../store/history-rows.ts';
+import type { RunStore } from '../store/run-store.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { type HeldLease, leaseLost } from './lease.ts';
+import { createSpace } from './space.ts';
+
+const ROWS_AT_ONCE = 256;
+/** The note of a deletion replaces the row, and expires after this long. */
+export const DELETION_KEEP_S = 60;
+const HEADER_BYTES = 1024;
+/** A stopping leader waits this long for NATS to take its last rows. */
+const RELEASE_MS = 2000;
+
+/** The leader's copy of its store in HOOK_HISTORY. */
+export type Copy = AsyncDisposable & {
+  /** Resolves when the stream has every change made so far. @throws ColonnadeError `unavailable` if the lead ends first */
+  flush(): Promise<void>;
+  /** The space that accepted policies may take, bytes. */
+  policyBytes(): number;
+};
+
+type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
+
+/**
+ * Renews the lease and copies changed rows. Disposing copies the rest, and releases the lease.
+ * @param options.stopWaiting ends the wait of `flush`
+ */
+export function startCopy(
+  { bus, store, lease, telemetry }: CopyParts,
+  options: { maxBytes: number; hasStandbys: boolean; stopWaiting: AbortSignal },
+): Copy {
+  const space = createSpace(options.maxBytes, {
+    readSize: () => bus.readStreamEnds(HOOK_HISTORY_STREAM),
+    async dropHistory(bytes) {
+      const gone = store.rows.forgetOldest(bytes);
+      await lease.write(gone.map(entryOf));
+      if (gone.length > 0) telemetry.historyShortened();
+      return gone.length > 0;
+    },
+  });
+  let round = Promise.withResolvers<void>();
+  const endRound = () => {
+    round.resolve();
+    round = Promise.withResolvers();
+  };
+  const ended = AbortSignal.any([lease.lost, options.stopWaiting]);
+  ended.addEventListener('abort', endRound);
+  const send = async (all: HistoryRow[]) => {
+    // A row that no message can hold must not keep the others waiting.
+    const mostBytes = Math.min(LIMITS.natsPayloadBytes, space.policyBytes()) - HEADER_BYTES;
+    const rows = all.filter(({ payload }) => payload.length < mostBytes);
+    if (options.hasStandbys) await space.makeRoomFor(rows);
+    await lease.write(rows.map(entryOf));
+  };
+  const sendChanges = async (): Promise<NextRound> => {
+    await lease.renewIfDue();
+    const wereAny = await store.rows.sendChanged(ROWS_AT_ONCE, send, space.roundBytes());
+    endRound();
+    return wereAny ? 'more' : undefined;
+  };
+  const flush = async (): Promise<void> => {
+    const isSent = store.rows.watchChanges();
+    while (!isSent() && !ended.aborted) {
+      jobs.sendChanges.wake();
+      await round.promise;
+    }
+    if (!isSent() || !lease.isHeld()) throw leaseLost();
+  };
+  const jobs = startJobs({
+    sendChanges: { everyMs: 250, when: lease.isHeld, run: sendChanges, logFailure: telemetry.copyFailed },
+    readLimit: { everyMs: 10_000, waitsFirst: true, run: space.readLimit },
+  });
+  const release = async () => {
+    await jobs.sendChanges.stop();
+    while (lease.isHeld() && (await sendChanges()) === 'more');
+    lease.amend({ is_released: true });
+    if (lease.isHeld()) await lease.renewIfDue();
+  };
+  return {
+    flush,
+    policyBytes: space.policyBytes,
+    async [Symbol.asyncDispose]() {
+      void jobs.readLimit.stop();
+      // A lease that cannot be released runs out.
+      await Promise.race([release().catch(telemetry.copyFailed), pause(RELEASE_MS, lease.lost)]);
+      lease[Symbol.dispose]();
+    },
+  };
+}
+
+function entryOf({ table, id, payload }: HistoryRow): Entry {
+  const ttlS = payload === DELETED ? DELETION_KEEP_S : undefined;
+  return { subject: `${HOOK_HISTORY_PREFIX}.${table}.${id}`, payload, ttlS };
+}
+
+/** The next rows of the copy, and where they end. @returns undefined if there are no more */
+export async function readRows(
+  bus: Bus,
+  afterSeq: number,
+): Promise<{ rows: HistoryRow[]; lastSeq: number } | undefined> {
+  const page = await bus.readStream(HOOK_HISTORY_STREAM, { from: { afterSeq }, limit: ROWS_AT_ONCE });
+  const last = page.at(-1);
+  if (last === undefined) return undefined;
+  const rows = page.filter(({ subject }) => subject !== HOOK_LEASE_SUBJECT).map(rowOf);
+  return { rows, lastSeq: last.seq };
+}
+
+function rowOf({ subject, payload }: StoredMessage): HistoryRow {
+  const [table = '', id] = subject.split('.').slice(-2);
+  return { table, id: Number(id), payload };
+}
+
+/**
+ * Has the store note its changes from now on. A store that has never been copied first takes the rows that the stream has.
+ * @throws ColonnadeError `bus_unavailable` or `unavailable` if those cannot be read
+ */
+export async function trackChanges({ bus, store, lease, telemetry }: CopyParts): Promise<void> {
+  await store.rows.track(async function* () {
+    let [afterSeq, count] = [0, 0];
+    for (let page = await readRows(bus, 0); page !== undefined; page = await readRows(bus, afterSeq)) {
+      yield page.rows;
+      [afterSeq, count] = [page.lastSeq, count + page.rows.length];
+      await lease.renewIfDue();
+    }
+    if (afterSeq < lease.claimSeq) throw serverLags();
+    if (count === 0) return;
+    // The policies went with the old folder.
+    store.generations.touch([{ kind: 'all', cause: 'a new state folder' }], {});
+    telemetry.historyRestored(count);
+  });
+}
+
+/** Any server answers a read, even one that is still catching up. */
+export function serverLags(): ColonnadeError {
+  return new ColonnadeError('unavailable', `a NATS server has only a part of ${HOOK_HISTORY_STREAM}`);
+}

@@ -1,0 +1,138 @@
+import type { Bus, Entry } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  decode,
+  encode,
+  HOOK_HISTORY_STREAM,
+  HOOK_LEASE_SUBJECT,
+} from '@colonnade/contracts';
+import { z } from 'zod';
+
+// All times are on each process's own monotonic clock, so the hosts' clocks need not agree.
+const RENEW_MS = 2000;
+/** The leader stops this long after it sent its last confirmed renewal. An election in NATS fits into that. */
+const HOLD_MS = 15_000;
+/** Then its hooks have this long to end. */
+export const LAST_GRACE_MS = 3000;
+/** Another runner takes over when it has seen no renewal for this long. */
+export const TAKEOVER_MS = 20_000;
+
+/** Unknown fields are ignored, so that later versions can add some. */
+const zLease = z.object({
+  /** New for each time that a process takes the lead. */
+  term: z.string(),
+  /** For the log. */
+  host: z.string(),
+  /** The lock that the leader holds. A process with the same lock knows that the leader has ended. */
+  lock: z.string(),
+  /** The state folder that the stream is a copy of. */
+  folder: z.string(),
+  /** Whether the stream has the accepted policies and the reported digests, which a standby needs. */
+  has_policies: z.boolean(),
+  /** The leader has stopped, and its hooks have ended. */
+  is_released: z.boolean(),
+});
+export type LeaseRecord = z.infer<typeof zLease>;
+export type SeenLease = LeaseRecord & { seq: number };
+
+/** Any server answers, so the answer may be out of date. Only a conditional write proves that it was not. */
+export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
+  const range = { from: { afterSeq: 0 }, limit: 1, subject: HOOK_LEASE_SUBJECT };
+  const [found] = await bus.readStream(HOOK_HISTORY_STREAM, range);
+  return found && { ...decode(zLease, found.payload), seq: found.seq };
+}
+
+/** The lease in its holder's hands. Its writes must not overlap. They throw a ColonnadeError unless they are known to be stored. */
+export type HeldLease = Disposable & {
+  /** Where the claim is in the stream. Everything that earlier leaders stored lies before it. */
+  claimSeq: number;
+  /** Aborted once another runner may be about to lead. */
+  lost: AbortSignal;
+  /** Also right after a stall of the process, before any timer has fired. */
+  isHeld(): boolean;
+  renewIfDue(): Promise<void>;
+  /** Changes the record with the next renewal, which is then due. */
+  amend(changes: Partial<LeaseRecord>): void;
+  /** Stores entries in their order. NATS refuses them once another runner has claimed the lease. */
+  write(entries: readonly Entry[]): Promise<void>;
+};
+
+/**
+ * Takes the lease, if nobody has written it since `afterSeq` (0: there is none).
+ * @returns undefined if somebody has
+ */
+export async function claimLease(
+  bus: Bus,
+  claim: LeaseRecord,
+  afterSeq: number,
+): Promise<HeldLease | undefined> {
+  const sentMs = performance.now();
+  const seq = await bus.appendEntry(HOOK_LEASE_SUBJECT, encode(zLease, claim), afterSeq);
+  return seq === undefined ? undefined : holdLease(bus, claim, seq, sentMs);
+}
+
+function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: number): HeldLease {
+  const lost = new AbortController();
+  let [record, stored, seq, renewedMs] = [claim, claim, claimSeq, claimedMs];
+  const remainingMs = () => renewedMs + HOLD_MS - performance.now();
+  const expire = () => setTimeout(() => lost.abort(), Math.max(0, remainingMs()));
+  let expiry = expire();
+  const isHeld = () => {
+    if (remainingMs() <= 0) lost.abort();
+    return !lost.signal.aborted;
+  };
+  /** @param send writes the record, if the lease is still at `seq` @returns whether it was stored */
+  const renewWith = async (send: (payload: Uint8Array) => Promise<number | undefined>): Promise<boolean> => {
+    if (!isHeld()) throw leaseLost();
+    const [sent, sentMs] = [record, performance.now()];
+    const next = await send(encode(zLease, sent));
+    if (next === undefined) return false;
+    [stored, seq, renewedMs] = [sent, next, sentMs];
+    clearTimeout(expiry);
+    expiry = expire();
+    return true;
+  };
+  /** The lease has moved on: by another runner, or by a write of ours whose answer was lost. */
+  const explainRefusal = async (): Promise<never> => {
+    const seen = await readLease(bus);
+    if (seen !== undefined && seen.seq > seq) {
+      if (seen.term === claim.term) seq = seen.seq;
+      else lost.abort();
+    }
+    throw isHeld()
+      ? new ColonnadeError('unavailable', 'NATS has refused a write under the lease')
+      : leaseLost();
+  };
+  const renewIfDue = async () => {
+    if (record === stored && performance.now() - renewedMs < RENEW_MS) return;
+    if (!(await renewWith((payload) => bus.appendEntry(HOOK_LEASE_SUBJECT, payload, seq))))
+      await explainRefusal();
+  };
+  return {
+    claimSeq,
+    lost: lost.signal,
+    isHeld,
+    renewIfDue,
+    amend(changes) {
+      record = { ...record, ...changes };
+    },
+    async write(entries) {
+      const together = (payload: Uint8Array) =>
+        bus.appendTogether([...entries, { subject: HOOK_LEASE_SUBJECT, payload }], seq);
+      if (await renewWith(together)) return;
+      for (const entry of entries) {
+        await renewIfDue();
+        const at = await bus.appendFenced(entry, { subject: HOOK_LEASE_SUBJECT, seq });
+        if (at === undefined) await explainRefusal();
+      }
+    },
+    [Symbol.dispose]() {
+      clearTimeout(expiry);
+      lost.abort();
+    },
+  };
+}
+
+export function leaseLost(): ColonnadeError {
+  return new ColonnadeError('unavailable', 'this hook-runner no longer leads');
+}

@@ -1,0 +1,73 @@
+import type { Bus } from '@colonnade/bus';
+import { HOOK_HISTORY_STREAM } from '@colonnade/contracts';
+import type { HookRunnerConfig } from '../config.ts';
+import { forEachAtOnce } from '../generation/for-each.ts';
+import { packPolicy } from '../generation/packed-policy.ts';
+import { listFolders, policyFolders, repairFolders } from '../generation/policy-folders.ts';
+import { queueRefresh } from '../refresh-queue.ts';
+import type { RunStore } from '../store/run-store.ts';
+import { nameOf } from '../store/touches.ts';
+import type { Telemetry } from '../telemetry.ts';
+import { type Copy, serverLags, startCopy, trackChanges } from './copy.ts';
+import type { Claim } from './stand-by.ts';
+
+const FOLDERS_AT_ONCE = 8;
+
+type Parts = {
+  config: Pick<HookRunnerConfig, 'stateDir' | 'failover' | 'refreshKeepMs'>;
+  bus: Bus;
+  store: RunStore;
+  telemetry: Telemetry;
+};
+
+/**
+ * Makes the state folder fit to lead under a claimed lease, and starts its copy.
+ * @param stopWaiting ends every wait for the copy
+ */
+export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSignal): Promise<Copy> {
+  const { config, bus, store } = parts;
+  const { lease, replica } = claim;
+  const { maxBytes, messages } = await bus.readStreamEnds(HOOK_HISTORY_STREAM);
+  if (replica !== undefined) {
+    while (await replica.advance(replica.hasPolicies)) await lease.renewIfDue();
+    if (replica.position() < lease.claimSeq) throw serverLags();
+    await requeueRefreshes(parts);
+    store.lineage.promote(claim.folder);
+  }
+  // The stream is new, and has only the lease.
+  if (claim.isFirst && messages === 1) store.rows.untrack();
+  store.lineage.noteLeased();
+  await trackChanges({ ...parts, lease });
+  const hasStandbys = config.failover !== undefined;
+  const copy = startCopy({ ...parts, lease }, { maxBytes, hasStandbys, stopWaiting });
+  store.attach({ flush: copy.flush, policyBytes: hasStandbys ? copy.policyBytes : undefined });
+  return copy;
+}
+
+/** Brings the policies in the stream in line with the setting. Standbys take over only when the lease says that it has them. */
+export async function sharePolicies({ config, store, telemetry }: Parts, claim: Claim): Promise<void> {
+  if (claim.hasPolicies) return;
+  const { shared } = store.generations;
+  shared.restart();
+  if (config.failover === undefined) return;
+  const tooLarge: string[] = [];
+  await forEachAtOnce(await listFolders(config.stateDir), FOLDERS_AT_ONCE, async (minion) => {
+    const folders = policyFolders(config.stateDir, minion.master, minion.id);
+    // A folder that cannot be used fails its minion in the next generation.
+    const packed = await repairFolders(folders)
+      .then(() => packPolicy(folders.current))
+      .catch(() => undefined);
+    if (packed !== undefined && shared.accept([{ minion, packed }], 'unsynced').length > 0)
+      tooLarge.push(nameOf(minion));
+  });
+  if (tooLarge.length > 0) return telemetry.policiesNotShared(tooLarge.length);
+  await store.copied();
+  claim.lease.amend({ has_policies: true });
+}
+
+/** The lists of minions to refresh were files on the last leader's host. */
+async function requeueRefreshes({ config, store }: Parts): Promise<void> {
+  const since = new Date(Date.now() - config.refreshKeepMs).toISOString();
+  for (const { id, updated } of store.generations.unrefreshed(since))
+    await queueRefresh(config.stateDir, id, updated);
+}

@@ -1,0 +1,94 @@
+import type { Database, Durability, Write } from './database.ts';
+import { type MinionName, nameOf } from './touches.ts';
+
+/** The leader's link to its copy. `policyBytes` is the space for accepted policies, and is absent without standbys. */
+export type CopyLink = { flush(): Promise<void>; policyBytes: (() => number) | undefined };
+
+/** Without `packed`, the minion's master serves no generations. */
+export type Acceptance = { minion: MinionName; packed: Uint8Array | undefined };
+
+/** What a standby cannot compute: the policies that hooks have accepted, and the digests that generations have reported. */
+export type SharedPolicies = ReturnType<typeof createSharedPolicies>;
+
+/** What the stream needs for a row besides its policies, roughly. */
+const ROW_BYTES = 200;
+
+export function createSharedPolicies(db: Database, write: Write, link: () => CopyLink | undefined) {
+  const isOn = () => link()?.policyBytes !== undefined;
+  const bytesOf = (where: string, ...params: string[]) =>
+    db.get<{ n: number }>(
+      `SELECT total(length(packed) + ${ROW_BYTES}) AS n FROM accepted ${where}`,
+      ...params,
+    )?.n ?? 0;
+  /** Of all accepted policies; undefined until they are counted. */
+  let usedBytes: number | undefined;
+  const acceptOne = ({ minion, packed }: Acceptance, used: number): number | undefined => {
+    const name = nameOf(minion);
+    const next =
+      used - bytesOf('WHERE minion = ?', name) + (packed === undefined ? 0 : packed.length + ROW_BYTES);
+    if (next > used && next > (link()?.policyBytes?.() ?? 0)) return undefined;
+    if (packed === undefined) db.run('DELETE FROM accepted WHERE minion = ?', name);
+    else {
+      const sql =
+        'INSERT INTO accepted (minion, packed) VALUES (?1, ?2) ON CONFLICT (minion) DO UPDATE SET packed = ?2';
+      db.run(sql, name, packed);
+    }
+    return next;
+  };
+  const report = (which: string) =>
+    db.run(`INSERT INTO reported (minion, digest) SELECT minion, digest FROM policies WHERE ${which}
+      ON CONFLICT (minion) DO UPDATE SET digest = excluded.digest`);
+  return {
+    isOn,
+    /** Resolves when the stream has every change made so far. */
+    copied: async (): Promise<void> => await link()?.flush(),
+    /** @returns the minions whose policies do not fit into the stream */
+    accept(all: readonly Acceptance[], durability?: Durability): MinionName[] {
+      const refused: MinionName[] = [];
+      let used = usedBytes ?? bytesOf('');
+      write(() => {
+        for (const one of all) {
+          const next = acceptOne(one, used);
+          if (next === undefined) refused.push(one.minion);
+          else used = next;
+        }
+      }, durability);
+      usedBytes = used;
+      return refused;
+    },
+    /** Drops what was shared. With standbys, the digests in force that no generation has still to report take its place. */
+    restart(): void {
+      usedBytes = undefined;
+      write(() => {
+        for (const table of ['accepted', 'reported']) db.run(`DELETE FROM ${table}`);
+        if (isOn()) report('minion NOT IN (SELECT minion FROM swapped)');
+      });
+    },
+    /** The digest that the last leader has reported, until this one has looked at the minion. */
+    inherited: (minion: MinionName): string | undefined =>
+      db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', nameOf(minion))?.digest,
+    /** These policies are in force, and were reported by the last leader. */
+    noteRebuilt: (all: readonly { minion: MinionName; digest: string }[]): void =>
+      write(() => {
+        for (const { minion, digest } of all) {
+          db.run('INSERT OR REPLACE INTO policies (minion, digest) VALUES (?, ?)', nameOf(minion), digest);
+          db.run('DELETE FROM inherited WHERE minion = ?', nameOf(minion));
+        }
+      }, 'unsynced'),
+    /** Runs in the transaction that ends a generation. @param everybody all minions, if the generation has covered them */
+    report(everybody: readonly MinionName[] | undefined): void {
+      if (isOn()) report('minion IN (SELECT minion FROM swapped)');
+      if (everybody === undefined || !db.get('SELECT 1 FROM inherited')) return;
+      const gone = 'SELECT minion FROM inherited EXCEPT SELECT value FROM json_each(?)';
+      const names = JSON.stringify(everybody.map(nameOf));
+      for (const table of ['reported', 'inherited'])
+        db.run(`DELETE FROM ${table} WHERE minion IN (${gone})`, names);
+    },
+    /** Runs in the caller's transaction. */
+    forget(minion: MinionName): void {
+      if (bytesOf('WHERE minion = ?', nameOf(minion)) > 0) usedBytes = undefined;
+      for (const table of ['accepted', 'reported', 'inherited'])
+        db.run(`DELETE FROM ${table} WHERE minion = ?`, nameOf(minion));
+    },
+  };
+}

@@ -1,0 +1,102 @@
+import assert from 'node:assert/strict';
+import { rm, writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { openLink } from '../../../test/faults/link.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { PATIENT, prepareHosts } from './hosts.ts';
+
+test('a standby takes over from a leader that is cut off, and from one that is frozen', {
+  timeout: 600_000,
+}, async (t) => {
+  const ids = ['live-0', 'live-1', ...Array.from({ length: 20 }, (_, i) => `served-${i}`)];
+  const pillars = new Map(ids.map((id) => [id, 'first']));
+  await using hosts = await prepareHosts(pillars, { cluster: true, advertise: false });
+  const { dir, salt } = hosts;
+  const linesOf = async (word: string) => (await hosts.out()).filter((line) => line.startsWith(word));
+  await using link = await openLink(Number(new URL(hosts.bus.nats.url).port));
+  const NATS_URL = `nats://127.0.0.1:${link.port}`;
+  await hosts.startProcess('a', { HOOKS_FAILOVER: 'first', NATS_URL, HOOKS_GRACE_MS: '600000' });
+  const b = await hosts.startProcess('b', { HOOKS_FAILOVER: 'standby' });
+  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  await hosts.change();
+  await waitFor('the first refresh', () => new Set(salt.refreshed).size === ids.length, PATIENT);
+  const refuse = '! grep -q refused "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"';
+  await hosts.hook('policy-generation-node-ready', '10', `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuse}`);
+  salt.isAway = true;
+  await hosts.change({ 'served-0': 'refused', 'served-1': 'second' });
+  // It ignores TERM, and ends when the test says so or its folder is gone.
+  const hang = `trap '' TERM; echo $$ > ${dir}/pid; while [ -e ${dir}/pid ]; do sleep 0.2; done`;
+  await hosts.hook('key-changed', '10', `echo "hang $COLONNADE_EVENT_SUBJECT" >> $OUT; ${hang}`);
+  const isAlive = `grep -qs '^State:.[^Z]' /proc/$(cat ${dir}/pid || echo none)/status`;
+  await hosts.hook('key-changed', '20', `if ${isAlive}; then echo next overlaps; else echo next; fi >> $OUT`);
+
+  await t.test(
+    "the cut-off leader's hook ends before the next one starts, and does not run again",
+    async () => {
+      await hosts.publish('key.activated', '/keys/1', { kid: '1' });
+      await waitFor('the hook', async () => (await linesOf('hang')).length > 0, PATIENT);
+      link.stall();
+      const cutMs = performance.now();
+      await writeFile(`${dir}/out`, '');
+      [salt.isAway, salt.refreshed] = [false, []];
+      pillars.set('live-1', 'second');
+      await waitFor('the next hook', async () => (await linesOf('next')).length > 0, PATIENT);
+      // A deployed NATS would have dropped the silent client by now.
+      link.cut();
+      t.diagnostic(`hooks resumed after ${Math.round(performance.now() - cutMs)} ms`);
+      assert.deepEqual([await linesOf('hang'), await linesOf('next')], [[], ['next']]);
+      await waitFor('the history', async () => (await hosts.history()).length === 2, PATIENT);
+      assert.deepEqual(await hosts.history(), ['10 unknown', '20 ok']);
+    },
+  );
+
+  await t.test(
+    'the new leader serves the accepted policies, and refreshes only what is owed or has changed',
+    async () => {
+      await hosts.untilRoles({ b: 'leader' });
+      assert.deepEqual([await hosts.served('served-0'), await hosts.served('served-1')], ['first', 'second']);
+      await waitFor('two refreshes', () => new Set(salt.refreshed).size >= 2, PATIENT);
+      assert.deepEqual([...new Set(salt.refreshed)].sort(), ['live-1', 'served-1']);
+      assert.deepEqual([...new Set(await linesOf('ready'))].sort(), ['ready live-1', 'ready served-0']);
+      assert.equal(await hosts.onDisk('b', 'live-0'), 'first');
+    },
+  );
+
+  await t.test('the old leader returns as a standby, without its old policies', async () => {
+    await hosts.change({ 'served-2': 'second' });
+    link.heal();
+    await hosts.untilRoles({ a: 'standby', b: 'leader' });
+    await waitFor('its replica', async () => (await hosts.onDisk('a', 'served-2')) === 'second', PATIENT);
+    assert.equal(await hosts.onDisk('a', 'live-1'), undefined);
+  });
+
+  await t.test('a frozen leader that resumes stores nothing and serves no old generation', async () => {
+    await hosts.publish('key.activated', '/keys/2', { kid: '2' });
+    await waitFor('the hook', async () => (await linesOf('hang')).length > 0, PATIENT);
+    process.kill(b.pid, 'SIGSTOP');
+    // Only the frozen process has this request.
+    const waiting = hosts.served('served-3', PATIENT.limitMs).catch((error: Error) => error.message);
+    {
+      using _thaw = { [Symbol.dispose]: () => void process.kill(b.pid, 'SIGCONT') };
+      await rm(`${dir}/pid`);
+      await waitFor('the takeover', async () => (await linesOf('next')).length === 2, PATIENT);
+      pillars.set('served-3', 'third');
+      await hosts.publish('pillar.updated', '/pillars/v', {
+        tgt_type: 'root',
+        tgt_id: '',
+        pillarenv: 'base',
+      });
+      await waitFor('its policies', async () => (await hosts.onDisk('a', 'served-3')) === 'third', PATIENT);
+    }
+    assert.equal(await waiting, 'this hook-runner no longer leads');
+    await waitFor(
+      'the old leader to follow',
+      async () => (await hosts.onDisk('b', 'served-3')) === 'third',
+      PATIENT,
+    );
+    assert.equal(await hosts.served('served-3'), 'third');
+    await hosts.untilRoles({ a: 'leader', b: 'standby' });
+    assert.deepEqual(await hosts.history(), ['10 unknown', '20 ok', '10 unknown', '20 ok']);
+    assert.deepEqual(await linesOf('hang'), ['hang /keys/2']);
+  });
+});

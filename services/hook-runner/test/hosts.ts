@@ -1,0 +1,137 @@
+import { readFile } from 'node:fs/promises';
+import path from 'node:path';
+import { route } from '@colonnade/bus';
+import {
+  ColonnadeError,
+  decode,
+  estateListTouched,
+  hooksAccepted,
+  hooksGenerate,
+  hooksGenerations,
+  hooksHistory,
+  mergerCompile,
+  mergerRefresh,
+  startCall,
+  VITALS_SUBJECT,
+  zVitals,
+} from '@colonnade/contracts';
+import { startService } from '@colonnade/embedded';
+import { fromPlain } from '@colonnade/value';
+import type { RealBusOptions } from '../../../test/support/real-bus.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { policyFolders, readPolicy } from '../src/generation/policy-folders.ts';
+import { prepareFolders } from '../src/prepare-folders.ts';
+import { prepareRunner } from './support.ts';
+
+/** Ample for a takeover on a busy machine. */
+export const PATIENT = { limitMs: 120_000, everyMs: 200 };
+
+/**
+ * A real bus for runners with state folders of their own. The test plays the estate and the merger: each minion of `pillars`
+ * has the one pillar `v`, and those whose id begins with `served` are served generations.
+ */
+export async function prepareHosts(
+  pillars: Map<string, string>,
+  { historyBytes = 2 ** 23, ...busOptions }: RealBusOptions & { historyBytes?: number } = {},
+) {
+  await using stack = new AsyncDisposableStack();
+  const prepared = stack.use(await prepareRunner(busOptions));
+  const { api, bus, dir } = prepared;
+  await (await bus.as('provisioner')).provisionStreams({ maxHookHistoryBytes: historyBytes });
+  await prepareFolders(prepared.hooksDir);
+  const merger = await bus.as('pillar-merger');
+  const salt = { isAway: false, refreshed: [] as string[] };
+  const about = { version: '0.0.0', description: 'test' };
+  const facts = { master: 'east', hostname: 'h', agent_type: 'salt', roles: [] };
+  await api.serve({ name: 'pillar-api', ...about }, [
+    route(estateListTouched, async () => ({ minions: [...pillars.keys()].map((id) => ({ ...facts, id })) })),
+  ]);
+  await merger.serve({ name: 'pillar-merger', ...about }, [
+    route(mergerCompile, async ({ minions }) => ({
+      clock: 1,
+      items: minions.map(({ minion_id: id }) => {
+        const served = id.startsWith('served') ? { sources: [] } : {};
+        return {
+          ok: true as const,
+          result: { pillar: fromPlain({ v: pillars.get(id) }), secrets: [], ...served },
+        };
+      }),
+    })),
+    route(mergerRefresh, async ({ minions }) => {
+      if (salt.isAway) throw new ColonnadeError('unavailable', 'Redis is away');
+      salt.refreshed.push(...minions);
+      return { entry: '1-0' };
+    }),
+  ]);
+  const operator = await bus.raw('operator');
+  const newestGeneration = async () =>
+    (await api.request(hooksGenerations, { limit: 1 }, startCall(5000))).generations[0]?.id ?? 'none';
+  const envOf = (host: string, more: Record<string, string> = {}) => ({
+    ...prepared.env,
+    HOOKS_STATE_DIR: path.join(dir, host),
+    HOOKS_HISTORY_COPY: 'true',
+    GENERATION_DEBOUNCE_MS: '50',
+    ...more,
+  });
+  const owned = stack.move();
+  return {
+    ...prepared,
+    salt,
+    envOf,
+    /** @param main the program of another release */
+    async startProcess(host: string, more: Record<string, string> = {}, main?: string) {
+      const logFile = path.join(dir, `${host}.log`);
+      const program = main === undefined ? {} : { main };
+      const options = { name: 'hook-runner', portVariable: 'OPS_PORT', logFile, ...program } as const;
+      return owned.use(await startService({ ...options, env: envOf(host, more) }));
+    },
+    logOf: (host: string) => readFile(path.join(dir, `${host}.log`), 'utf8'),
+    /** Waits until the vitals say exactly this of the hosts. */
+    async untilRoles(wanted: Record<string, 'leader' | 'standby' | 'unfit' | 'released'>) {
+      const read = async () => {
+        const answers = await operator.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: 500 });
+        return await Array.fromAsync(answers, ({ data }) => decode(zVitals, data));
+      };
+      await waitFor(
+        `the roles ${JSON.stringify(wanted)}`,
+        async () => {
+          const runners = (await read()).filter(({ service }) => service === 'hook-runner');
+          const roles = runners.map(({ disks, hook_runner: own }) => {
+            const role = own === undefined ? 'released' : own.can_lead ? own.role : 'unfit';
+            return `${path.basename(disks[0]?.folder ?? '')} ${role}`;
+          });
+          const lines = Object.entries(wanted).map((pair) => pair.join(' '));
+          if (roles.sort().join() !== lines.sort().join()) throw new Error(roles.join());
+          return true;
+        },
+        PATIENT,
+      );
+    },
+    /** Changes pillars, and waits for the end of a generation. */
+    async change(values: Record<string, string> = {}) {
+      const before = await waitFor('a leader', newestGeneration, PATIENT);
+      for (const [id, value] of Object.entries(values)) pillars.set(id, value);
+      await api.request(hooksGenerate, { all: false }, startCall(30_000));
+      await waitFor('a generation', async () => (await newestGeneration()) !== before, PATIENT);
+    },
+    /** What a master that serves generations gets. */
+    async served(id: string, budgetMs = 30_000) {
+      const { pillar } = await merger.request(
+        hooksAccepted,
+        { master: 'east', minion_id: id },
+        startCall(budgetMs),
+      );
+      return (pillar as { v: string }).v;
+    },
+    onDisk: async (host: string, id: string) =>
+      (await readPolicy(policyFolders(path.join(dir, host), 'east', id).current))?.v,
+    /** The hooks of `key-changed` that have ended, oldest first. */
+    async history() {
+      const { runs } = await api.request(hooksHistory, { limit: 50, event: 'key-changed' }, startCall(5000));
+      return runs
+        .toReversed()
+        .flatMap(({ results }) => results.map(({ hook, status }) => `${hook} ${status}`));
+    },
+    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+  };
+}

@@ -1,0 +1,87 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { cp } from 'node:fs/promises';
+import { test } from 'node:test';
+import {
+  HOOK_HISTORY_PREFIX,
+  HOOK_HISTORY_STREAM,
+  hooksGeneration,
+  hooksGenerations,
+  startCall,
+} from '@colonnade/contracts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { readRows } from '../src/lead/copy.ts';
+import { claimLease, readLease } from '../src/lead/lease.ts';
+import { PATIENT, prepareHosts } from './hosts.ts';
+
+test('NATS refuses the rows of a leader whose lease was claimed, singly and in a batch', async () => {
+  await using hosts = await prepareHosts(new Map());
+  const bus = await hosts.bus.as('hook-runner');
+  const claim = async (term: string, afterSeq: number) => {
+    const record = { term, host: 'h', lock: term, folder: term, has_policies: true, is_released: false };
+    return await claimLease(bus, record, afterSeq);
+  };
+  const rowsOf = (count: number, text: string) =>
+    Array.from({ length: count }, (_, i) => ({
+      subject: `${HOOK_HISTORY_PREFIX}.runs.${i}`,
+      payload: Buffer.from(text),
+    }));
+  const newestSeq = async () => (await readLease(bus))?.seq ?? 0;
+  for (const count of [1, 40]) {
+    using old = (await claim('old', await newestSeq())) ?? assert.fail();
+    await old.write(rowsOf(count, 'in time'));
+    const seq = await newestSeq();
+    using _next = (await claim('next', seq)) ?? assert.fail();
+    assert.equal(await claim('third', seq), undefined);
+    await assert.rejects(old.write(rowsOf(count, 'too late')), /no longer leads/u);
+    assert.ok(old.lost.aborted);
+    const stored = (await readRows(bus, 0))?.rows.map(({ payload }) => Buffer.from(payload).toString());
+    assert.deepEqual(stored, Array(count).fill('in time'));
+  }
+});
+
+test('runners started from a copied configuration or state folder do not lead, and a restart keeps the lead', async () => {
+  await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
+  const first = await hosts.start(hosts.envOf('a'));
+  await hosts.change();
+  await cp(`${hosts.dir}/a`, `${hosts.dir}/clone`, {
+    recursive: true,
+    filter: (file) => !file.includes('/a/refresh/'),
+  });
+  await hosts.start(hosts.envOf('empty'));
+  await hosts.start(hosts.envOf('clone', { HOOKS_FAILOVER: 'first' }));
+  const withoutCopy = await hosts.start(hosts.envOf('bare', { HOOKS_HISTORY_COPY: 'false' }));
+  const standingBy = () => hosts.logged('standing by for a runner with another state folder').length;
+  await waitFor('three to stand by', () => standingBy() >= 3, PATIENT);
+  await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby', bare: 'standby' });
+  await withoutCopy[Symbol.asyncDispose]();
+  await first[Symbol.asyncDispose]();
+  await hosts.start(hosts.envOf('a'));
+  await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby' });
+  assert.equal(await hosts.served('served-0'), 'first');
+});
+
+test('a full copy loses its oldest history, never an accepted policy', async () => {
+  const noise = (bytes: number) => randomBytes(bytes).toString('base64');
+  const large = noise(400_000);
+  await using hosts = await prepareHosts(new Map([['served-0', large]]), { historyBytes: 2 ** 20 });
+  await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
+  await hosts.change();
+  await hosts.change({ 'served-1': noise(400_000) });
+  const { generations } = await hosts.api.request(hooksGenerations, { limit: 1 }, startCall(30_000));
+  const { failed } = await hosts.api.request(
+    hooksGeneration,
+    { id: generations[0]?.id ?? '' },
+    startCall(30_000),
+  );
+  assert.match(failed[0]?.reason ?? '', /raise streams\.hook_history_mib/u);
+
+  await hosts.hook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
+  for (let i = 1; i <= 20; i++) await hosts.publish('key.activated', `/keys/${i}`, { kid: 'k' });
+  await waitFor('the hooks', async () => (await hosts.out()).length === 20, PATIENT);
+  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
+  await waitFor('the policy on a new standby', async () => (await hosts.onDisk('b', 'served-0')) === large);
+  assert.ok((await hosts.history()).length < 20);
+  const bus = await hosts.bus.as('hook-runner');
+  assert.ok((await bus.readStreamEnds(HOOK_HISTORY_STREAM)).bytes < 0.95 * 2 ** 20);
+});

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import path from 'node:path';
+import { test } from 'node:test';
+import { PATIENT, prepareHosts } from '../../services/hook-runner/test/hosts.ts';
+import { soakTest } from '../support/generated-cases.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { installRelease, RELEASES } from './release.ts';
+
+const STANDBY = { HOOKS_FAILOVER: 'standby' };
+const FIRST = { HOOKS_FAILOVER: 'first' };
+
+async function prepare() {
+  const release = path.join(await installRelease(RELEASES['0.3']), 'services/hook-runner/src/main.ts');
+  return { release, hosts: await prepareHosts(new Map([['served-0', 'first']])) };
+}
+
+test('a standby never leads beside hook-runner 0.3, follows it after the upgrade, and going back works', async () => {
+  const { release, hosts } = await prepare();
+  await using _hosts = hosts;
+  await hosts.hook('key-changed', '10', 'exit 0');
+  const runHook = async (total: number) => {
+    await hosts.publish('key.activated', `/keys/${total}`, { kid: 'k' });
+    await waitFor(
+      `${total} runs in the history`,
+      async () => (await hosts.history()).length === total,
+      PATIENT,
+    );
+  };
+  const untilFollowed = (value: string) =>
+    waitFor(
+      `the standby to have ${value}`,
+      async () => (await hosts.onDisk('b', 'served-0')) === value,
+      PATIENT,
+    );
+
+  // The standby is there first, so only its setting holds it back.
+  const standby = await hosts.start(hosts.envOf('b', STANDBY));
+  const old = await hosts.startProcess('a', {}, release);
+  await hosts.change();
+  await runHook(1);
+  await hosts.untilRoles({ a: 'released', b: 'unfit' });
+  await old[Symbol.asyncDispose]();
+
+  const upgraded = await hosts.start(hosts.envOf('a', FIRST));
+  await untilFollowed('first');
+  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  await runHook(2);
+  await standby[Symbol.asyncDispose]();
+  await upgraded[Symbol.asyncDispose]();
+
+  const back = await hosts.startProcess('a', {}, release);
+  await runHook(3);
+  assert.equal(await hosts.served('served-0'), 'first');
+  await hosts.change({ 'served-0': 'second' });
+  await back[Symbol.asyncDispose]();
+
+  await hosts.start(hosts.envOf('a', FIRST));
+  await hosts.start(hosts.envOf('b', STANDBY));
+  await untilFollowed('second');
+  await runHook(4);
+});
+
+soakTest('a standby that was left running after a downgrade does not lead', async () => {
+  const { release, hosts } = await prepare();
+  await using _hosts = hosts;
+  const upgraded = await hosts.start(hosts.envOf('a', FIRST));
+  await hosts.start(hosts.envOf('b', STANDBY));
+  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  await upgraded[Symbol.asyncDispose]();
+  await hosts.startProcess('a', {}, release);
+  await hosts.untilRoles({ a: 'released', b: 'unfit' });
+});
