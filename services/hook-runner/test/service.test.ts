@@ -213,7 +213,7 @@ describe('a runner', () => {
     await tell('minion.deleted', 'forged');
     await tell('key.rotated', 'true');
     await outHas('key true');
-    assert.equal(left(), before + 1);
+    await waitFor('the line', () => left() === before + 1);
     assert.ok(!(await prepared.out()).includes('deleted'));
   });
 
