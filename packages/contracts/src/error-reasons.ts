@@ -28,7 +28,7 @@ export const ERROR_REASONS = {
   breaks_schema: {},
   /** Checking the change against all minions took too long. */
   check_timed_out: { summary },
-  /** The caller lacks `permission`, either on this `target` or for the whole `estate`, as `place` says. */
+  /** The caller lacks `permission`. `place` says where: on the `target`, the `estate`, a whole `scope`, or a `secret` that the change places. */
   needs_right: { permission: z.string(), place: z.string() },
   /** The operation needs an API token, and the caller used another kind of credential. */
   needs_api_token: {},

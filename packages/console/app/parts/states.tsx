@@ -104,7 +104,8 @@ export function ActionError({ error }: { error: Error | undefined }) {
 /** The API lists the roles that have a permission. To an editor of one collection, that reads as if they had it. */
 function causeOf(error: Error): string {
   const { permission, place } = detailsOf(error, 'needs_right') ?? {};
-  if (permission === undefined) return escapeInvisible(error.message);
+  // For any other place, the message explains why the permission is needed.
+  if (place !== 'target' && place !== 'estate') return escapeInvisible(error.message);
   return `you lack the permission ${permission} ${place === 'target' ? 'here' : 'for the whole estate'}`;
 }
 

@@ -83,7 +83,7 @@ function asDenied(fault: Fault): Fault {
   const why = 'To write anyway, you need the permission pillar:write for all names of this scope';
   const error = new ColonnadeError('forbidden', `${fault.detail}. Nothing was written. ${why}`, {
     reason: 'needs_right',
-    details: { permission: 'pillar:write', place: 'target' },
+    details: { permission: 'pillar:write', place: 'scope' },
   });
   return { ...fault, error };
 }

@@ -190,6 +190,6 @@ async function requireReveal(principal: Principal, place: PillarDraft, purpose: 
 function forbidden(where: string): ColonnadeError {
   return new ColonnadeError('forbidden', `this needs the permission secret:reveal ${where}`, {
     reason: 'needs_right',
-    details: { permission: 'secret:reveal', place: 'target' },
+    details: { permission: 'secret:reveal', place: 'secret' },
   });
 }
