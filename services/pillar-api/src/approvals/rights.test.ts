@@ -11,6 +11,7 @@ import {
 } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
+import type { Change } from '../estate/change.ts';
 import { applyProposal } from './apply.ts';
 import { checkReadable, closeExpired } from './draft.ts';
 import type { Person } from './people.ts';
@@ -141,13 +142,13 @@ test('an apply stands only if no shared scope has changed since its plan', async
   const written: Mutation[] = [];
   const estate = {
     store: { listMasters: async () => [{ envs: ['live'] }], listCollections: async () => [{ id: 'web' }] },
-    async write({ mutations }: { mutations: Mutation[] }) {
-      written.push(...mutations);
+    async submit({ proposal }: Change) {
+      written.push(...(proposal?.ending?.mutations ?? []));
       return { clock: { tick: 8 } };
     },
   };
   const content = { mutations: [], events: [] };
-  const plan = { clock: { tick: 7 }, content, needs: [] } as unknown as Planned;
+  const plan = { clock: { tick: 7 }, content, change: {}, needs: [] } as unknown as Planned;
   const author = oldToken('author');
   const proposal = proposalOf(author, { id: 'one', reason: 'Why' });
   await applyProposal({ estate } as never, proposal, plan, reviewerOf(author) as never);
