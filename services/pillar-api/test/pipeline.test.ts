@@ -7,6 +7,7 @@ import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { DOORS } from '../src/change/doors.ts';
 import type { Check, Door } from '../src/estate/change.ts';
+import { checkRandomChanges } from './change-steps.ts';
 import { type ApiWorld, assertProblem, plain, readStream, sendPlain, startWorld } from './support.ts';
 
 type Row = Record<string, unknown>;
@@ -93,6 +94,9 @@ async function addRepository(id: string) {
   };
 }
 
+test('random changes by random roles leak no secret and break no merge', () =>
+  checkRandomChanges(world, ['east', 'west']));
+
 describe('an editor cannot give a secret a new place', () => {
   before(async () => {
     await addCollection('banners');
@@ -134,13 +138,18 @@ describe('an editor cannot give a secret a new place', () => {
 
   test('through a chain of references, but may refer to a field next to that chain', async () => {
     const outline = { pw: { '!secret-ref': 'shared/main' }, own: { '!secret': 'mine' } };
-    await addPillar('banners', 'app_db', { outline });
+    await addPillar('banners', 'app_sql', { outline });
     const narrow = await world.scoped(
       ['editor', 'secret-reader'].map((role) => ({ role, name_prefixes: ['app_'] })),
     );
-    const motd = await addPillar('banners', 'app_motd', { outline: { '!secret-ref': 'app_db:own' } }, narrow);
-    assertDenied(await edit(motd, { '!secret-text': `Welcome \${app_db:pw}` }, narrow), /shared\/main/u);
-    assertDenied(await edit(motd, { '!secret-ref': 'app_db' }, narrow), /shared\/main/u);
+    const motd = await addPillar(
+      'banners',
+      'app_motd',
+      { outline: { '!secret-ref': 'app_sql:own' } },
+      narrow,
+    );
+    assertDenied(await edit(motd, { '!secret-text': `Welcome \${app_sql:pw}` }, narrow), /shared\/main/u);
+    assertDenied(await edit(motd, { '!secret-ref': 'app_sql' }, narrow), /shared\/main/u);
   });
 
   test('with the right to reveal its target in only some scopes', async () => {

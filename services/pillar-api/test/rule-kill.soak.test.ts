@@ -1,0 +1,55 @@
+// pipeline.test.ts has the same claim on SQLite, where a rule and its members always fit one transaction.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
+import { createApiClient } from '@colonnade/embedded';
+import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support/mongo.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
+import { plain, sendPlain, startWorld } from './support.ts';
+
+/** A transaction of 1 MiB takes 512 changes. */
+const [FILES, MINIONS_PER_FILE] = [10, 400];
+
+test('on MongoDB, the surviving process finishes a rule that is too large for one transaction', {
+  skip: await skipWithoutMongo(),
+}, async () => {
+  await using mongo = await mongoForTests();
+  await using world = await startWorld({
+    env: { STORE_PATH: '', ...storeEnv(mongo, mongo.freshDatabase()), MONGODB_IMPORT_MAX_MIB: '1' },
+  });
+  const survivor = createApiClient((await world.startApi()).url, world.adminToken);
+  await sendPlain(survivor, 'POST', '/masters', { id: 'east' });
+  await sendPlain(survivor, 'POST', '/collections', { id: 'web', name: 'Web' });
+  for (let file = 0; file < FILES; file++) {
+    const ids = Array.from({ length: MINIONS_PER_FILE }, (_, i) => `web-${file}-${i}`);
+    const body = new Blob(
+      ids.map((id) => `${JSON.stringify({ kind: 'minion', master: 'east', id })}\n`),
+    ).stream();
+    await survivor.stream('POST', '/import', { body, headers: { 'content-type': BULK_MEDIA_TYPES.json } });
+  }
+  const setRule = (client: typeof survivor, pattern: string) =>
+    sendPlain(
+      client,
+      'PUT',
+      '/collections/web/rule',
+      { field: 'minion_id', op: 'glob', pattern },
+      { 'if-match': '*' },
+    );
+  const countMembers = async () => {
+    const rule = { field: 'minion_id', op: 'glob', pattern: '*' };
+    const { joining } = plain(await sendPlain(survivor, 'POST', '/collections/web/rule/preview', { rule }));
+    return FILES * MINIONS_PER_FILE - (joining as { count: number }).count;
+  };
+  assert.equal((await setRule(survivor, 'web-0-*')).status, 200);
+  assert.equal(await countMembers(), MINIONS_PER_FILE);
+
+  const setting = setRule(world.admin, 'web-*').catch(() => undefined);
+  const ruleOf = async () => JSON.stringify(plain(await survivor.send('GET', '/collections/web')).rule);
+  await waitFor('the rule', async () => (await ruleOf()).includes('"web-*"'), { everyMs: 5 });
+  await world.api.kill('SIGKILL');
+  assert.equal(await setting, undefined);
+  await waitFor('all members', async () => (await countMembers()) === FILES * MINIONS_PER_FILE, {
+    limitMs: 120_000,
+    everyMs: 500,
+  });
+});
