@@ -2,20 +2,12 @@ import { encodeTree, zInventoryFacts } from '@colonnade/contracts';
 import { namedCollections } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { collectionEvent, inventoryEvent } from '../estate/estate-events.ts';
+import { refuse } from '../estate/refuse.ts';
 import { serveField } from '../estate/view-fields.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
-import {
-  isUnchanged,
-  may,
-  type Of,
-  type Planned,
-  type Planning,
-  refuse,
-  shown,
-  unknownMaster,
-} from './planned.ts';
+import { isUnchanged, may, type Of, type Planned, type Planning, shown, unknownMaster } from './planned.ts';
 
 export async function planCollection(
   { principal, lookup }: Planning,

@@ -24,10 +24,11 @@ import {
   showPath,
   writePath,
 } from '@colonnade/value/outline';
+import { refuse } from '../estate/refuse.ts';
 import { checkSent, type OutlinePlan, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
 import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
 import { checkOpenValue, isSealedValue } from '../secrets/pillar-value.ts';
-import { type Of, type Planned, type Planning, refuse } from './planned.ts';
+import type { Of, Planned, Planning } from './planned.ts';
 
 /** What a record of a pillar is to store, and what must happen to it before. */
 export type Content = { value: Value; isSecret: boolean; details: Partial<Planned> };

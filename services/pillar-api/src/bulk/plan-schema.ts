@@ -1,6 +1,7 @@
 import { valuesEqual } from '@colonnade/value';
+import { refuse } from '../estate/refuse.ts';
 import { draftSchema, schemaForm } from '../estate/schema-form.ts';
-import { may, type Of, type Planned, type Planning, refuse } from './planned.ts';
+import { may, type Of, type Planned, type Planning } from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (no JSON Schema, no such collection) | forbidden */
 export async function planSchema(

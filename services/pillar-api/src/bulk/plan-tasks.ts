@@ -1,8 +1,9 @@
 import { checkNextState, isEndState, type TaskCopy, type TaskRecord } from '@colonnade/estate-store';
 import { taskEvent, templateEvent } from '../estate/estate-events.ts';
+import { refuse } from '../estate/refuse.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
-import { isUnchanged, may, type Of, type Planned, type Planning, refuse, shown } from './planned.ts';
+import { isUnchanged, may, type Of, type Planned, type Planning, shown } from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (no JSON Schema) | forbidden */
 export async function planTemplate(

@@ -81,10 +81,6 @@ export function may({ access }: Principal, permission: Permission): void {
   requirePermission(access.whole, permission);
 }
 
-export function refuse(field: string, why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
-}
-
 export function unknownMaster(): ColonnadeError {
   return new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
 }

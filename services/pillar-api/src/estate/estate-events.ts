@@ -71,13 +71,13 @@ export function minionEvent(
   facts?: InventoryFacts,
 ): OutboxDraft {
   const data = { ...minionData(minion), ...(facts === undefined ? {} : { facts: factsData(facts) }) };
-  return estateEvent(type, minionPath(minion.master, minion.id), data);
+  return estateEvent(type, minionPath(minion), data);
 }
 
 /** @param minion at its new master */
 export function minionMovedEvent(minion: Omit<MinionRecord, 'tick'>, fromMaster: string): OutboxDraft {
   const data = { ...minionData(minion), from_master: fromMaster };
-  return estateEvent('minion.moved', minionPath(minion.master, minion.id), data);
+  return estateEvent('minion.moved', minionPath(minion), data);
 }
 
 function minionData({
@@ -95,10 +95,10 @@ export function inventoryEvent(
 ): OutboxDraft {
   const { master, id, facts, state } = inventory;
   const data = { master, id, state, facts: factsData(facts) };
-  return estateEvent(type, minionPath(master, id), data);
+  return estateEvent(type, minionPath(inventory), data);
 }
 
-function minionPath(master: string, id: string): string {
+export function minionPath({ master, id }: Pick<MinionRecord, 'master' | 'id'>): string {
   return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 

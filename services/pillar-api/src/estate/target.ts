@@ -1,7 +1,6 @@
 import {
   ColonnadeError,
   collectionTarget,
-  type ErrorOptions,
   minionTarget,
   missing,
   type PillarCreate,
@@ -14,6 +13,7 @@ import {
   zMinionId,
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
+import { refuse } from './refuse.ts';
 
 type Asked = Pick<PillarCreate, 'tgt_type' | 'tgt_id' | 'minion_id' | 'master' | 'collection_id' | 'env'>;
 type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate'>;
@@ -112,8 +112,4 @@ function oneId(
 function refuseFields(asked: Asked, fields: readonly (keyof Asked)[]): void {
   const found = fields.find((field) => asked[field] !== undefined);
   if (found !== undefined) throw refuse(found, `does not belong to a ${asked.tgt_type} pillar`);
-}
-
-function refuse(field: string, why: string, options?: ErrorOptions): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { ...options, field });
 }

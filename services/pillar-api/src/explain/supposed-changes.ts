@@ -2,7 +2,6 @@ import {
   ColonnadeError,
   checkMergeOptions,
   ENC_MARKER,
-  type ErrorOptions,
   joinOutline,
   missing,
   type PreviewChange,
@@ -12,6 +11,7 @@ import {
 import type { EstateStore } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { mapMarkers, markerOf, outlineOf, plainOf, withoutState } from '@colonnade/value/outline';
+import { refuse } from '../estate/refuse.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { checkSent, readRecipe, requireOutlinePlace } from '../secrets/outlines/plan.ts';
 import { checkOpenValue } from '../secrets/pillar-value.ts';
@@ -101,10 +101,6 @@ function withoutSecrets(sent: Value): Value {
     if (found.tag === '!generate') readRecipe(found);
     return found.tag === '!secret' ? markerOf(found.tag, null) : found.marker;
   });
-}
-
-export function refuse(field: string, why: string, options?: ErrorOptions): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { ...options, field });
 }
 
 /** The same error, with the position of the change it is about. */

@@ -1,6 +1,6 @@
 import { ColonnadeError, type FormerPlace, missing } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
-import { refuse } from './supposed-changes.ts';
+import { refuse } from '../estate/refuse.ts';
 
 /**
  * Where a minion would stand if a collection had another parent.

@@ -10,7 +10,8 @@ import {
 } from '@colonnade/merge';
 import { everyRow } from '../estate/estate.ts';
 import { readSnapshot } from '../estate/read-snapshot.ts';
-import { isGenerated, type MinionKey, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
+import type { MinionKey } from '../minions/reach.ts';
+import { isGenerated, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
 
 type Store = Pick<
   EstateStore,

@@ -4,9 +4,10 @@ import { backoffMs } from '@colonnade/service-kit/backoff';
 import type { Round } from '@colonnade/service-kit/jobs';
 import { markersIn, recipeOf } from '@colonnade/value/outline';
 import type { Estate } from '../estate/estate.ts';
+import type { MinionKey } from '../minions/reach.ts';
 import { findAllSlots, findSlotsOf } from './find.ts';
 import { type Pass, type PassParts, runPass } from './pass.ts';
-import { type MinionKey, scheduledMs } from './slots.ts';
+import { scheduledMs } from './slots.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
 export type Generator = {

@@ -16,12 +16,11 @@ import {
   showPath,
   stateOf,
 } from '@colonnade/value/outline';
+import type { MinionKey } from '../minions/reach.ts';
 import { isOtherCertificate, recipeAt } from '../secrets/outlines/made.ts';
 import { readRecipe } from '../secrets/outlines/plan.ts';
 
 /** Where generated values belong, and when they are due. No I/O. */
-
-export type MinionKey = { master: string; id: string };
 
 /** A stored `!generate`. */
 export type Source = { pillar: PillarRecord; path: readonly Step[]; marker: ValueObject; recipe: Recipe };

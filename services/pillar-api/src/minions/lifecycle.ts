@@ -11,6 +11,7 @@ import {
 } from '@colonnade/contracts';
 import type { MinionRecord } from '@colonnade/estate-store';
 import type { Estate } from '../estate/estate.ts';
+import { minionPath } from '../estate/estate-events.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 
 /** What happens around the registration and the deletion of a minion. */
@@ -40,11 +41,10 @@ export function createLifecycle(
     async beforeDeletion(minion, by, call) {
       if (hooks === 'off') return;
       const { master, id, tick } = minion;
-      const path = `/masters/${master}/minions/${encodeURIComponent(id)}`;
       const asked = {
         event: 'node-pre-deletion',
         run: `${master}/${id}@${tick}`,
-        subject: path,
+        subject: minionPath(minion),
         by,
         parameters: parametersOf(minion, await factsOf(master, id)),
       } as const;

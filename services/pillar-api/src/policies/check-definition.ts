@@ -1,8 +1,9 @@
-import { ColonnadeError, rootTarget } from '@colonnade/contracts';
+import { rootTarget } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { kindOf, readDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
+import { refuse } from '../estate/refuse.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 
 type Deps = {
@@ -42,8 +43,4 @@ function refuseSecretDefinition(name: string): void {
   const kind = kindOf(name);
   if (kind === undefined) return;
   throw refuse('is_secret', `a ${kind} cannot be a secret: let a parameter name a secret pillar instead`);
-}
-
-function refuse(field: string, why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
 }

@@ -1,7 +1,8 @@
 import type { Call, Explained, FormerPlace } from '@colonnade/contracts';
+import { refuse } from '../estate/refuse.ts';
 import { explainNow, explainPast } from '../explain/explain.ts';
 import { describeLayers } from '../explain/layers.ts';
-import { refuse, requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
+import { requireCollections, supposeChanges } from '../explain/supposed-changes.ts';
 import { placeAfterMove } from '../explain/supposed-move.ts';
 
 import { implement, type Route } from '../http/route.ts';

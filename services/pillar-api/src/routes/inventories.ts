@@ -13,14 +13,13 @@ import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { z } from 'zod';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
-import { estateEvent, inventoryEvent } from '../estate/estate-events.ts';
+import { estateEvent, inventoryEvent, minionPath } from '../estate/estate-events.ts';
 import { summarise } from '../estate/reasons.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { etagOf } from '../http/etag.ts';
 import { recordsOf } from '../http/records.ts';
 import type { OnRefused } from '../http/refusal.ts';
 import { implement, type Route } from '../http/route.ts';
-import { minionPath } from './minions.ts';
 import type { Parts } from './parts.ts';
 
 /**

@@ -11,13 +11,15 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, selectOn } from '../auth/rights.ts';
 import { deletionOf } from '../change/pillars.ts';
 import type { Estate } from '../estate/estate.ts';
+import { minionPath } from '../estate/estate-events.ts';
 import { findOrphans, readOwnPillars } from '../generated/find.ts';
-import { hasOtherNamesAt, isGenerated, type MinionKey } from '../generated/slots.ts';
+import { hasOtherNamesAt, isGenerated } from '../generated/slots.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
+import type { MinionKey } from '../minions/reach.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import { resealAll } from '../secrets/seal.ts';
-import { minionPath, minionsOf, viewWritten } from './minions.ts';
+import { minionsOf, viewWritten } from './minions.ts';
 import type { Parts } from './parts.ts';
 
 /**

@@ -2,6 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type Clock, type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import { requireOn } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
+import { minionPath } from '../estate/estate-events.ts';
 import { summarise, withReasons } from '../estate/reasons.ts';
 import { viewMemberships } from '../history/memberships.ts';
 import { checkPut } from '../http/etag.ts';
@@ -80,10 +81,6 @@ export function minionsOf(estate: Estate) {
     view: viewMinion,
     target: ({ id }) => ({ tgtType: 'minion', tgtId: id }),
   });
-}
-
-export function minionPath({ master, id }: { master: string; id: string }): string {
-  return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 
 /** A minion that was just written, with its memberships by rule. */

@@ -16,6 +16,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { annotate } from '../estate/reasons.ts';
+import { refuse } from '../estate/refuse.ts';
 import { requireListed, resolveTarget } from '../estate/target.ts';
 import { shownContent } from '../estate/view-fields.ts';
 import { findOrphans } from '../generated/find.ts';
@@ -150,8 +151,6 @@ async function newPillar(
 /** A hidden value is stored as an outline. @throws ColonnadeError `unprocessable` */
 function contentOf(body: PillarCreate): { value: Value } | { outline: Value; hidden?: boolean | undefined } {
   const { value, outline, hidden, is_secret: isSecret } = body;
-  const refuse = (field: string, why: string) =>
-    new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
   if (outline !== undefined && value !== undefined) throw refuse('outline', 'send either value or outline');
   if (isSecret && (outline !== undefined || hidden))
     throw refuse('is_secret', 'does not go with outline or hidden; mark the secret fields with "!secret"');

@@ -3,6 +3,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
 import type { Actor } from '../estate/change.ts';
 import { type Estate, whileRaced } from '../estate/estate.ts';
+import { refuse } from '../estate/refuse.ts';
 import { findSlotsOf } from '../generated/find.ts';
 import { makeValues } from '../generated/make.ts';
 import { type Slot, type Source, sharedSlot, sourcesIn, timeIn } from '../generated/slots.ts';
@@ -86,8 +87,4 @@ async function rotateAll(estate: Estate, { pillar, marker }: Source, actor: Acto
     mutations: [{ kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true }],
     known: [pillar],
   });
-}
-
-function refuse(field: string, why: string): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
 }

@@ -1,7 +1,6 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import {
   ColonnadeError,
-  type ErrorOptions,
   LIMITS,
   missing,
   type NamedValue,
@@ -11,6 +10,7 @@ import {
 import type { EstateStore, Mutation, TaskDraft, TemplateRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import { requireOn, requirePermission } from '../auth/rights.ts';
+import { refuse } from '../estate/refuse.ts';
 import type { Input } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Schemas } from '../schemas/schemas.ts';
@@ -160,8 +160,4 @@ function tell(path: string, message: string, secrets: ReadonlySet<string>): stri
   const name = first.replaceAll('~1', '/').replaceAll('~0', '~');
   if (path !== '' && secrets.has(name)) return `/${first} does not fit`;
   return path === '' ? message : `${path} ${message}`;
-}
-
-function refuse(field: string, why: string, options?: ErrorOptions): ColonnadeError {
-  return new ColonnadeError('unprocessable', `${field}: ${why}`, { ...options, field });
 }

@@ -16,6 +16,7 @@ import { compareCodePoints } from '@colonnade/value';
 import { actorNamed, type Write } from '../../estate/change.ts';
 import { type Estate, everyRow } from '../../estate/estate.ts';
 import { minionEvent } from '../../estate/estate-events.ts';
+import { keyOf } from '../reach.ts';
 import { type Candidate, readRule, ruleHolds } from './rule.ts';
 
 type Store = Pick<
@@ -91,18 +92,24 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
   throw new ColonnadeError('conflict', 'memberships by rule kept changing; try again');
 }
 
+/** Holds the minions in memory, and streams their inventories, which are much larger. */
 async function findChanges(store: Store): Promise<Change[]> {
   const ruling = await readRules(store);
-  const inventories = new Map<string, InventoryRecord>();
-  for await (const one of everyRow((page) => store.listInventories({ accepted: true }, page))) {
-    inventories.set(`${one.master}/${one.id}`, one);
-  }
+  const hasRules = ruling.rules.length > 0;
+  const minions = new Map<string, MinionRecord>();
+  for await (const minion of everyRow((page) => store.listMinions({}, page)))
+    if (hasRules || minion.byRule !== undefined) minions.set(keyOf(minion), minion);
+  if (minions.size === 0) return [];
   const changes: Change[] = [];
-  for await (const minion of everyRow((page) => store.listMinions({}, page))) {
-    const change = changeOf(minion, inventories.get(`${minion.master}/${minion.id}`), ruling);
+  for await (const inventory of everyRow((page) => store.listInventories({ accepted: true }, page))) {
+    const minion = minions.get(keyOf(inventory));
+    const change = minion && changeOf(minion, inventory, ruling);
     if (change !== undefined) changes.push(change);
+    minions.delete(keyOf(inventory));
   }
-  return changes;
+  return [...changes, ...minions.values().map((minion) => changeOf(minion, undefined, ruling))].filter(
+    (one) => one !== undefined,
+  );
 }
 
 async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling> {
