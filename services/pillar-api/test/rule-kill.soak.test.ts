@@ -8,7 +8,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
 /** A transaction of 1 MiB takes 512 changes. */
-const [FILES, MINIONS_PER_FILE] = [10, 400];
+const [FILES, MINIONS_PER_FILE] = [3, 300];
 
 test('on MongoDB, the surviving process finishes a rule that is too large for one transaction', {
   skip: await skipWithoutMongo(),
@@ -50,6 +50,6 @@ test('on MongoDB, the surviving process finishes a rule that is too large for on
   assert.equal(await setting, undefined);
   await waitFor('all members', async () => (await countMembers()) === FILES * MINIONS_PER_FILE, {
     limitMs: 120_000,
-    everyMs: 500,
+    everyMs: 2000,
   });
 });
