@@ -107,9 +107,8 @@ async function findChanges(store: Store): Promise<Change[]> {
     if (change !== undefined) changes.push(change);
     minions.delete(keyOf(inventory));
   }
-  return [...changes, ...minions.values().map((minion) => changeOf(minion, undefined, ruling))].filter(
-    (one) => one !== undefined,
-  );
+  const others = [...minions.values()].flatMap((minion) => changeOf(minion, undefined, ruling) ?? []);
+  return [...changes, ...others];
 }
 
 async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling> {
