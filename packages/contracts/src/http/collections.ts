@@ -86,15 +86,26 @@ const zScalar = zValue.refine(
 );
 const zText = z.string().refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryTextBytes, 'is too long');
 
+const COMPARISONS = ['gt', 'ge', 'lt', 'le'] as const;
+export type RuleComparison = (typeof COMPARISONS)[number];
+const RULE_OPS = ['exists', 'absent', 'eq', 'ne', 'in', 'glob', ...COMPARISONS];
+
+export const DOTTED_VERSION = /^\d{1,20}(?:\.\d{1,20}){0,15}$/u;
+const zBound = zValue.refine(
+  (v) => typeof v === 'bigint' || typeof v === 'number' || (typeof v === 'string' && DOTTED_VERSION.test(v)),
+  'must be a number, or a version of digits and dots such as "22.04"',
+);
+
 export type RuleValue = string | number | bigint | boolean;
 export type RuleCondition =
   | { field: string; op: 'exists' | 'absent' }
-  | { field: string; op: 'eq' | 'ne'; value: RuleValue }
+  | { field: string; op: 'eq' | 'ne' | RuleComparison; value: RuleValue }
   | { field: string; op: 'in'; values: readonly RuleValue[] }
   | { field: string; op: 'glob'; pattern: string };
-/** What makes a minion a member of a collection: one condition, or several of which all or any hold. */
+/** What makes a minion a member of a collection: a condition, a negation, or several rules of which all or any hold. */
 export type CollectionRule =
   | RuleCondition
+  | { not: CollectionRule }
   | { all: readonly CollectionRule[] }
   | { any: readonly CollectionRule[] };
 
@@ -107,16 +118,21 @@ const zCondition = z.discriminatedUnion('op', [
     values: z.array(zScalar).min(1).max(LIMITS.ruleConditions),
   }),
   z.strictObject({ field: zField, op: z.literal('glob'), pattern: zText }),
-]);
+  z
+    .strictObject({ field: zField, op: z.enum(COMPARISONS), value: zBound })
+    // YAML reads an unquoted 3.10 as 3.1.
+    .refine(({ field, value }) => typeof value !== 'number' || PROPERTY.test(field), {
+      path: ['value'],
+      message: 'put a version in quotes, such as "22.04"',
+    }),
+], { error: ({ code }) => (code === 'invalid_union' ? `must be one of ${RULE_OPS.join(', ')}` : undefined) });
 
 /** Level by level, so that nothing is deeper than allowed. */
 function ruleOfDepth(depth: number): z.ZodType {
   if (depth === 1) return zCondition;
-  const parts = z
-    .array(ruleOfDepth(depth - 1))
-    .min(1)
-    .max(LIMITS.ruleConditions);
-  return z.union([zCondition, z.strictObject({ all: parts }), z.strictObject({ any: parts })]);
+  const inner = ruleOfDepth(depth - 1);
+  const parts = z.array(inner).min(1).max(LIMITS.ruleConditions);
+  return z.union([zCondition, z.strictObject({ all: parts }), z.strictObject({ any: parts }), z.strictObject({ not: inner })]);
 }
 
 /** `PUT /collections/{id}/rule` */
@@ -128,7 +144,13 @@ export const zCollectionRule = ruleOfDepth(LIMITS.ruleDepth).refine(
 function countConditions(rule: CollectionRule): number {
   if ('all' in rule) return rule.all.reduce((sum, part) => sum + countConditions(part), 0);
   if ('any' in rule) return rule.any.reduce((sum, part) => sum + countConditions(part), 0);
-  return 1;
+  return 'not' in rule ? countConditions(rule.not) : 1;
+}
+
+/** Whether a rule has `not` or a comparison, which releases before 0.4.0 cannot read. */
+export function usesNewerOperators(rule: CollectionRule): boolean {
+  if ('field' in rule) return COMPARISONS.some((op) => op === rule.op);
+  return 'not' in rule || ('all' in rule ? rule.all : rule.any).some(usesNewerOperators);
 }
 
 const zSomeMinions = z.strictObject({

@@ -198,15 +198,15 @@ function createSubtrees(collections: readonly Collection[]): (tops: Iterable<str
   };
 }
 
-type Rule = { field?: string; all?: Rule[]; any?: Rule[] };
+type Rule = { field?: string; all?: Rule[]; any?: Rule[]; not?: Rule };
 
 /** Minions choose their own facts, so facts must not decide who is protected. @throws ColonnadeError conflict */
 export function checkProtectedRules(
   protections: readonly ProtectionRecord[],
   collections: readonly Collection[],
 ): void {
-  const fieldsOf = ({ field, all = [], any = [] }: Rule): string[] =>
-    field === undefined ? [...all, ...any].flatMap(fieldsOf) : [field];
+  const fieldsOf = ({ field, all = [], any = [], not }: Rule): string[] =>
+    field === undefined ? [...all, ...any, ...(not ? [not] : [])].flatMap(fieldsOf) : [field];
   const below = createSubtrees(collections);
   for (const protection of protections) {
     const covered = below(protection.collection === undefined ? [] : [protection.collection]);

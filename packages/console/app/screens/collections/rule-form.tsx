@@ -18,7 +18,7 @@ const MAX_LINES = 6;
 
 type GroupProps = { draft: GroupDraft; onChange: (draft: GroupDraft) => void; depth?: number };
 
-/** Conditions and groups, of which all or any must hold. An inner group goes with its last condition. */
+/** Conditions and groups, of which all, any or none must hold. An inner group goes with its last condition. */
 export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
   const { join, parts } = draft;
   const list = useRef<HTMLUListElement>(null);
@@ -46,6 +46,7 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
       >
         <option value="all">All of these hold</option>
         <option value="any">Any of these holds</option>
+        <option value="none">None of these holds</option>
       </select>
       <ul ref={list}>
         {parts.map((part, index) => (

@@ -29,13 +29,18 @@ export const OPS: Record<Op, string> = {
   eq: 'is',
   ne: 'is not',
   in: 'is one of',
+  gt: 'is above',
+  ge: 'is at least',
+  lt: 'is below',
+  le: 'is at most',
   exists: 'has a value',
   absent: 'has no value',
 };
 
 /** `stored` is kept until the user edits the condition, so that a rule is saved exactly as it was read. */
 export type ConditionDraft = { field: Field; path: string; op: Op; text: string; stored?: RuleCondition };
-export type GroupDraft = { join: 'all' | 'any'; parts: readonly RuleDraft[] };
+/** `none` is `not` around `any`, or around a single part. */
+export type GroupDraft = { join: 'all' | 'any' | 'none'; parts: readonly RuleDraft[] };
 export type RuleDraft = ConditionDraft | GroupDraft;
 
 export const NEW_CONDITION: ConditionDraft = { field: 'minion_id', path: '', op: 'glob', text: '' };
@@ -43,9 +48,11 @@ export const NEW_CONDITION: ConditionDraft = { field: 'minion_id', path: '', op:
 /** `os.name is Debian and (hostname matches db-* or roles is database)` */
 export function describeRule(rule: CollectionRule, isInner = false): string {
   if ('field' in rule) {
-    const values = valuesOf(rule).map((value) => showName(writeValue(value)));
+    const write = isComparison(rule.op) ? String : writeValue;
+    const values = valuesOf(rule).map((value) => showName(write(value)));
     return `${escapeInvisible(rule.field)} ${OPS[rule.op]} ${values.join(', ')}`.trimEnd();
   }
+  if ('not' in rule) return `not (${describeRule(rule.not)})`;
   const [parts, word] = 'all' in rule ? [rule.all, ' and '] : [rule.any, ' or '];
   const text = parts.map((part) => describeRule(part, true)).join(word);
   return isInner && parts.length > 1 ? `(${text})` : text;
@@ -60,6 +67,7 @@ export function toDraft(rule: CollectionRule | undefined): GroupDraft {
 function draftOf(rule: CollectionRule): RuleDraft {
   if ('all' in rule) return { join: 'all', parts: rule.all.map(draftOf) };
   if ('any' in rule) return { join: 'any', parts: rule.any.map(draftOf) };
+  if ('not' in rule) return { join: 'none', parts: ('any' in rule.not ? rule.not.any : [rule.not]).map(draftOf) };
   const [, path] = /^properties\.(.*)$/su.exec(rule.field) ?? [];
   const field = path === undefined ? (rule.field as Field) : 'properties';
   const text = valuesOf(rule).map(isTyped({ field, op: rule.op }) ? writeValue : String);
@@ -73,7 +81,19 @@ export function readDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: s
     return { fault: `A rule has at most ${MAX_CONDITIONS} conditions.` };
   const fault = conditions.map(findFault).find((one) => one !== undefined);
   if (fault !== undefined) return { fault };
-  return conditions.length === 0 ? {} : { rule: ruleOf(draft) };
+  if (conditions.length === 0) return {};
+  const rule = ruleOf(draft);
+  return depthOf(rule) > MAX_DEPTH ? { fault: `A rule has at most ${MAX_DEPTH} levels.` } : { rule };
+}
+
+function depthOf(rule: CollectionRule): number {
+  if ('field' in rule) return 1;
+  if ('not' in rule) return 1 + depthOf(rule.not);
+  return 1 + Math.max(...('all' in rule ? rule.all : rule.any).map(depthOf));
+}
+
+function isComparison(op: Op): boolean {
+  return op === 'gt' || op === 'ge' || op === 'lt' || op === 'le';
 }
 
 export function takesValue(op: Op): boolean {
@@ -95,6 +115,8 @@ function findFault({ field, path, op, text, stored }: ConditionDraft): string | 
     return 'Name the property, such as rack.row. Its path has at most eight parts.';
   const count = linesOf(text).length;
   if (takesValue(op) && count === 0) return `Give ${op === 'glob' ? 'a pattern' : 'a value'} for ${field}.`;
+  if (isComparison(op) && !/^(?:-\d+|\d+(?:\.\d+)*)$/u.test(text.trim()))
+    return `Give an integer or a version for ${field}, such as 13 or 22.04.`;
   if (op === 'in' && count > MAX_CONDITIONS) return `A condition has at most ${MAX_CONDITIONS} values.`;
   return undefined;
 }
@@ -103,8 +125,9 @@ function findFault({ field, path, op, text, stored }: ConditionDraft): string | 
 function ruleOf(draft: RuleDraft): CollectionRule {
   if (!('join' in draft)) return draft.stored ?? conditionOf(draft);
   const parts = draft.parts.map(ruleOf);
-  if (parts.length === 1) return parts[0] as CollectionRule;
-  return draft.join === 'all' ? { all: parts } : { any: parts };
+  const group = draft.join === 'all' ? { all: parts } : { any: parts };
+  const rule = parts.length === 1 ? (parts[0] as CollectionRule) : group;
+  return draft.join === 'none' ? { not: rule } : rule;
 }
 
 function conditionOf(draft: ConditionDraft): RuleCondition {
@@ -113,12 +136,14 @@ function conditionOf(draft: ConditionDraft): RuleCondition {
   const read = (line: string) => (isTyped(draft) ? readValue(line) : line);
   if (op === 'glob') return { field, op, pattern: text.trim() };
   if (op === 'in') return { field, op, values: linesOf(text).map(read) };
-  return op === 'eq' || op === 'ne' ? { field, op, value: read(text.trim()) } : { field, op };
+  if (op === 'exists' || op === 'absent') return { field, op };
+  if (!isComparison(op)) return { field, op, value: read(text.trim()) };
+  return { field, op, value: text.includes('.') ? text.trim() : readValue(text.trim()) };
 }
 
 /** Only a property can be a number or a boolean. The version `13` of a system is a text. */
 function isTyped({ field, op }: Pick<ConditionDraft, 'field' | 'op'>): boolean {
-  return field === 'properties' && op !== 'glob';
+  return field === 'properties' && op !== 'glob' && !isComparison(op);
 }
 
 function linesOf(text: string): string[] {

@@ -84,6 +84,68 @@ describe('a rule over a minion without an inventory', () => {
     test(rule, () => assert.equal(ruleHolds(read(rule), candidate), expected));
 });
 
+test('a negation is unknown as long as its condition is', () => {
+  const [unknown, yes, no] = [
+    '{"field":"os.name","op":"eq","value":"Arch"}',
+    '{"field":"master","op":"eq","value":"east"}',
+    '{"field":"minion_id","op":"glob","pattern":"test-*"}',
+  ];
+  const cases: readonly (readonly [rule: string, withoutInventory: boolean, withInventory: boolean])[] = [
+    [`{"not":${no}}`, true, true],
+    [`{"not":${yes}}`, false, false],
+    [`{"not":${unknown}}`, false, true],
+    [`{"not":{"not":${unknown}}}`, false, false],
+    [`{"not":{"all":[${unknown},${no}]}}`, true, true],
+    [`{"not":{"all":[${unknown},${yes}]}}`, false, true],
+    [`{"not":{"any":[${unknown},${no}]}}`, false, true],
+    [`{"any":[${unknown},{"not":${unknown}}]}`, false, true],
+    ['{"not":{"field":"os.service_pack","op":"ge","value":1}}', false, true],
+  ];
+  for (const [rule, ...expected] of cases) {
+    const without = ruleHolds(read(rule), { master: 'east', id: 'web-1', facts: undefined });
+    assert.deepEqual([without, holds(rule)], expected, rule);
+  }
+});
+
+test('comparisons order numbers and dotted versions', () => {
+  const cases: readonly (readonly [fact: string, value: string, holding: string])[] = [
+    ['13', '13', 'ge le'],
+    ['"9"', '13', 'lt le'],
+    ['"12.5"', '12', 'gt ge'],
+    ['"12.0.1"', '12', 'gt ge'],
+    ['12.5', '"13"', 'lt le'],
+    ['"3.10"', '"3.9"', 'gt ge'],
+    ['"3.10"', '3.9', 'lt le'],
+    ['"22.04"', '"22.4.0"', 'ge le'],
+    ['13', '"12.9"', 'gt ge'],
+    ['"-2"', '-1', 'lt le'],
+    ['9007199254740993', '9007199254740992', 'gt ge'],
+    ['[1,5]', '3', 'gt ge lt le'],
+    ['3.1', '"3.1"', ''],
+    ...['"rolling"', '"6.1.0-13"', '""', 'true', 'null', '{}'].map((fact) => [fact, '1', ''] as const),
+  ];
+  for (const [fact, value, expected] of cases) {
+    const candidate = { master: 'east', id: 'web-1', facts: { ...facts, properties: { x: parseValue(fact) } } };
+    const holding = ['gt', 'ge', 'lt', 'le'].filter((op) =>
+      ruleHolds(read(`{"field":"properties.x","op":"${op}","value":${value}}`), candidate),
+    );
+    assert.equal(holding.join(' '), expected, `${fact} against ${value}`);
+  }
+});
+
+test('a refused rule names the faulty field', () => {
+  const wrong = '{"field":"roles","op":"gte","value":1}';
+  const ops = 'must be one of exists, absent, eq, ne, in, glob, gt, ge, lt, le';
+  const cases = [
+    [wrong, 'op', ops],
+    [`{"all":[{"not":${wrong}}]}`, 'all.0.not.op', ops],
+    ['{"not":{"field":"roles","op":"eq"}}', 'not.value', 'is missing'],
+    ['{"field":"os.version","op":"ge","value":3.10}', 'value', 'put a version in quotes, such as "22.04"'],
+  ] as const;
+  for (const [rule, field, why] of cases)
+    assert.throws(() => read(rule), { field, message: `${field}: ${why}` });
+});
+
 describe('what is no rule', () => {
   const many = (count: number) =>
     `{"any":[${Array.from({ length: count }, (_, i) => `{"field":"roles","op":"eq","value":"r${i}"}`).join()}]}`;
@@ -92,6 +154,10 @@ describe('what is no rule', () => {
   assert.ok(read(many(64)) && read(nested(4)));
   const cases = [
     ...['{}', '[]', 'null', '"web"', '{"all":[]}', '{"any":[]}', many(65), nested(5)],
+    `{"not":${nested(4)}}`,
+    `{"all":[{"not":${many(64)}},${nested(1)}]}`,
+    '{"field":"os.version","op":"ge","value":"13-beta"}',
+    '{"field":"os.version","op":"ge","value":true}',
     '{"field":"kernel","op":"exists"}',
     '{"field":"properties","op":"exists"}',
     '{"field":"properties..a","op":"exists"}',

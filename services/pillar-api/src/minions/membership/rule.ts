@@ -8,22 +8,42 @@ import {
   zCollectionRule,
 } from '@colonnade/contracts';
 import { canonicalText, parseValue, type Value, valuesEqual } from '@colonnade/value';
+import { compare } from './compare.ts';
 
 /** A minion as rules see it. `facts` are those of its inventory; undefined: it has none. */
 export type Candidate = { master: string; id: string; facts: InventoryFacts | undefined };
 
 /**
  * Whether a minion is a member by this rule. A field that the inventory lacks satisfies only `absent`, not even `ne`.
- * Without an inventory, only conditions on the minion's id and its master can hold. On a list, one matching item is
- * enough; for `ne`, no item may be equal.
+ * On a list, one matching item is enough; for `ne`, no item may be equal.
  */
 export function ruleHolds(rule: CollectionRule, candidate: Candidate): boolean {
-  if ('all' in rule) return rule.all.every((part) => ruleHolds(part, candidate));
-  if ('any' in rule) return rule.any.some((part) => ruleHolds(part, candidate));
+  return truthOf(rule, candidate) === true;
+}
+
+/** Undefined means unknown: the answer depends on an inventory that the minion has not sent. */
+function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefined {
+  if ('all' in rule) return combine(rule.all, false, candidate);
+  if ('any' in rule) return combine(rule.any, true, candidate);
+  if ('not' in rule) {
+    const truth = truthOf(rule.not, candidate);
+    return truth === undefined ? undefined : !truth;
+  }
   const { master, id, facts } = candidate;
   if (rule.field === 'minion_id') return conditionHolds(rule, [id]);
   if (rule.field === 'master') return conditionHolds(rule, [master]);
-  return facts !== undefined && conditionHolds(rule, itemsOf(factOf(rule.field, facts)));
+  return facts && conditionHolds(rule, itemsOf(factOf(rule.field, facts)));
+}
+
+/** @param decisive the answer of a part that settles the whole group, even if other parts are unknown */
+function combine(parts: readonly CollectionRule[], decisive: boolean, candidate: Candidate): boolean | undefined {
+  let whole: boolean | undefined = !decisive;
+  for (const part of parts) {
+    const truth = truthOf(part, candidate);
+    if (truth === decisive) return decisive;
+    if (truth === undefined) whole = undefined;
+  }
+  return whole;
 }
 
 function conditionHolds(condition: RuleCondition, items: readonly Value[]): boolean {
@@ -40,6 +60,14 @@ function conditionHolds(condition: RuleCondition, items: readonly Value[]): bool
       return items.some((item) => condition.values.some((value) => isSame(item, value)));
     case 'glob':
       return items.some((item) => typeof item === 'string' && matchesGlob(condition.pattern, item));
+    case 'gt':
+      return items.some((item) => compare(item, condition.value) > 0);
+    case 'ge':
+      return items.some((item) => compare(item, condition.value) >= 0);
+    case 'lt':
+      return items.some((item) => compare(item, condition.value) < 0);
+    case 'le':
+      return items.some((item) => compare(item, condition.value) <= 0);
   }
 }
 

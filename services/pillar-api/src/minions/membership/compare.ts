@@ -1,0 +1,34 @@
+import { DOTTED_VERSION, type RuleValue } from '@colonnade/contracts';
+import type { Value } from '@colonnade/value';
+
+/**
+ * Orders a fact against the value of a rule: negative if the fact is lower, 0 if equal, and NaN if they cannot be
+ * compared. The rule's value decides how "3.10" is read: it is above the version "3.9", but below the number 3.9.
+ */
+export function compare(fact: Value, bound: RuleValue): number {
+  const isVersion = typeof bound === 'string' && bound.includes('.');
+  const [number, limit] = [numberOf(fact), numberOf(bound)];
+  if (!isVersion && number !== undefined && limit !== undefined) return order(number, limit);
+  const [parts, limits] = [versionOf(fact), versionOf(bound)];
+  if (parts === undefined || limits === undefined) return Number.NaN;
+  for (let i = 0; i < Math.max(parts.length, limits.length); i += 1) {
+    const sign = order(parts[i] ?? 0n, limits[i] ?? 0n);
+    if (sign !== 0) return sign;
+  }
+  return 0;
+}
+
+function order(a: number | bigint, b: number | bigint): number {
+  return Number(a > b) - Number(a < b);
+}
+
+function numberOf(value: Value): number | bigint | undefined {
+  if (typeof value === 'number' || typeof value === 'bigint') return value;
+  if (typeof value !== 'string' || !/^-?\d{1,20}(?:\.\d{1,20})?$/u.test(value)) return undefined;
+  return value.includes('.') ? Number(value) : BigInt(value);
+}
+
+function versionOf(value: Value): bigint[] | undefined {
+  if (typeof value === 'bigint') return [value];
+  return typeof value === 'string' && DOTTED_VERSION.test(value) ? value.split('.').map(BigInt) : undefined;
+}
