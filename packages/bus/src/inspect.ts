@@ -18,7 +18,7 @@ import { jetstreamManager, type StoredMsg } from '@nats-io/jetstream';
 import { Svcm } from '@nats-io/services';
 import type { NatsConnection, QueuedIterator } from '@nats-io/transport-node';
 import type { z } from 'zod';
-import { ABILITIES } from './abilities.ts';
+import { type Ability, abilitiesIn } from './abilities.ts';
 import { type BusOptions, openConnection } from './connect.ts';
 import { findUnreachable } from './copies.ts';
 import { readDeployNotes } from './deploy-notes.ts';
@@ -36,8 +36,7 @@ export type ServiceInstance = {
   version: string;
   description: string;
   started: string;
-  /** Whether it opens an estate with reviews. */
-  knowsReviews: boolean;
+  abilities: readonly Ability[];
   /** Round trip of the PING it was first heard by, milliseconds. */
   rttMs: number;
   requests: number;
@@ -153,7 +152,7 @@ export async function survey(connection: NatsConnection) {
   return { services, vitals, streams, consumers, notes };
 }
 
-async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {
+export async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {
   const began = performance.now();
   const client = new Svcm(connection).client({ strategy: 'timer', maxWait: waitMs });
   const heard = new Map<string, number>();
@@ -176,7 +175,7 @@ async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promi
       version,
       started,
       description: infoOf.get(id)?.description ?? '',
-      knowsReviews: infoOf.get(id)?.metadata?.review === ABILITIES.review,
+      abilities: abilitiesIn(infoOf.get(id)?.metadata),
       rttMs: heard.get(id) ?? waitMs,
       requests: endpoints.reduce((sum, one) => sum + one.num_requests, 0),
       endpoints: endpoints.map((one) => ({

@@ -32,6 +32,8 @@ export type StoredOutline = Outline & {
   sealed: readonly { id: string; marker: ValueObject }[];
   /** The names of the pillars that its markers draw on. */
   refersTo: ReadonlySet<string>;
+  /** Whether it has a `!remove`. */
+  hasRemovals: boolean;
 };
 
 export function hasOutline(stored: Value): boolean {
@@ -94,7 +96,8 @@ function parseOutline(text: string): StoredOutline {
     if (value === undefined || typeof hidden !== 'boolean')
       throw new ValueError('syntax', 'a field is missing');
     checkOutline(value, LIMITS.valueDepth);
-    const names = markersIn(value).flatMap(({ tag, marker }) =>
+    const markers = markersIn(value);
+    const names = markers.flatMap(({ tag, marker }) =>
       tag === '!generate' ? (generatedNameOf(marker) ?? []) : referencesOf(marker).map(({ name }) => name),
     );
     return {
@@ -103,6 +106,7 @@ function parseOutline(text: string): StoredOutline {
       generated: generated === true,
       sealed: sealedIn(value),
       refersTo: new Set(names),
+      hasRemovals: markers.some(({ tag }) => tag === '!remove'),
     };
   } catch (cause) {
     if (!(cause instanceof ValueError)) throw cause;

@@ -11,6 +11,7 @@ export const BINARY_TAG = 'tag:yaml.org,2002:binary';
 export function readTaggedScalar(tag: string, text: string | null): Value {
   if (tag === BINARY_TAG) return markerOf('!binary', (text ?? '').replaceAll(/\s/gu, ''));
   if (!isTag(tag)) throw unknownTag();
+  if (tag === '!remove') return markerOf(tag, text || null);
   return markerOf(tag, tag === '!generate' ? objectOf([['type', text]]) : text);
 }
 
@@ -18,6 +19,7 @@ export function readTaggedScalar(tag: string, text: string | null): Value {
 export function readTaggedCollection(tag: string, collection: Value): Value {
   if (!isTag(tag)) throw unknownTag();
   if (tag === '!generate') return markerOf(tag, collection);
+  if (tag === '!remove') throw new ValueError('syntax', '!remove takes no value');
   if (tag !== '!secret') throw new ValueError('syntax', `${tag} takes text: put what follows it in quotes`);
   if (isMapping(collection) && Object.keys(collection).join() === 'value')
     return markerOf(tag, collection.value ?? null);
@@ -26,6 +28,6 @@ export function readTaggedCollection(tag: string, collection: Value): Value {
 
 /** It does not repeat the tag, which may be a password that begins with `!`. */
 function unknownTag(): ValueError {
-  const known = ['!secret', '!sealed', ...REFERENCE_TAGS, '!generate', '!!binary'].join(', ');
+  const known = ['!secret', '!sealed', ...REFERENCE_TAGS, '!generate', '!remove', '!!binary'].join(', ');
   return new ValueError('syntax', `a tag that is none of ${known}; quote a text that begins with "!"`);
 }

@@ -2,7 +2,7 @@ import { ValueError } from './errors.ts';
 import { markersIn } from './outline/index.ts';
 import { asOutlineYaml } from './yaml-read.ts';
 
-const TAG = /!(?:secret(?:-ref|-text)?|sealed|generate|ref|text|!binary)(?=[\s,\]}]|$)/u;
+const TAG = /!(?:secret(?:-ref|-text)?|sealed|generate|remove|ref|text|!binary)(?=[\s,\]}]|$)/u;
 const TAG_AT_VALUE = new RegExp(String.raw`(?:^|[:?-]\s|[[{,])\s*(?:&[\w-]+\s+)?(${TAG.source})`, 'gu');
 const QUOTED_OR_COMMENT = /"[^"]*"|'[^']*'|(?:^|\s)#.*/gu;
 

@@ -20,6 +20,7 @@ import { readOidc } from './auth/oidc.ts';
 import { readSignInSetup } from './auth/sign-in-setup.ts';
 import { createTokenUse } from './auth/token-use.ts';
 import { createWorkloads } from './auth/workload.ts';
+import { createSyntaxCheck } from './change/checks/syntax.ts';
 import { createEstate } from './change/submit.ts';
 import type { PillarApiConfig } from './config.ts';
 import { serveCookie } from './console/cookie-routes.ts';
@@ -146,6 +147,7 @@ export async function createPillarApi(
     references,
     lifecycle,
     createGate,
+    checkSyntax: createSyntaxCheck(bus),
     maxMutations: maxBytes / LIMITS.importChangeBytes,
     onUnsettled: (): void => memberships.ask(),
     onWritten(mutations, isBulk): void {

@@ -24,8 +24,9 @@ function pathText(name: string, path: string): string {
 }
 
 /** Text has quotes only where it could be taken for something else. */
-function fieldValue({ value, is_secret, fault }: ExplainedField): string {
+function fieldValue({ value, is_secret, marker, fault }: ExplainedField): string {
   if (fault !== undefined) return '(broken)';
+  if (tagOf(marker) === '!remove') return '(removed)';
   if (is_secret && value === SECRET_MASK) return SECRET_MASK;
   const isBare = typeof value === 'string' && /^[\w/](?:[ -~]*[!-~])?$/u.test(value) && isPlainText(value);
   return isBare ? value : outlineText(value);

@@ -41,7 +41,7 @@ import { pointOutTextField } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
 
 const TAG_DETAILS =
-  'YAML may have the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate and !!binary. Standard input, --value and .sls files are not read as YAML without --as yaml. An empty !secret keeps the secret field at its path. In a list, or for a new field, the command asks for it.';
+  'YAML may have the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate, !remove and !!binary. Standard input, --value and .sls files are not read as YAML without --as yaml. An empty !secret keeps the secret field at its path. In a list, or for a new field, the command asks for it.';
 const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through references' } };
 
 /** What reads or writes the value of a pillar. */

@@ -22,6 +22,7 @@ function markerText(marker: ValueObject): string {
     case '!sealed':
       return `${tag} ${String(content)}`;
     case '!secret':
+    case '!remove':
       return tag;
     default:
       return `${tag} ${outlineText(tag === '!generate' ? recipeOf(marker) : content)}`;

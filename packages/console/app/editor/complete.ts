@@ -18,6 +18,7 @@ const MARKERS: Completion[] = [
   { label: '!secret-ref', detail: 'a reference to a secret' },
   { label: '!secret-text', detail: 'a text with secrets filled in' },
   { label: '!generate', detail: 'a password, SSH key or certificate' },
+  { label: '!remove', detail: 'drops an inherited key' },
 ];
 const FACTS = ['colonnade:minion', 'colonnade:host', 'colonnade:master'];
 const RECIPES = ['password', 'ssh-key'];

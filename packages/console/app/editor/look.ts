@@ -54,7 +54,7 @@ export const invisibles = highlightSpecialChars({
 });
 
 const markers = new MatchDecorator({
-  regexp: /(?<=^|[\s"[{,])!(?:secret-ref|secret-text|secret|sealed|ref|text|generate)(?![\w-])/gu,
+  regexp: /(?<=^|[\s"[{,])!(?:secret-ref|secret-text|secret|sealed|ref|text|generate|remove)(?![\w-])/gu,
   decoration: Decoration.mark({ class: 'marker' }),
 });
 

@@ -33,7 +33,8 @@ export function isWholeSecret({ is_secret, outline, fields }: Holder): boolean {
 }
 
 /** What a minion gets at one field, on one line. */
-export function showField({ value, is_secret, fault }: ExplainedField): string {
+export function showField({ value, is_secret, marker, fault }: ExplainedField): string {
+  if (tagOf(marker) === '!remove') return '(removed)';
   if (fault !== undefined) return '(broken)';
   if (typeof value !== 'object' || value === null) return showBriefly({ value, is_secret });
   return escapeInvisible(writeOutline(value)).replaceAll('"*******"', MASK).slice(0, LINE_CHARS);
@@ -105,6 +106,7 @@ function writeTree(value: Value, lineStart: string, isOutline: boolean): string 
 function writeMarker(marker: ValueObject): string {
   const [tag, content] = [tagOf(marker), contentOf(marker)];
   if (tag === '!secret') return content === null ? tag : `${tag} ${MASK}`;
+  if (tag === '!remove') return tag;
   if (tag === '!int') return String(content);
   if (tag !== '!generate') return `${tag} ${tag?.endsWith('text') ? orderedText(content) : content}`;
   const madeAt = stateOf(marker)?.made_at;

@@ -38,7 +38,7 @@ export function Field({
   const isPerMinion = tag === '!generate' && recipeOf(marker).per === 'minion';
   const revealed = isPerMinion ? row.generated_pid && { pid: row.generated_pid, field: '' } : { pid, field };
   const isOnlySecret = place && revealed && (tag === '!sealed' || typeof row.value === 'string');
-  const plain = row.is_secret || fault !== undefined ? undefined : plainOf(row.value);
+  const plain = row.is_secret || fault !== undefined || tag === '!remove' ? undefined : plainOf(row.value);
   const onClose = () => setChanging(false);
   return (
     <li class="field">

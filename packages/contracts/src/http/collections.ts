@@ -109,30 +109,39 @@ export type CollectionRule =
   | { all: readonly CollectionRule[] }
   | { any: readonly CollectionRule[] };
 
-const zCondition = z.discriminatedUnion('op', [
-  z.strictObject({ field: zField, op: z.enum(['exists', 'absent']) }),
-  z.strictObject({ field: zField, op: z.enum(['eq', 'ne']), value: zScalar }),
-  z.strictObject({
-    field: zField,
-    op: z.literal('in'),
-    values: z.array(zScalar).min(1).max(LIMITS.ruleConditions),
-  }),
-  z.strictObject({ field: zField, op: z.literal('glob'), pattern: zText }),
-  z
-    .strictObject({ field: zField, op: z.enum(COMPARISONS), value: zBound })
-    // YAML reads an unquoted 3.10 as 3.1.
-    .refine(({ field, value }) => typeof value !== 'number' || PROPERTY.test(field), {
-      path: ['value'],
-      message: 'put a version in quotes, such as "22.04"',
+const zCondition = z.discriminatedUnion(
+  'op',
+  [
+    z.strictObject({ field: zField, op: z.enum(['exists', 'absent']) }),
+    z.strictObject({ field: zField, op: z.enum(['eq', 'ne']), value: zScalar }),
+    z.strictObject({
+      field: zField,
+      op: z.literal('in'),
+      values: z.array(zScalar).min(1).max(LIMITS.ruleConditions),
     }),
-], { error: ({ code }) => (code === 'invalid_union' ? `must be one of ${RULE_OPS.join(', ')}` : undefined) });
+    z.strictObject({ field: zField, op: z.literal('glob'), pattern: zText }),
+    z
+      .strictObject({ field: zField, op: z.enum(COMPARISONS), value: zBound })
+      // YAML reads an unquoted 3.10 as 3.1.
+      .refine(({ field, value }) => typeof value !== 'number' || PROPERTY.test(field), {
+        path: ['value'],
+        message: 'put a version in quotes, such as "22.04"',
+      }),
+  ],
+  { error: ({ code }) => (code === 'invalid_union' ? `must be one of ${RULE_OPS.join(', ')}` : undefined) },
+);
 
 /** Level by level, so that nothing is deeper than allowed. */
 function ruleOfDepth(depth: number): z.ZodType {
   if (depth === 1) return zCondition;
   const inner = ruleOfDepth(depth - 1);
   const parts = z.array(inner).min(1).max(LIMITS.ruleConditions);
-  return z.union([zCondition, z.strictObject({ all: parts }), z.strictObject({ any: parts }), z.strictObject({ not: inner })]);
+  return z.union([
+    zCondition,
+    z.strictObject({ all: parts }),
+    z.strictObject({ any: parts }),
+    z.strictObject({ not: inner }),
+  ]);
 }
 
 /** `PUT /collections/{id}/rule` */

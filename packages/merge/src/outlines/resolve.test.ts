@@ -129,3 +129,31 @@ test('cycles, chains that double, many large texts and a reference 10,000 deep a
     'app: c holds a secret, so use !secret-ref instead of !ref',
   ]);
 });
+
+test('!remove drops an inherited key, and a nearer layer starts it again', () => {
+  const base = { plain: { port: 80n, tls: { on: true, old: 1n }, log: { level: 'info' } } };
+  const removing = outline('port: !remove\ntls: {old: !remove }\nlog: !remove\nnever: !remove\n');
+  const merged = (layers: Layer[], strategy: 'deep' | 'whole' = 'deep') =>
+    orderedText(deliver({ app: { strategy, layers } }).app ?? null);
+  assert.equal(merged([base, removing]), '{"tls":{"on":true}}');
+  assert.equal(merged([{ whole: base.plain }, removing]), '{"tls":{"on":true}}');
+  assert.equal(
+    merged([base, removing, { plain: { log: { to: 'file' } } }]),
+    '{"tls":{"on":true},"log":{"to":"file"}}',
+  );
+  assert.equal(merged([base, removing], 'whole'), '{"tls":{}}');
+  assert.equal(merged([outline('{a: !ref gone, b: 1}'), outline('a: !remove')]), '{"b":1}');
+  const app = { strategy: 'deep', layers: [base, removing] } as const;
+  assert.throws(() => deliver({ app, other: { layers: [outline('!ref app:port')] } }), {
+    message: 'other: the minion has no app:port',
+  });
+});
+
+test('removing a key of a whole secret changes its stamp', () => {
+  const stamps = ['{}', 'a: !remove', 'b: !remove', 'a: null'].map((yaml) =>
+    orderedText(
+      deliver({ app: { strategy: 'deep', layers: [{ whole: { a: 1n } }, outline(yaml)] } }, 'blind'),
+    ),
+  );
+  assert.equal(new Set(stamps).size, 4);
+});

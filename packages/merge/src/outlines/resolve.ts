@@ -24,6 +24,7 @@ import { mergeValues } from '../deep-merge.ts';
 import type { LayeredKey } from '../layers.ts';
 import { writeFilled } from './json.ts';
 import { type Measure, measure, measureContainer } from './measure.ts';
+import { applyRemovals } from './removals.ts';
 import { isStandIn, standInFor, supposeMade } from './stand-ins.ts';
 
 /** The name under which references find the facts. */
@@ -157,7 +158,10 @@ export function createResolver(
       for (const { marker } of outline.sealed) owners.set(marker, layer);
       return [outline.value];
     });
-    return values.length === 0 ? null : mergeValues(values, strategy, isMarker);
+    const node = values.length === 0 ? null : mergeValues(values, strategy, isMarker);
+    // A removal may hit a key of a whole secret that was left out, so it stays and counts for the stamp.
+    const isBlind = values.length < layers.length;
+    return !isBlind && layers.some(hasRemovals) ? applyRemovals(node) : node;
   }
 
   function plaintextOf(record: PillarRecord | undefined): Value {
@@ -212,6 +216,7 @@ export function createResolver(
     const tag = tagOf(marker);
     if (tag === '!sealed' || tag === '!secret') return { ...literal(openField(marker)), isSecret: true };
     if (tag === '!generate') return resolveNode(generated(marker));
+    if (tag === '!remove') return literal(standInFor(marker));
     const isText = tag === '!text' || tag === '!secret-text';
     const isPlain = tag === '!ref' || tag === '!text';
     const pieces = piecesOf(marker, isText).map((piece) => {
@@ -377,6 +382,10 @@ function markersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
   const above = layers.slice(layers.findLastIndex(isWholeSecret) + 1);
   const found = above.flatMap(({ value }) => markersIn(readOutline(value)?.value ?? null));
   return new Set(found.map(({ marker }) => marker));
+}
+
+function hasRemovals({ isSecret, value }: PillarRecord): boolean {
+  return isSecret && readOutline(value)?.hasRemovals === true;
 }
 
 function ciphertextsOf(key: LayeredKey | undefined): Value[] {

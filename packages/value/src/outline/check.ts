@@ -57,6 +57,11 @@ function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): st
       return path.some((step) => typeof step === 'number')
         ? '!generate cannot stand in a list; generate the value in a mapping, and refer to it with !secret-ref'
         : undefined;
+    case '!remove':
+      if (content !== null) return '!remove takes no value';
+      return path.length === 0 || path.some((step) => typeof step === 'number')
+        ? '!remove drops a key of an inherited mapping, so it cannot be a whole pillar or appear in a list'
+        : undefined;
     case '!binary':
       return typeof content === 'string' && content.length % 4 === 0 && BASE64.test(content)
         ? undefined

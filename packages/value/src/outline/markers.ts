@@ -12,7 +12,14 @@ export type ReferenceTag = (typeof REFERENCE_TAGS)[number];
 /** Scalars that JSON lacks: bytes in base64, and the digits of an integer from 2^63 to 2^64-1. */
 const SCALAR_TAGS = ['!binary', '!int'] as const;
 
-export const TAGS = ['!secret', '!sealed', '!generate', ...REFERENCE_TAGS, ...SCALAR_TAGS] as const;
+export const TAGS = [
+  '!secret',
+  '!sealed',
+  '!generate',
+  '!remove',
+  ...REFERENCE_TAGS,
+  ...SCALAR_TAGS,
+] as const;
 export type Tag = (typeof TAGS)[number];
 
 /** The id of a secret field, and of a recipe. */

@@ -9,6 +9,7 @@ import type { Kms } from '../kms/kms.ts';
 import { compareMinions, type EffectParts } from './checks/effects.ts';
 import { findRecipeFaults } from './checks/recipes.ts';
 import { checkPillar, type RecordParts, requireMemberships } from './checks/records.ts';
+import type { SyntaxCheck } from './checks/syntax.ts';
 import { basisOf } from './claims.ts';
 import { DOORS, verdictsOf } from './doors.ts';
 import { deriveEvents } from './events.ts';
@@ -16,7 +17,7 @@ import { completeMemberships } from './memberships.ts';
 import { comparePillars, completeDeletions } from './pillars.ts';
 
 export type EvaluateParts = EffectParts &
-  RecordParts & { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'> };
+  RecordParts & { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'>; checkSyntax: SyntaxCheck };
 
 const CHECKS: readonly Check[] = ['references', 'schemas', 'certificates'];
 
@@ -37,6 +38,8 @@ export async function evaluateRecords(parts: EvaluateParts, change: Change): Pro
     for (const minion of minions) await requireMemberships(principal, minion);
     for (const pillar of pillars) await checkPillar(parts, { door, principal, estate }, pillar);
   }
+  // These two doors only write again what is already stored.
+  if (door !== 'automatic' && door !== 'rotation') await parts.checkSyntax(asked);
   const events = isNew ? deriveEvents(completed, pillars, minions) : [];
   return { ...completed, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
 }

@@ -163,7 +163,10 @@ export function createEstate(given: Parts): Estate {
     store,
     submit,
     preview,
-    openStage: () => openStage(store),
+    openStage() {
+      const stage = openStage(store);
+      return { ...stage, add: (some) => parts.checkSyntax(some).then(() => stage.add(some)) };
+    },
     checkPillar: (asked, pillar) => checkPillar(parts, asked, pillar),
     incarnation: async () => (await clock.read()).incarnation,
     async write({ by, mutations, events = [] }) {

@@ -1,6 +1,7 @@
-import { ColonnadeError, quantity, type zRepositoryView } from '@colonnade/contracts';
+import { ColonnadeError, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { requireUpgraded } from '../estate/upgraded.ts';
 import { refuseOverlap } from '../git/ownership.ts';
 import { requireReading } from '../git/rights.ts';
 import { etagOf } from '../http/etag.ts';
@@ -8,9 +9,6 @@ import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
-
-/** The services that open the store. */
-const OF_THE_STORE = ['pillar-api', 'pillar-merger'];
 
 /** The switch for reviews, and the repositories whose files own scopes. */
 export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
@@ -28,7 +26,7 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
     implement('GET /review', async () => ({ body: { enabled: await estate.store.hasReviews() } })),
     implement('PUT /review', async ({ principal, body: { enabled } }) => {
       if (enabled === (await estate.store.hasReviews())) return { body: { enabled } };
-      if (enabled) await requireUpgraded(bus);
+      if (enabled) await requireUpgraded(bus, 'review', 'would refuse the estate');
       await estate.write({
         by: principal.sub,
         mutations: [{ kind: 'reviews.switch', isOn: enabled }],
@@ -78,16 +76,6 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
       })),
     ),
   ];
-}
-
-/** An earlier process would stop serving at once. @throws ColonnadeError `conflict` | `bus_unavailable` */
-async function requireUpgraded(bus: Parts['bus']): Promise<void> {
-  const { services } = await bus.survey();
-  const earlier = services.filter(({ name, knowsReviews }) => OF_THE_STORE.includes(name) && !knowsReviews);
-  if (earlier.length === 0) return;
-  const names = [...new Set(earlier.map(({ name }) => name))].join(' and ');
-  const why = `${quantity(earlier.length, 'process', 'processes')} of an earlier release would refuse the estate: ${names}`;
-  throw new ColonnadeError('conflict', `${why}. Upgrade all services first`);
 }
 
 function viewRepository(

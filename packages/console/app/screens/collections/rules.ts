@@ -67,7 +67,8 @@ export function toDraft(rule: CollectionRule | undefined): GroupDraft {
 function draftOf(rule: CollectionRule): RuleDraft {
   if ('all' in rule) return { join: 'all', parts: rule.all.map(draftOf) };
   if ('any' in rule) return { join: 'any', parts: rule.any.map(draftOf) };
-  if ('not' in rule) return { join: 'none', parts: ('any' in rule.not ? rule.not.any : [rule.not]).map(draftOf) };
+  if ('not' in rule)
+    return { join: 'none', parts: ('any' in rule.not ? rule.not.any : [rule.not]).map(draftOf) };
   const [, path] = /^properties\.(.*)$/su.exec(rule.field) ?? [];
   const field = path === undefined ? (rule.field as Field) : 'properties';
   const text = valuesOf(rule).map(isTyped({ field, op: rule.op }) ? writeValue : String);

@@ -125,7 +125,11 @@ test('comparisons order numbers and dotted versions', () => {
     ...['"rolling"', '"6.1.0-13"', '""', 'true', 'null', '{}'].map((fact) => [fact, '1', ''] as const),
   ];
   for (const [fact, value, expected] of cases) {
-    const candidate = { master: 'east', id: 'web-1', facts: { ...facts, properties: { x: parseValue(fact) } } };
+    const candidate = {
+      master: 'east',
+      id: 'web-1',
+      facts: { ...facts, properties: { x: parseValue(fact) } },
+    };
     const holding = ['gt', 'ge', 'lt', 'le'].filter((op) =>
       ruleHolds(read(`{"field":"properties.x","op":"${op}","value":${value}}`), candidate),
     );

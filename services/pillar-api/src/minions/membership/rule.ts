@@ -36,7 +36,11 @@ function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefine
 }
 
 /** @param decisive the answer of a part that settles the whole group, even if other parts are unknown */
-function combine(parts: readonly CollectionRule[], decisive: boolean, candidate: Candidate): boolean | undefined {
+function combine(
+  parts: readonly CollectionRule[],
+  decisive: boolean,
+  candidate: Candidate,
+): boolean | undefined {
   let whole: boolean | undefined = !decisive;
   for (const part of parts) {
     const truth = truthOf(part, candidate);

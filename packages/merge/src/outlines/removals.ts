@@ -1,0 +1,14 @@
+import { entriesOf, isMapping, objectOf, type Value } from '@colonnade/value';
+import { tagOf } from '@colonnade/value/outline';
+import { measure } from './measure.ts';
+
+/** A merged outline without the keys that ended up as `!remove`. Parts without one stay the same objects. */
+export function applyRemovals(node: Value): Value {
+  if (!isMapping(node) || tagOf(node) !== undefined || measure(node).isLiteral) return node;
+  const members = entriesOf(node);
+  const kept = members
+    .filter(([, member]) => tagOf(member) !== '!remove')
+    .map(([key, member]) => [key, applyRemovals(member)] as const);
+  const isSame = kept.length === members.length && kept.every(([key, member]) => node[key] === member);
+  return isSame ? node : objectOf(kept);
+}

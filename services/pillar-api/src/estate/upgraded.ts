@@ -1,0 +1,27 @@
+import type { Bus } from '@colonnade/bus';
+import { ColonnadeError, quantity } from '@colonnade/contracts';
+
+type Ability = Awaited<ReturnType<Bus['listServices']>>[number]['abilities'][number];
+
+/** The services that read the estate's store. */
+const OF_THE_STORE = ['pillar-api', 'pillar-merger'];
+
+/**
+ * Refuses a write that a running process could not read.
+ * @param consequence completes "1 process of an earlier release …"
+ * @throws ColonnadeError `conflict` | `bus_unavailable`
+ */
+export async function requireUpgraded(
+  bus: Pick<Bus, 'listServices'>,
+  ability: Ability,
+  consequence: string,
+): Promise<void> {
+  const services = await bus.listServices();
+  const earlier = services.filter(
+    ({ name, abilities }) => OF_THE_STORE.includes(name) && !abilities.includes(ability),
+  );
+  if (earlier.length === 0) return;
+  const names = [...new Set(earlier.map(({ name }) => name))].join(' and ');
+  const why = `${quantity(earlier.length, 'process', 'processes')} of an earlier release ${consequence}: ${names}`;
+  throw new ColonnadeError('conflict', `${why}. Upgrade all services first`);
+}
