@@ -173,6 +173,8 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('admin', 'import - --yes', 5, minion), /held by the protection prod.*--propose/su);
     const onFacts = await setRule('web', { any: [{ field: 'hostname', op: 'exists' }] }, '?emergency=true');
     assert.match(String(onFacts.detail), /uses hostname, which a minion chooses itself/u);
+    const negated = await setRule('web', { not: { field: 'hostname', op: 'exists' } }, '?emergency=true');
+    assert.match(String(negated.detail), /uses hostname, which a minion chooses itself/u);
     await run('admin', 'review disable', 5);
   });
 

@@ -42,7 +42,7 @@ test('newer markers and operators wait for the upgrade, and release 0.3 fails on
     assert.match(await imported.text(), /an earlier release cannot read/u);
     assert.equal(imported.status, 409);
   }
-  await running.stop();
+  await running.kill('SIGTERM');
   await waitFor('the rule', async () => (await setRule()).status === 200);
   const stored = await sendPlain(world.admin, 'POST', '/pillars', pillar);
   assert.equal(stored.status, 201);

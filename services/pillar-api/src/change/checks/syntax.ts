@@ -16,7 +16,7 @@ export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): SyntaxCheck {
   let trustedUntilMs = 0;
   return async (mutations) => {
     if (performance.now() < trustedUntilMs) return;
-    const syntax = mutations.values().map(newerSyntaxIn).find(Boolean);
+    const syntax = mutations.map(newerSyntaxIn).find(Boolean);
     if (syntax === undefined) return;
     await requireUpgraded(bus, 'markers', `cannot read ${syntax}`);
     trustedUntilMs = performance.now() + TRUSTED_MS;
