@@ -352,4 +352,98 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     await write.pillar(ROOT, 'next', 1n);
     await serves(2, 'two');
   });
+
+  test('!remove and a negated rule shape what a minion gets, and survive an export', async () => {
+    const master = world.bridge(await world.addMaster('shapes'));
+    await write.collection('lean');
+    const rule = {
+      all: [
+        { field: 'master', op: 'eq', value: 'shapes' },
+        { not: { field: 'minion_id', op: 'glob', pattern: 'test-*' } },
+      ],
+    };
+    await world.api.call('PUT', '/collections/lean/rule', fromPlain(rule), { 'if-match': '*' });
+    await write.collection('full');
+    const [full, lean] = ['full', 'lean'].map((id) => ({ tgt_type: 'collection', collection_id: id }));
+    await write.moveCollection('lean', 'full');
+    await create(full as object, 'colonnade_merge', 'listen: deep');
+    await create(full as object, 'listen', '{http: 80, https: 443}');
+    const { pid } = await create(lean as object, 'listen', 'http: !remove');
+    const listen = async (minionId: string) => {
+      const reply = await master.ask({ minionId, pillarenv: 'auto' });
+      return reply.ok ? plain({ value: reply.pillar }).listen : reply.error.message;
+    };
+    assert.deepEqual([await listen('web-1'), await listen('test-1')], [{ https: 443 }, undefined]);
+    const { keys } = plain(await world.api.call('GET', '/explain?master=shapes&minion_id=web-1'));
+    const [removed] = keys.find(({ name }: { name: string }) => name === 'listen').fields;
+    assert.deepEqual([removed.path, removed.marker, removed.pid], ['http', { '!remove': null }, pid]);
+    const records = (await bulk('/export?format=yaml')).text.split(/^---\n/mu);
+    const exported = records.find((one) => one.includes('!remove')) ?? '';
+    await write.remove(pid);
+    assert.deepEqual(await listen('web-1'), { http: 80, https: 443 });
+    const imported = await bulk('/import', exported);
+    assert.equal(imported.status, 200, imported.text);
+    assert.deepEqual(await listen('web-1'), { https: 443 });
+  });
+
+  test('references to grains follow the inventory, within their limits', async () => {
+    const master = world.bridge(await world.addMaster('g'));
+    const target = { tgt_type: 'collection', collection_id: 'sites' };
+    const tell = (grains: object, as = world.api) =>
+      as.send('POST', '/inventories', fromPlain({ master: 'g', minion_id: 'lb', properties: { grains } }));
+    const post = (name: string, text: string, query = '') =>
+      world.api.send('POST', `/pillars${query}`, { ...target, name, outline: yaml(text) });
+    const balancer = async () => {
+      const reply = await master.ask({ minionId: 'lb', pillarenv: 'auto' });
+      return reply.ok ? plain({ value: reply.pillar }).balancer : reply.error.message;
+    };
+    await write.collection('sites');
+    await write.minion('g', 'lb', ['sites']);
+    const text = `{name: !text '\${colonnade:grains:site}-lb', cpus: !ref colonnade:grains:hw:cpus }`;
+    assertAnswer(await post('balancer', text), 409, /inventory has no .* at colonnade:grains:site/u);
+    await tell({ site: 'fra', hw: { cpus: 4 } });
+    assertAnswer(await post('balancer', text), 201);
+    assert.deepEqual(await balancer(), { name: 'fra-lb', cpus: 4 });
+    await tell({ site: { $enc: {} }, hw: { cpus: 4 } });
+    assert.match(await balancer(), /balancer:name: the minion's inventory has no/u);
+    await tell({ site: `\${db:password}`, hw: { cpus: 4 } });
+    assert.equal((await balancer()).name, `\${db:password}-lb`);
+    await tell({ site: 'ams', hw: { cpus: 4 } });
+    const { keys } = plain(await world.api.call('GET', '/explain?master=g&minion_id=lb'));
+    assert.equal(keys.find(({ name }: { name: string }) => name === 'balancer').fields[0].value, 'ams-lb');
+
+    for (const [name, refused, why] of [
+      ['url', `!secret-text 'https://\${colonnade:grains:site}'`, /!secret-text cannot use one/u],
+      ['schedule', 'job: !ref colonnade:grains:site', /controls Salt cannot use one/u],
+      ['all', '!ref colonnade:grains', /name one grain/u],
+      [
+        'tls',
+        `!generate {type: certificate, ca: ca, per: minion, names: ['\${colonnade:grains:site}']}`,
+        /only colonnade:minion/u,
+      ],
+    ] as const)
+      assertAnswer(await post(name, refused, '?force=true'), 422, why);
+    assertAnswer(await post('url', `!secret-text '\${balancer:name}'`), 409, /balancer:name holds a grain/u);
+    assertAnswer(await post('schedule', '!ref balancer'), 409, /must not choose what controls Salt/u);
+
+    // Only a changed grain starts a generation here, and the master then serves what the hooks accepted.
+    const served = { envs: [], on_unknown_minion: 'register', serve: 'generation' };
+    await world.api.call('PUT', '/masters/g', served, { 'if-match': '*' });
+    const serves = (name: string) =>
+      waitFor(name, async () => (await balancer()).name === name && (await areGenerationsIdle(world.api)), {
+        limitMs: 120_000,
+        everyMs: 200,
+      });
+    await serves('ams-lb');
+    await tell({ site: 'lon', hw: { cpus: 4 } });
+    await serves('lon-lb');
+
+    await world.api.call('PUT', '/review', { enabled: true });
+    await world.api.call('POST', '/tokens', { sub: 'lead', roles: ['admin'] });
+    const protection = { collection: 'sites', approvers: ['lead'] };
+    await world.api.call('PUT', '/protections/sites', protection, { 'if-none-match': '*' });
+    assertAnswer(await tell({ site: 'lon', hw: { cpus: 4 }, unused: 1 }, editor), 200);
+    assertAnswer(await tell({ site: 'par', hw: { cpus: 4 } }, editor), 409, /held by the protection sites/u);
+    assertAnswer(await tell({}, editor), 409, /held by the protection sites/u);
+  });
 }

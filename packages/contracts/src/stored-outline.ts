@@ -7,7 +7,14 @@ import {
   ValueError,
   type ValueObject,
 } from '@colonnade/value';
-import { checkOutline, generatedNameOf, markersIn, referencesOf, sealedIn } from '@colonnade/value/outline';
+import {
+  checkOutline,
+  generatedNameOf,
+  isGrainReference,
+  markersIn,
+  referencesOf,
+  sealedIn,
+} from '@colonnade/value/outline';
 import { ENC_MARKER, hasEncMarker } from './enc.ts';
 import { ColonnadeError } from './errors.ts';
 import { LIMITS } from './limits.ts';
@@ -34,6 +41,8 @@ export type StoredOutline = Outline & {
   refersTo: ReadonlySet<string>;
   /** Whether it has a `!remove`. */
   hasRemovals: boolean;
+  /** The paths of the grains that it refers to, without `colonnade:grains`. */
+  grains: readonly (readonly string[])[];
 };
 
 export function hasOutline(stored: Value): boolean {
@@ -106,6 +115,9 @@ function parseOutline(text: string): StoredOutline {
       generated: generated === true,
       sealed: sealedIn(value),
       refersTo: new Set(names),
+      grains: markers
+        .flatMap(({ marker }) => referencesOf(marker).filter(isGrainReference))
+        .map(({ keys }) => keys.slice(1)),
       hasRemovals: markers.some(({ tag }) => tag === '!remove'),
     };
   } catch (cause) {

@@ -48,6 +48,8 @@ export interface PickReads {
   pickPillars(pick: PillarPick): Promise<readonly PillarRecord[]>;
   /** By `master/id`. */
   pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, Records['minions'] | undefined>>;
+  /** By `master/id`. */
+  pickInventories(keys: readonly string[]): Promise<ReadonlyMap<string, Records['inventories'] | undefined>>;
 }
 
 /** One moment of the estate, however long it takes to read it. To be disposed of: it holds on to what it reads. */

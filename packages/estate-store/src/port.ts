@@ -6,7 +6,13 @@ import type { HistoryStore } from './port-history.ts';
 import type { KeyStore } from './port-keys.ts';
 import type { RecordReads } from './reads/records.ts';
 import type { PillarRecord } from './records/pillars.ts';
-import type { CollectionRecord, MasterRecord, MinionRecord, TaskRecord } from './records/records.ts';
+import type {
+  CollectionRecord,
+  InventoryRecord,
+  MasterRecord,
+  MinionRecord,
+  TaskRecord,
+} from './records/records.ts';
 import type { ChangeKey, Clock, Lease, OutboxRow } from './records/traces.ts';
 import type { Page, PageAsk } from './rules/page.ts';
 
@@ -25,6 +31,8 @@ export type EstateQuery = {
   masters: readonly string[];
   minions: readonly { master: string; id: string }[];
   tasks?: readonly string[];
+  /** As `master/id`. A change of an inventory files no key, so it is known only at the snapshot's own clock. */
+  inventories?: readonly string[];
 };
 
 /** One consistent snapshot: the clock, what changed since, and the rows asked for, all from the same moment. */
@@ -38,6 +46,8 @@ export type EstateSnapshot = {
   /** By `${master}/${id}`. */
   minions: ReadonlyMap<string, MinionRecord | undefined>;
   tasks: ReadonlyMap<string, TaskRecord | undefined>;
+  /** Missing unless the query asks for some. */
+  inventories?: ReadonlyMap<string, InventoryRecord | undefined>;
 };
 
 export type PillarFilter = {

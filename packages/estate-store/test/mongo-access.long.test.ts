@@ -106,7 +106,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     }
     assert.match(await refusal(openMongoStore(as('older'))), /colonnade_former: .*mongo-roles.*updateRole/u);
     await using reader = await openMongoReader(as('merger'));
-    await reader.snapshot(look);
+    await reader.snapshot({ ...look, inventories: ['m1/web-1'] });
     await reader.listMasters();
     await reader.ping();
     assert.match(await refusal(openMongoStore(as('merger'))), /^misconfigured: .*lacks a privilege/u);

@@ -99,6 +99,7 @@ function merge(estate: Estate, pillarenv: string): Merged {
     task: () => undefined,
     master: () => ({ id: MASTER, envs: [], tokenIds: [], onUnknownMinion: 'refuse', tick: 1 }),
     minion: () => ({ master: MASTER, id: MINION, collections: [], registeredBy: 't', tick: 1 }),
+    inventory: () => undefined,
     tree: () => createCollectionTree(estate.collections),
     scope: (env) => estate.rows.filter((row) => row.pillarenv === env),
   };

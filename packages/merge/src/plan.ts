@@ -1,5 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
-import type { MasterRecord, MinionRecord, PillarRecord, TaskRecord } from '@colonnade/estate-store';
+import type {
+  InventoryRecord,
+  MasterRecord,
+  MinionRecord,
+  PillarRecord,
+  TaskRecord,
+} from '@colonnade/estate-store';
 import { findForbiddenEnv, type PillarenvPolicy } from './entitlement.ts';
 import { resolveScopes } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
@@ -9,6 +15,7 @@ import { type Merged, mergeScopes } from './winners.ts';
 export type EstateView = {
   master(id: string): MasterRecord | undefined;
   minion(master: string, id: string): MinionRecord | undefined;
+  inventory(master: string, id: string): InventoryRecord | undefined;
   task(id: string): TaskRecord | undefined;
   tree(): CollectionTree;
   /** The pillars of one pillarenv. */

@@ -21,6 +21,7 @@ const view: EstateView = {
   master: () => ({ id: 'm1', envs: [], tokenIds: ['jti'], onUnknownMinion: 'refuse', ...by }),
   minion: () => ({ master: 'm1', id: 'web-1', collections: [], registeredBy: 'api', ...by }),
   task: () => undefined,
+  inventory: () => undefined,
   tree: () => createCollectionTree([]),
   scope: (env) => (env === secret.pillarenv ? [secret] : []),
 };

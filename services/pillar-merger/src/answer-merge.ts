@@ -15,7 +15,7 @@ import {
   type Plan,
   planMerge,
 } from '@colonnade/merge';
-import type { Value } from '@colonnade/value';
+import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import { buildPillar } from './build-pillar.ts';
 import type { OpenFromBundles } from './bundles/open.ts';
@@ -24,6 +24,7 @@ import { storedBytes } from './estate-view.ts';
 import { type AskGenerate, planWithGenerated } from './lacking-values.ts';
 import { type AskKms, openSecrets, secretsOf } from './open-secrets.ts';
 import { withPolicies } from './policies.ts';
+import { readGrains } from './read-grains.ts';
 import { type AskAccepted, acceptedKeys, servesGeneration } from './serve-generation.ts';
 import type { VerifyToken } from './verify-token.ts';
 
@@ -63,7 +64,10 @@ export type MergeDeps = {
 
 type NewMinion = Pick<MergeRequest, 'token' | 'master' | 'minionId' | 'register'>;
 type Registered = z.output<typeof estateRegisterMinion.response>;
-type MergedPlan = Extract<Plan, { kind: 'merged' }> & { fromGeneration: boolean };
+type MergedPlan = Extract<Plan, { kind: 'merged' }> & {
+  fromGeneration: boolean;
+  grains: ValueObject | undefined;
+};
 
 /**
  * A minion's merged pillar with its secrets opened. It is whole or fails, and is recorded before it is returned.
@@ -77,9 +81,9 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
   const readPlan = () => planOrRegister(request, tokenId, deps, call);
   const { clock, plan } = await planWithGenerated(request, readPlan, deps.askGenerate, call);
   await deps.reserve?.(storedBytes(plan.merged));
-  const { keys, ...served } = plan.fromGeneration
+  const { keys, grains, ...served } = plan.fromGeneration
     ? await acceptedKeys(request, plan.merged, deps.askAccepted, call)
-    : { keys: layeredKeys(plan.merged) };
+    : { keys: layeredKeys(plan.merged), grains: plan.grains };
   const needed = neededKeys(keys);
   const secrets = secretsOf(needed);
   // A generation may hold secrets that the estate no longer has, and its record names it.
@@ -93,7 +97,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
     opened = await opening;
     await recorded;
   }
-  const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened);
+  const { pillar, marked } = buildPillar(needed, factsOf(request.master, request.minionId), opened, grains);
   const answer = { clock, pillar, ...(marked.length > 0 && { marked }) };
   deps.onServed?.(request.master);
   if (plan.fromGeneration) return answer;
@@ -109,10 +113,10 @@ async function planOrRegister(
   const read = (supposed?: readonly string[]) =>
     deps.estate.read(call, (view) => {
       const plan = planMerge(supposeMinion(view, request, supposed), { ...request, tokenId }, deps.policy);
-      return {
-        ...plan,
-        fromGeneration: plan.kind === 'merged' && servesGeneration(view, request, plan.scopes),
-      };
+      if (plan.kind !== 'merged') return plan;
+      const fromGeneration = servesGeneration(view, request, plan.scopes);
+      const grains = fromGeneration ? undefined : readGrains(view, request, plan.merged);
+      return { ...plan, fromGeneration, grains };
     });
   let { clock, result } = await read();
   if (result.kind === 'unknown_minion' && result.onUnknownMinion === 'register') {

@@ -21,6 +21,7 @@ export function buildPillar(
   keys: readonly LayeredKey[],
   facts: Facts,
   opened: ReadonlyMap<PillarRecord, Value>,
+  grains?: ValueObject,
 ): { pillar: ValueObject; marked: string[] } {
   const pillar: ValueObject = Object.create(null);
   const marked: string[] = [];
@@ -34,7 +35,7 @@ export function buildPillar(
   for (const key of keys) {
     if (!isOutlined(key)) pillar[key.name] = mergeValues(key.layers.map(plainOf), key.strategy);
     else if (!isHidden(key)) {
-      resolver ??= createResolver(finderOf(keys), { facts, opened });
+      resolver ??= createResolver(finderOf(keys), { facts, grains, opened });
       const json = resolver.resolveJson(key.name);
       if (json !== undefined) {
         pillar[key.name] = keepJson({}, json);

@@ -27,6 +27,7 @@ test('hooks get merged values, and the parts of a merged value with a secret', a
   const view = {
     master: () => ({ envs: [] }),
     minion: () => ({ master: 'east', id: 'web-1', collections: [] }),
+    inventory: () => undefined,
     tree: () => createCollectionTree([]),
     scope: (env: string) =>
       Object.entries(env === 'base' ? root : own).map(([name, value]) => {

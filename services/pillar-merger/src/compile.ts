@@ -23,10 +23,11 @@ import {
   type PillarenvPolicy,
   planMerge,
 } from '@colonnade/merge';
-import { canonicalText, type Value } from '@colonnade/value';
+import { canonicalText, type Value, type ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { EstateCache } from './estate-cache.ts';
 import { hasDefinitions, withPolicies } from './policies.ts';
+import { readGrains } from './read-grains.ts';
 import { secretSources } from './serve-generation.ts';
 
 type Request = z.output<typeof mergerCompile.request>;
@@ -34,6 +35,8 @@ type Answer = z.output<typeof mergerCompile.response>;
 type Item = Answer['items'][number];
 
 type Deps = { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy };
+/** What references find under `colonnade`. */
+type Own = { facts: Facts; grains: ValueObject | undefined };
 /** An item, and the bytes it takes in the answer. */
 type Weighed = { item: Item; bytes: number };
 
@@ -74,8 +77,10 @@ function compileOne(
   try {
     const request = { master, minionId, pillarenv: 'auto', tokenId: undefined };
     const plan = planMerge(view, request, policy);
-    if (plan.kind === 'merged')
-      return weigh(plan.merged, factsOf(master, minionId), view.master(master)?.serve === 'generation');
+    if (plan.kind === 'merged') {
+      const own = { facts: factsOf(master, minionId), grains: readGrains(view, request, plan.merged) };
+      return weigh(plan.merged, own, view.master(master)?.serve === 'generation');
+    }
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
     // What the view lacks is read, and then this is computed again.
@@ -88,11 +93,11 @@ function compileOne(
 const ERROR_BYTES = 256;
 
 /** A pillar that fits no message fails until the minion has fewer or smaller pillars. */
-function weigh(merged: Merged, facts: Facts, isServed: boolean): Weighed {
+function weigh(merged: Merged, own: Own, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
   const keys = layeredKeys(merged);
-  const compiled = resultOf(merged, keys, facts);
-  const result = isServed ? { ...compiled, sources: secretSources(merged) } : compiled;
+  const compiled = resultOf(merged, keys, own);
+  const result = isServed ? { ...compiled, sources: secretSources(merged, own.grains) } : compiled;
   // Directives that no rule of this minion names do not count.
   if (isServed || hasDefinitions(merged) || keys.some(isOutlined))
     bytes += Buffer.byteLength(canonicalText(result));
@@ -109,11 +114,11 @@ function failed({ code, message }: ColonnadeError): Item {
 function resultOf(
   merged: Merged,
   keys: readonly LayeredKey[],
-  facts: Facts,
+  own: Own,
 ): { pillar: Value; secrets: string[] } {
   const pillar: { [name: string]: Value } = Object.create(null);
   const secrets: string[] = [];
-  for (const [name, value] of resolveBlind(keys, facts)) {
+  for (const [name, value] of resolveBlind(keys, own)) {
     pillar[name] = value;
     if (isStandIn(value)) secrets.push(name);
   }
@@ -132,11 +137,11 @@ function resultOf(
  * The delivered names that have outlines, with a stand-in at each secret place.
  * @throws ColonnadeError `value_invalid` | `unavailable`: a generated value is not made yet, so hook-runner tries again
  */
-function resolveBlind(keys: readonly LayeredKey[], facts: Facts): [name: string, value: Value][] {
+function resolveBlind(keys: readonly LayeredKey[], own: Own): [name: string, value: Value][] {
   const delivered = keys.filter((key) => isOutlined(key) && !isHidden(key));
   if (delivered.length === 0) return [];
   const byName = new Map(keys.map((key) => [key.name, key]));
-  const { resolve, faults } = createResolver((name) => byName.get(name), { facts });
+  const { resolve, faults } = createResolver((name) => byName.get(name), own);
   const values = delivered.map(({ name }): [string, Value] => [name, resolve(name).value]);
   const [fault] = faults;
   if (fault === undefined) return values;

@@ -1,7 +1,14 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, test } from 'node:test';
-import { ColonnadeError, collectionTarget, minionTarget, rootTarget, startCall } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  collectionTarget,
+  joinOutline,
+  minionTarget,
+  rootTarget,
+  startCall,
+} from '@colonnade/contracts';
 import {
   type EstateQuery,
   type EstateReader,
@@ -13,6 +20,7 @@ import {
 import { planMerge } from '@colonnade/merge';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { createEstateCache, type EstateCache } from './estate-cache.ts';
+import { readGrains } from './read-grains.ts';
 
 let dir: TempDir;
 let store: EstateStore;
@@ -257,4 +265,29 @@ test('after a restore nothing cached is used', async () => {
   const after = await cache.read(call(), (view) => view.tree());
   assert.notEqual(after.clock.incarnation, before.clock.incarnation);
   assert.notEqual(after.result, before.result);
+});
+
+test('an inventory is read only for a pillar that refers to a grain, and again after any write', async () => {
+  const { cache, queries } = await openCache();
+  const request = { master: 'm1', minionId: 'db-1', pillarenv: 'auto', tokenId: undefined };
+  const grains = async () => {
+    const { result } = await cache.read(call(), (view) => {
+      const plan = planMerge(view, request, 'entitled');
+      return plan.kind === 'merged' ? readGrains(view, request, plan.merged) : undefined;
+    });
+    return result && { ...result };
+  };
+  const tell = (site: string, expect?: 'absent') => {
+    const facts = { properties: { grains: { site, unused: 1n } } };
+    return write({ kind: 'inventory.put', expect, record: { master: 'm1', id: 'db-1', facts } });
+  };
+  const reads = () => queries.filter(({ inventories }) => inventories !== undefined).length;
+  await tell('fra', 'absent');
+  assert.deepEqual([await grains(), reads()], [undefined, 0]);
+  const value = joinOutline({ $enc: null }, { value: { '!ref': 'colonnade:grains:site' }, hidden: false });
+  const record = { pid: randomUUID(), ...minionTarget('db-1', 'm1'), name: 'site', value, isSecret: true };
+  await write({ kind: 'pillar.create', record });
+  assert.deepEqual([await grains(), await grains(), reads()], [{ site: 'fra' }, { site: 'fra' }, 1]);
+  await tell('ams');
+  assert.deepEqual(await grains(), { site: 'ams' });
 });

@@ -4,7 +4,7 @@ import type { EstateView } from '@colonnade/merge';
 import { within } from '@colonnade/service-kit';
 import { inSpan } from '@colonnade/service-kit/spans';
 import { LRUCache } from 'lru-cache';
-import { type Attempt, attempt, type Piece, piecesOf, queryFor } from './estate-view.ts';
+import { type Attempt, attempt, type Piece, type PieceKey, piecesOf, queryFor } from './estate-view.ts';
 
 type EstateCacheOptions = {
   reader: Pick<EstateReader, 'snapshot'>;
@@ -71,13 +71,18 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
 
 /** The pieces at hand and the clock at which all of them are valid. */
 function createHeldPieces(options: EstateCacheOptions) {
-  const pieces = createByteLru<ChangeKey, Piece>(options.maxBytes);
+  const pieces = createByteLru<PieceKey, Piece>(options.maxBytes);
+  const inventories = new Set<PieceKey>();
   let clock: Clock | undefined;
 
   const apply = (snapshot: EstateSnapshot): boolean => {
     const cleared = isOtherTime(clock, snapshot) || snapshot.changed === 'all';
     if (cleared) pieces.clear();
     else for (const key of snapshot.changed as readonly ChangeKey[]) pieces.delete(key);
+    if (clock?.tick !== snapshot.clock.tick) {
+      for (const key of inventories) pieces.delete(key);
+      inventories.clear();
+    }
     clock = snapshot.clock;
     return cleared;
   };
@@ -88,7 +93,7 @@ function createHeldPieces(options: EstateCacheOptions) {
       if (clock === undefined) throw new ColonnadeError('internal', 'the estate was not read');
       return clock;
     },
-    async readWave(keys: ReadonlySet<ChangeKey>, forced: ReadonlySet<ChangeKey>): Promise<void> {
+    async readWave(keys: ReadonlySet<PieceKey>, forced: ReadonlySet<PieceKey>): Promise<void> {
       if (options.mode === 'off') {
         pieces.clear();
         clock = undefined;
@@ -100,7 +105,10 @@ function createHeldPieces(options: EstateCacheOptions) {
       const snapshot = await within(options.reader.snapshot(query), options.readTimeoutMs, storeTimeout);
       const cleared = apply(snapshot);
       const loaded = piecesOf(query, snapshot);
-      for (const { key, piece, bytes } of loaded) pieces.set(key, piece, bytes);
+      for (const { key, piece, bytes } of loaded) {
+        pieces.set(key, piece, bytes);
+        if (piece.kind === 'inventory') inventories.add(key);
+      }
       options.onRead?.({ keys: loaded.length, durationMs: performance.now() - startedMs, cleared });
       if (cleared || touchesMasters(snapshot)) options.onMastersChanged?.();
     },
@@ -108,7 +116,7 @@ function createHeldPieces(options: EstateCacheOptions) {
 }
 
 /** Pieces are replaced, never changed: the same objects mean the same estate. */
-function isStillTrue<T>(last: Attempt<T>, lookup: (key: ChangeKey) => Piece | undefined): boolean {
+function isStillTrue<T>(last: Attempt<T>, lookup: (key: PieceKey) => Piece | undefined): boolean {
   for (const [key, piece] of last.used) if (lookup(key) !== piece) return false;
   return true;
 }

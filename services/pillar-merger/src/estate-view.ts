@@ -5,6 +5,7 @@ import type {
   CollectionRecord,
   EstateQuery,
   EstateSnapshot,
+  InventoryRecord,
   MasterRecord,
   MinionRecord,
   PillarRecord,
@@ -13,17 +14,21 @@ import type {
 import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
-/** One piece of the estate, as it is cached under its change key. */
+/** The store reports no changes of inventories, so their pieces are valid only until its clock moves. */
+export type PieceKey = ChangeKey | `inventory:${string}`;
+
+/** One piece of the estate, as it is cached under its key. */
 export type Piece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
   | { kind: 'collections'; tree: CollectionTree }
   | { kind: 'master'; record: MasterRecord | undefined }
   | { kind: 'minion'; record: MinionRecord | undefined }
+  | { kind: 'inventory'; record: InventoryRecord | undefined }
   | { kind: 'task'; record: TaskRecord | undefined };
 
 /** What became of a computation: what it used, and its end, which counts only if nothing was missing. */
 export type Attempt<T> = {
-  used: ReadonlyMap<ChangeKey, Piece | undefined>;
+  used: ReadonlyMap<PieceKey, Piece | undefined>;
   missing: boolean;
   /** Returns the result, or throws what the computation threw. */
   outcome: () => T;
@@ -54,12 +59,12 @@ function taskKey(id: string): ChangeKey {
  * outcome is worthless, but `used` tells what to fetch before the next attempt.
  */
 export function attempt<T>(
-  lookup: (key: ChangeKey) => Piece | undefined,
+  lookup: (key: PieceKey) => Piece | undefined,
   compute: (view: EstateView) => T,
 ): Attempt<T> {
-  const used = new Map<ChangeKey, Piece | undefined>();
+  const used = new Map<PieceKey, Piece | undefined>();
   let missing = false;
-  const take = (key: ChangeKey): Piece | undefined => {
+  const take = (key: PieceKey): Piece | undefined => {
     const piece = used.get(key) ?? lookup(key);
     used.set(key, piece);
     missing ||= piece === undefined;
@@ -69,7 +74,7 @@ export function attempt<T>(
   return { used, missing, outcome };
 }
 
-function viewOf(take: (key: ChangeKey) => Piece | undefined): EstateView {
+function viewOf(take: (key: PieceKey) => Piece | undefined): EstateView {
   return {
     master: (id) => {
       const piece = take(masterKey(id));
@@ -80,6 +85,10 @@ function viewOf(take: (key: ChangeKey) => Piece | undefined): EstateView {
       // Its own pillars are asked for next. Fetched together, a minion's first merge needs one read of the store.
       if (piece === undefined) take(scopeKey(minionEnv(id, master)));
       return piece?.kind === 'minion' ? piece.record : undefined;
+    },
+    inventory: (master, id) => {
+      const piece = take(`inventory:${master}/${id}`);
+      return piece?.kind === 'inventory' ? piece.record : undefined;
     },
     task: (id) => {
       const piece = take(taskKey(id));
@@ -108,12 +117,13 @@ function settle<T>(work: () => T): () => T {
 }
 
 /** A piece with the bytes it takes in memory, roughly. */
-type LoadedPiece = { key: ChangeKey; piece: Piece; bytes: number };
+type LoadedPiece = { key: PieceKey; piece: Piece; bytes: number };
 
 /** The query that fetches the pieces with these keys. */
-export function queryFor(since: Clock | undefined, keys: readonly ChangeKey[]): EstateQuery {
+export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): EstateQuery {
   const names = (prefix: string) =>
     keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
+  const inventories = names('inventory:');
   return {
     since,
     scopes: names('scope:'),
@@ -121,6 +131,7 @@ export function queryFor(since: Clock | undefined, keys: readonly ChangeKey[]): 
     masters: names('master:'),
     minions: names('minion:').map(splitMinion),
     tasks: names('task:'),
+    ...(inventories.length > 0 && { inventories }),
   };
 }
 
@@ -150,7 +161,19 @@ export function piecesOf(query: EstateQuery, snapshot: EstateSnapshot): readonly
     const targets = (record?.minions.length ?? 0) + (record?.collections.length ?? 0);
     return { key: taskKey(id), piece: { kind: 'task', record }, bytes: ENTRY_BYTES * (8 + 4 * targets) };
   });
-  return [...scopes, ...masters, ...minions, ...tasks, ...collectionsPiece(snapshot.collections)];
+  const inventories = (query.inventories ?? []).map((key): LoadedPiece => {
+    const record = snapshot.inventories?.get(key);
+    const bytes = 4 * ENTRY_BYTES + valueBytes(record?.facts ?? null);
+    return { key: `inventory:${key}`, piece: { kind: 'inventory', record }, bytes };
+  });
+  return [
+    ...scopes,
+    ...masters,
+    ...minions,
+    ...tasks,
+    ...inventories,
+    ...collectionsPiece(snapshot.collections),
+  ];
 }
 
 function collectionsPiece(records: readonly CollectionRecord[] | undefined): readonly LoadedPiece[] {

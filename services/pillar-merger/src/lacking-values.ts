@@ -65,7 +65,10 @@ function findLack(
   const names = [...new Set([...keys.values()].flatMap(({ layers }) => missingIn(layers)))];
   if (names.length === 0) return undefined;
   // A deep merge may override a recipe, and only the resolver knows.
-  const resolver = createResolver((name) => keys.get(name), { facts: factsOf(master, minionId) });
+  const resolver = createResolver((name) => keys.get(name), {
+    facts: factsOf(master, minionId),
+    grains: 'supposed',
+  });
   for (const key of keys.values()) if (isOutlined(key) && !isHidden(key)) resolver.resolve(key.name);
   const [fault] = resolver.faults;
   if (!fault?.lacksGenerated) return undefined;

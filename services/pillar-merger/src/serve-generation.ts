@@ -19,6 +19,8 @@ import { keysOf, type Value, type ValueObject } from '@colonnade/value';
 /** Masters with `serve: generation` get what the hooks of a minion accepted. Only the pillars of tasks stay live. */
 
 type Minion = { master: string; minionId: string };
+/** The source that keeps the grains which the hooks have seen. No pillar has an empty name. */
+const GRAINS_SOURCE = '';
 /** Asks hook-runner. */
 export type AskAccepted = (minion: { master: string; minion_id: string }, call: Call) => Promise<Accepted>;
 
@@ -44,8 +46,8 @@ export function servesGeneration(
 }
 
 /** What a generation keeps so that its secrets still open after the estate has changed, and its outlines still resolve. */
-export function secretSources(merged: Merged): SecretSources {
-  return neededKeys(layeredKeys(merged))
+export function secretSources(merged: Merged, grains: ValueObject | undefined): SecretSources {
+  const sources: SecretSources = neededKeys(layeredKeys(merged))
     .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .map(({ name, strategy, layers }) => ({
@@ -58,6 +60,9 @@ export function secretSources(merged: Merged): SecretSources {
         value,
       })),
     }));
+  if (grains === undefined) return sources;
+  const layer = { tgt_type: 'root', tgt_id: '', pillarenv: '', value: grains } as const;
+  return [...sources, { name: GRAINS_SOURCE, strategy: 'whole', layers: [layer] }];
 }
 
 /**
@@ -69,7 +74,7 @@ export async function acceptedKeys(
   live: Merged,
   ask: AskAccepted,
   call: Call,
-): Promise<{ generation: string; keys: LayeredKey[] }> {
+): Promise<{ generation: string; keys: LayeredKey[]; grains: ValueObject | undefined }> {
   const accepted = await ask({ master, minion_id: minionId }, call).catch((cause) => {
     const { code, message } = toColonnadeError(cause);
     // `unavailable` would open the master's breaker for all its minions.
@@ -79,6 +84,8 @@ export async function acceptedKeys(
     });
   });
   const sources = new Map(accepted.sources?.map((source) => [source.name, source]));
+  const grains = sources.get(GRAINS_SOURCE)?.layers[0]?.value as ValueObject | undefined;
+  sources.delete(GRAINS_SOURCE);
   const pillar = accepted.pillar as ValueObject;
   // Hidden names are only among the sources.
   const keys = [...new Set([...keysOf(pillar), ...sources.keys()])].map((name): LayeredKey => {
@@ -90,7 +97,7 @@ export async function acceptedKeys(
     .filter(([name, { winner }]) => isTask(winner.pillarenv) && kindOf(name) === undefined)
     .map(([name, { winner }]): LayeredKey => ({ name, strategy: 'whole', layers: [winner] }));
   const byName = new Map([...keys, ...ofTasks].map((key) => [key.name, key]));
-  return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()] };
+  return { generation: accepted.generation ?? 'unknown', keys: [...byName.values()], grains };
 }
 
 const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };

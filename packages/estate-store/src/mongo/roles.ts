@@ -39,6 +39,7 @@ const MERGER: Actions = {
   collections: READ,
   masters: READ,
   minions: READ,
+  inventories: READ,
   changes: READ,
   meta: READ,
   tasks: READ,

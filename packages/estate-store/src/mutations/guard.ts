@@ -64,7 +64,7 @@ export async function makeGuardedTick(
     if (table === 'collection' && protections.length > 0) seen.collections ??= await rows.find('collections');
     switch (mutation.kind) {
       case 'inventory.put':
-        if (!mutation.keepsMemberships) seen.inventories.push(minionCursor(mutation.record));
+        if (!mutation.isHarmless) seen.inventories.push(minionCursor(mutation.record));
         return;
       case 'task.setState':
         return void seen.advanced.add(mutation.id);

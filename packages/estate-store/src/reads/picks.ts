@@ -6,5 +6,6 @@ export function createPickReads(read: Read): PickReads {
   return {
     pickPillars: (pick) => read((rows) => rows.find('pillars', { where: pick })),
     pickMinions: (keys) => read((rows) => rows.getAll('minions', keys)),
+    pickInventories: (keys) => read((rows) => rows.getAll('inventories', keys)),
   };
 }

@@ -6,8 +6,11 @@ import { minionCursor } from '../rules/page.ts';
 
 /** The snapshot where the clock tells all that is asked for; undefined: there is more to read. */
 export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSnapshot | undefined {
-  const { scopes, masters, minions, tasks = [] } = query;
-  if (query.collections || scopes.length + masters.length + minions.length + tasks.length > 0)
+  const { scopes, masters, minions, tasks = [], inventories = [] } = query;
+  if (
+    query.collections ||
+    scopes.length + masters.length + minions.length + tasks.length + inventories.length > 0
+  )
     return undefined;
   const changed = changedWithoutReading(clock, query.since);
   if (changed === undefined) return undefined;
@@ -31,6 +34,9 @@ export async function readSnapshot(
     masters: await rows.getAll('masters', query.masters),
     minions: await rows.getAll('minions', query.minions.map(minionCursor)),
     tasks: await rows.getAll('tasks', query.tasks ?? []),
+    ...(query.inventories?.length
+      ? { inventories: await rows.getAll('inventories', query.inventories) }
+      : {}),
   };
 }
 

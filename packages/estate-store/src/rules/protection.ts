@@ -55,7 +55,7 @@ export type Touched = {
   masters?: readonly string[];
   /** The changed tasks that are live before or after. */
   tasks?: readonly TaskTargets[];
-  /** The minions whose new inventories may change their memberships. */
+  /** The minions whose new inventories may change their memberships or pillars. */
   inventories?: readonly string[];
 };
 

@@ -1,11 +1,20 @@
-import { ColonnadeError, ENC_MARKER, isWholeSecret, LIMITS, readOutline } from '@colonnade/contracts';
+import {
+  ColonnadeError,
+  ENC_MARKER,
+  isSaltControlName,
+  isWholeSecret,
+  LIMITS,
+  readOutline,
+} from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import { kindOf } from '@colonnade/policies/kinds';
 import { isMapping, keysOf, objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
 import {
   contentOf,
+  findField,
   findStep,
   generatedNameOf,
+  isGrainReference,
   isMarker,
   madeBy,
   markersIn,
@@ -19,6 +28,7 @@ import {
   showPath,
   stateOf,
   tagOf,
+  writeReference,
 } from '@colonnade/value/outline';
 import { mergeValues } from '../deep-merge.ts';
 import type { LayeredKey } from '../layers.ts';
@@ -39,6 +49,8 @@ export function factsOf(master: string, minion: string): Facts {
 
 export type ResolveOptions = {
   facts: Facts;
+  /** From `grainsOf`. With `supposed`, each grain exists and is the text of its own placeholder. */
+  grains?: ValueObject | 'supposed' | undefined;
   /** The plaintext of each needed record that holds secrets. Without it, secrets become stand-ins. */
   opened?: ReadonlyMap<PillarRecord, Value> | undefined;
   /** Takes generated values for each minion as made, without reading them. Only without `opened`. */
@@ -91,10 +103,12 @@ type Resolved = Measure & {
   /** The most references that follow each other in it. */
   chain: number;
   isSecret: boolean;
+  /** A grain went into it, so the minion has chosen a part of it. */
+  hasGrain: boolean;
 };
 
 /** A part of a merged outline. All of a name is secret if a whole secret is among its layers. */
-type Place = { node: Value; isSecret: boolean; chain: number };
+type Place = { node: Value; isSecret: boolean; chain: number; isGrain?: boolean };
 
 /** It is no Error, because a stack trace would cost more than the resolving. */
 class Unresolvable {
@@ -111,6 +125,7 @@ const TOO_LONG = `more than ${LIMITS.referenceChain} references follow each othe
 const TOO_LARGE = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
 const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
 const CYCLE = 'its references form a cycle';
+const CONTROLS_SALT = 'it holds a grain, and minions must not choose what controls Salt';
 const NEEDS_RESOLVE = new Unresolvable('');
 const NOTHING = literal(null);
 /** The texts of a target are built before their sum is known. Each step of the longest chain may fill the limit. */
@@ -129,7 +144,7 @@ export function createResolver(
   find: (name: string) => LayeredKey | undefined,
   options: ResolveOptions,
 ): Resolver {
-  const { facts, opened, mostFaults = 1 } = options;
+  const { facts, grains = null, opened, mostFaults = 1 } = options;
   const faults: Fault[] = [];
   const merged = new Map<string, Place | undefined>();
   const owners = new Map<ValueObject, PillarRecord>();
@@ -226,6 +241,10 @@ export function createResolver(
         throw new Unresolvable(
           `${show(piece)} holds a secret, so use !secret-${tag.slice(1)} instead of ${tag}`,
         );
+      if (tag === '!secret-text' && target.hasGrain)
+        throw new Unresolvable(
+          `${show(piece)} holds a grain, which the minion chooses, so ${tag} cannot fill it in`,
+        );
       if (isText && !isStandIn(target.value) && textOf(target.value) === undefined)
         throw new Unresolvable(`${show(piece)} is neither text nor an integer, so ${tag} cannot fill it in`);
       target.added = target.bytes;
@@ -269,14 +288,21 @@ export function createResolver(
   }
 
   /** A copy of the resolved target of a reference. */
-  function follow({ node, isSecret, chain }: Place): Resolved {
+  function follow({ node, isSecret, chain, isGrain = false }: Place): Resolved {
     const target = resolveNode(node);
-    return { ...target, isSecret: isSecret || target.isSecret, chain: Math.max(chain, target.chain) };
+    return {
+      ...target,
+      isSecret: isSecret || target.isSecret,
+      hasGrain: isGrain || target.hasGrain,
+      chain: Math.max(chain, target.chain),
+    };
   }
 
   /** @param isPlain the path ends at a whole secret, so that no fault tells which keys it has */
   function locate(reference: Reference, isPlain = false): Place {
     const { name, keys } = reference;
+    if (isGrainReference(reference))
+      return { node: grainAt(reference), isSecret: false, chain: 0, isGrain: true };
     if (kindOf(name) !== undefined) throw new Unresolvable(`${show(reference)} is a policy definition`);
     let place = mergedName(name);
     if (place === undefined) throw missing(reference);
@@ -292,6 +318,14 @@ export function createResolver(
       place = { ...place, node: memberOf(place.node, step) };
     }
     return place;
+  }
+
+  /** Only a scalar, so that a minion can add no key, marker or stand-in to its pillar. */
+  function grainAt(reference: Reference): Value {
+    if (grains === 'supposed') return `\${${writeReference(reference.name, reference.keys)}}`;
+    const { path = [], value = null } = findField(grains, reference.keys.slice(1)) ?? {};
+    if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
+    throw new Unresolvable(`the minion's inventory has no text, number or boolean at ${show(reference)}`);
   }
 
   /** What the other layers add to the stamp of a whole secret. Their faults may lie under what the secret overrides. */
@@ -328,6 +362,7 @@ export function createResolver(
       if (faults.length >= mostFaults) return NOTHING;
       try {
         const done = resolveMarker(marker);
+        if (done.hasGrain && isSaltControlName(name)) throw new Unresolvable(CONTROLS_SALT);
         addedBytes += done.added;
         if (addedBytes > LIMITS.referenceBytes) throw new Unresolvable(TOO_LARGE);
         return done;
@@ -360,6 +395,7 @@ export function createResolver(
     try {
       const json = writeFilled(node, (marker, depth) => {
         const done = resolveMarker(marker);
+        if (done.hasGrain && isSaltControlName(name)) throw NEEDS_RESOLVE;
         added += done.added;
         if (done.isTagged || depth + done.depth > LIMITS.valueDepth || added > LIMITS.referenceBytes)
           throw NEEDS_RESOLVE;
@@ -398,7 +434,17 @@ function ciphertextsOf(key: LayeredKey | undefined): Value[] {
 
 function literal(value: Value): Resolved {
   const { bytes, depth, isTagged } = measure(value);
-  return { value, bytes, depth, isTagged, isLiteral: true, added: 0, chain: 0, isSecret: false };
+  return {
+    value,
+    bytes,
+    depth,
+    isTagged,
+    isLiteral: true,
+    added: 0,
+    chain: 0,
+    isSecret: false,
+    hasGrain: false,
+  };
 }
 
 /** Replaces the markers of a part. Parts without markers stay the same objects. */
@@ -414,12 +460,13 @@ function build(node: Value, resolveMarker: (marker: ValueObject) => Resolved): R
   return { ...measureContainer(keys, members), ...sumUp(members), value };
 }
 
-function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | 'isSecret'> {
-  const sum = { added: 0, chain: 0, isSecret: false };
-  for (const { added, chain, isSecret } of parts) {
+function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | 'isSecret' | 'hasGrain'> {
+  const sum = { added: 0, chain: 0, isSecret: false, hasGrain: false };
+  for (const { added, chain, isSecret, hasGrain } of parts) {
     sum.added += added;
     sum.chain = Math.max(sum.chain, chain);
     sum.isSecret ||= isSecret;
+    sum.hasGrain ||= hasGrain;
   }
   return sum;
 }

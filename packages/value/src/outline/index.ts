@@ -40,6 +40,7 @@ export {
 } from './markers.ts';
 export {
   findStep,
+  isGrainReference,
   parsePath,
   parseReference,
   parseText,

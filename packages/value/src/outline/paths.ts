@@ -14,6 +14,11 @@ export type Step = string | number;
 /** A pillar's name, and keys of an outline below it. */
 export type Reference = { name: string; keys: readonly string[] };
 
+/** Whether a reference names one of the minion's grains, as `colonnade:grains:site` does. */
+export function isGrainReference({ name, keys }: Reference): boolean {
+  return name === 'colonnade' && keys[0] === 'grains';
+}
+
 const PART = /((?:[^:\\]|\\[:\\'}])*)(:|$)/uy;
 const QUOTED = /^'(-?[0-9]*)'$/u;
 

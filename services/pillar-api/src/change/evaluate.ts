@@ -13,6 +13,7 @@ import type { SyntaxCheck } from './checks/syntax.ts';
 import { basisOf } from './claims.ts';
 import { DOORS, verdictsOf } from './doors.ts';
 import { deriveEvents } from './events.ts';
+import { completeGrains } from './grains.ts';
 import { completeMemberships } from './memberships.ts';
 import { comparePillars, completeDeletions } from './pillars.ts';
 
@@ -41,7 +42,10 @@ export async function evaluateRecords(parts: EvaluateParts, change: Change): Pro
   // These two doors only write again what is already stored.
   if (door !== 'automatic' && door !== 'rotation') await parts.checkSyntax(asked);
   const events = isNew ? deriveEvents(completed, pillars, minions) : [];
-  return { ...completed, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
+  const { mutations, events: refreshes } = await completeGrains(parts, completed.mutations);
+  // A minion whose memberships change too has a later event, which names the new ones.
+  events.unshift(...refreshes);
+  return { ...completed, mutations, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
 }
 
 /** Adds what the change does to minions, and its faults. @throws ColonnadeError as `findEffects` */

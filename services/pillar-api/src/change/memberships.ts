@@ -65,7 +65,7 @@ export async function completeMemberships(
     if (one.kind === 'minion.put') return { ...one, byRule: byRule.get(keyOf(one.record)) ?? one.byRule };
     if (one.kind !== 'inventory.put') return one;
     const key = keyOf(one.record);
-    return { ...one, keepsMemberships: stored.get(key) !== undefined && !byRule.has(key) };
+    return { ...one, isHarmless: stored.get(key) !== undefined && !byRule.has(key) };
   };
   const minions = [...written].map(([key, minion]): MinionChange => {
     const [ruled, inventory] = [byRule.get(key), inventories.get(key)];

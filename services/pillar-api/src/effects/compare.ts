@@ -7,8 +7,9 @@ import {
   type Resolution,
   resolveScopes,
 } from '@colonnade/merge';
+import type { ValueObject } from '@colonnade/value';
 import { showPath } from '@colonnade/value/outline';
-import { follow, type Graph } from './graph.ts';
+import { follow, GRAINS, type Graph } from './graph.ts';
 import { createMerger, type Merging, type Scope } from './merging.ts';
 import { namesOf } from './mutated.ts';
 import { diffName, type Row } from './rows.ts';
@@ -73,6 +74,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
   const merge = createMerger();
   const byMemberships = new Map<string, Groups>();
   const byScopes = new Map<string, Group>();
+  const ofGrains = follow(graphs, 'referrers', [GRAINS]).intersection(names);
   const hasLayers = (scope: string) =>
     sides.some(({ scopes, schemas }) => scopes.has(scope) || schemas.has(scope));
 
@@ -111,13 +113,19 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     return groups;
   }
 
-  function compareNames({ env, scopes, schemas }: Group, some: Iterable<string>, evenHidden = false): ByName {
-    let mergings = both(scopes, merge);
+  function compareNames(
+    { env, scopes, schemas }: Group,
+    some: Iterable<string>,
+    grains?: Both<ValueObject>,
+    evenHidden = false,
+  ): ByName {
+    const start = () => both(scopes, (side, i) => merge(side, grains?.[i]));
+    let mergings = start();
     const outcomes = new Map<string, Outcome>();
     for (const name of some) {
       if (!names.has(name)) continue;
       // A minion's own pillars may mend the faults so far, so these must not hide those of other names.
-      if (mergings.some((one) => one.hasGivenUp())) mergings = both(scopes, merge);
+      if (mergings.some((one) => one.hasGivenUp())) mergings = start();
       const refers = graphs.some(({ targets }) => targets.has(name));
       const held = both(schemas, (byName) => (evenHidden ? undefined : byName.get(name)) ?? []);
       if (!refers && onlyBroken && held[1].length === 0) continue;
@@ -130,21 +138,31 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     return outcomes;
   }
 
-  /** Only the names that depend on the minion's own pillars are merged for it alone. */
-  function compareInGroup(group: Group, own: Both<Scope> | undefined): Outcome[] {
+  /** Only the names that depend on the minion's own pillars or grains are merged for it alone. */
+  function compareInGroup(
+    group: Group,
+    own: Both<Scope> | undefined,
+    grains: Both<ValueObject> | undefined,
+  ): Outcome[] {
     group.outcomes ??= group.isTouched ? compareNames(group, namesIn(group)) : new Map();
-    if (own === undefined) return [...group.outcomes.values()];
-    const again = follow(graphs, 'referrers', namesOf([...own[0].values(), ...own[1].values()]));
-    const alone = { ...group, scopes: both(group.scopes, (shared, i) => [...shared, own[i]]) };
+    if (own === undefined && grains === undefined) return [...group.outcomes.values()];
+    const ownNames = namesOf(own?.flatMap((side) => [...side.values()]) ?? []);
+    const again = follow(graphs, 'referrers', grains === undefined ? ownNames : [...ownNames, ...ofGrains]);
+    const alone = {
+      ...group,
+      scopes: both(group.scopes, (shared, i) => (own ? [...shared, own[i]] : shared)),
+    };
     const shared = [...group.outcomes].flatMap(([name, outcome]) => (again.has(name) ? [] : outcome));
-    return [...shared, ...compareNames(alone, again).values()];
+    return [...shared, ...compareNames(alone, again, grains).values()];
   }
 
   return {
     groupsOf,
+    /** Whether `compare` needs the grains of each minion. */
+    needsGrains: ofGrains.size > 0,
     /** What changes for one minion. An environment adds only what `auto` does not show. */
-    compare(groups: Groups, own?: Both<Scope>): Outcome[] {
-      const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own));
+    compare(groups: Groups, own?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
+      const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own, grains));
       if (others.length === 0) return auto;
       const shown = new Set(auto.flatMap(({ rows, broken }) => [...rows, ...broken].map(({ key }) => key)));
       const isNew = ({ key }: { key: string }) => !shown.has(key);
@@ -156,7 +174,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     /** New cycles and passed limits for a supposed minion, also in hidden pillars. No minion could ever get these. */
     findRunaways(collections: readonly string[], env?: string): Outcome[] {
       const group = groupOf([collections, collections], env);
-      const outcomes = [...compareNames(group, namesIn(group), true).values()];
+      const outcomes = [...compareNames(group, namesIn(group), undefined, true).values()];
       return outcomes.map((one) => ({ ...one, broken: one.broken.filter(({ isRunaway }) => isRunaway) }));
     },
   };

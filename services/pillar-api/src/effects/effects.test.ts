@@ -472,3 +472,18 @@ test('values beyond the size of one question are all judged', async () => {
   await using estate = await openEstate(REVIEWS, ...Object.keys(MINIONS).map(large));
   assert.deepEqual(await estate.misfits(demand('base', 'app', PORT)), ['app:port | base | a,b,c,d']);
 });
+
+test("grains show with each minion's value, and an inventory changes only its own minion", async () => {
+  const tell = (id: string, site: string, expect?: 'absent'): Mutation => {
+    const facts = { properties: { grains: { site } } };
+    return { kind: 'inventory.put', expect, record: { master: 'm', id, facts } };
+  };
+  await using estate = await openEstate(tell('a', 'fra', 'absent'), tell('b', 'ams', 'absent'));
+  const shown = async (...mutations: Mutation[]) =>
+    (await estate.effects(...mutations)).changes.map((row) => `${row.minions} ${row.path} ${row.after}`).sort();
+  const pillars = [create('web', 'site', ref('colonnade:grains:site')), create('web', 'copy', ref('site'))];
+  assert.deepEqual(await shown(...pillars), ['m/a copy fra', 'm/a site fra', 'm/b copy ams', 'm/b site ams']);
+  await assert.rejects(estate.check(create('db', 'zone', ref('colonnade:grains:site'))), /m\/c/u);
+  await estate.write(...pillars);
+  assert.deepEqual(await shown(tell('a', 'lon'), tell('b', 'ams')), ['m/a copy lon', 'm/a site lon']);
+});

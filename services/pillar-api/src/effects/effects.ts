@@ -5,7 +5,7 @@ import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
 import { keyOf } from '../minions/reach.ts';
 import { type Both, both, createComparer, type Outcome } from './compare.ts';
 import { type Dependencies, findDependencies } from './dependencies.ts';
-import { addPillar, createGraph, follow, type Graph } from './graph.ts';
+import { addPillar, createGraph, follow, GRAINS, type Graph } from './graph.ts';
 import type { Scope } from './merging.ts';
 import { createJudge, type SchemaRunner } from './misfits.ts';
 import type { Minion } from './mutated.ts';
@@ -14,6 +14,7 @@ import {
   createScopeReader,
   type EstateChange,
   readChange,
+  readGrains,
   readMinions,
   sharedScopesOf,
 } from './read-change.ts';
@@ -39,6 +40,8 @@ type Options = {
   /** Gets the names that the faults in the result depend on. */
   onDependencies?(dependencies: Dependencies): void;
   signal?: AbortSignal | undefined;
+  /** Gets each minion whose pillar changes or breaks. */
+  onAffected?: (minion: Minion) => void;
 };
 
 /** MongoDB keeps the moment of a view for a minute. */
@@ -114,7 +117,7 @@ async function compareAll(
   const affected = [...follow(graphs, 'referrers', change.names), ...held.moved];
   const mayBreak = (name: string) =>
     held.names.has(name) || (!onlyMisfits && graphs.some(({ targets }) => targets.has(name)));
-  const names = new Set(affected.filter((name) => !onlyBroken || mayBreak(name)));
+  const names = new Set(affected.filter((name) => name !== GRAINS && (!onlyBroken || mayBreak(name))));
   if (names.size === 0) return tally.result();
 
   const readBoth = createScopeReader(view, follow(graphs, 'targets', names), change.pillars);
@@ -159,14 +162,25 @@ async function compareAll(
     const reached = page.flatMap(({ minion, collections }) => {
       const scope = minionEnv(minion.id, minion.master);
       const groups = comparer.groupsOf(collections, minion.master);
-      const isReached = fromNothing || changed.has(scope) || groups.some(({ isTouched }) => isTouched);
+      const isReached =
+        fromNothing ||
+        changed.has(scope) ||
+        change.grains.has(keyOf(minion)) ||
+        groups.some(({ isTouched }) => isTouched);
       return isReached ? { minion, scope, groups } : [];
     });
     const own = await read(reached.map(({ scope }) => scope));
+    const grains = await readGrains(
+      view,
+      comparer.needsGrains ? reached.map(({ minion }) => keyOf(minion)) : [],
+      change,
+    );
     for (const { minion, scope, groups } of reached) {
       const hasOwn = own.some((side) => side.has(scope));
       const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
-      const outcomes = comparer.compare(groups, layers);
+      const outcomes = comparer.compare(groups, layers, grains.get(keyOf(minion)));
+      if (outcomes.some(({ rows, broken, more }) => more || rows.length + broken.length > 0))
+        options.onAffected?.(minion);
       tally.add({ minion: keyOf(minion) }, outcomes);
       judge.add(minion, outcomes);
       if (firstBroken && tally.affected() > MINIONS_NAMED) return tally.result();
@@ -196,7 +210,7 @@ export async function* allMinions(view: EstateView, change: EstateChange): Async
     yield keys.flatMap((key) => memberOf(key, undefined, change));
 }
 
-/** The minions whose memberships or own pillars change, in pages. */
+/** The minions whose memberships, grains or own pillars change, in pages. */
 export async function* namedMinions(
   view: EstateView,
   change: EstateChange,
@@ -205,7 +219,9 @@ export async function* namedMinions(
   const owners = [...scopes]
     .map(parseEnv)
     .flatMap((env) => (env.kind === 'minion' ? keyOf({ master: env.master, id: env.minionId }) : []));
-  for await (const keys of inPieces(new Set([...change.minions[1].keys(), ...owners])))
+  for await (const keys of inPieces(
+    new Set([...change.minions[1].keys(), ...change.grains.keys(), ...owners]),
+  ))
     yield [...(await readMinions(view, keys))].flatMap(([key, stored]) => memberOf(key, stored, change));
 }
 

@@ -1,12 +1,15 @@
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { markersIn, referencesOf } from '@colonnade/value/outline';
+import { isGrainReference, markersIn, referencesOf } from '@colonnade/value/outline';
 
 type Pillar = Pick<PillarRecord, 'name' | 'value'>;
 type Edges = Map<string, Set<string>>;
 
 /** Which names refer to which, in any scope. An edge too many costs time, but changes no result. */
 export type Graph = { targets: Edges; referrers: Edges };
+
+/** The target of every reference to a grain. No pillar has a tab in its name. */
+export const GRAINS = '\tgrains';
 
 export function createGraph(): Graph {
   return { targets: new Map(), referrers: new Map() };
@@ -16,7 +19,9 @@ export function createGraph(): Graph {
 export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefined {
   try {
     const markers = markersIn(readOutline(value)?.value ?? null);
-    return markers.flatMap(({ marker }) => referencesOf(marker).map(({ name }) => name));
+    return markers.flatMap(({ marker }) =>
+      referencesOf(marker).map((one) => (isGrainReference(one) ? GRAINS : one.name)),
+    );
   } catch (thrown) {
     if (thrown instanceof ColonnadeError) return undefined;
     throw thrown;

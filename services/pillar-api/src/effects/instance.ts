@@ -22,7 +22,7 @@ export function instanceOf(
   const standIn = (at: string) => `unknown ${unknown.push(at)}`;
   const convertText = (text: string, at: string) => {
     if (text.includes(GENERATED_TEXT)) return standIn(at);
-    if (facts === undefined) return text.search(FACT) < 0 ? text : standIn(at);
+    if (facts === undefined) return text.includes(`\${colonnade:`) ? standIn(at) : text;
     return text.replaceAll(FACT, (_, fact: keyof Facts) => facts[fact]);
   };
   const convert = (part: Value, at: string): Value => {

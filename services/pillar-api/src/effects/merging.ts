@@ -10,7 +10,7 @@ import {
   mergeValues,
   type Resolution,
 } from '@colonnade/merge';
-import type { Value } from '@colonnade/value';
+import type { Value, ValueObject } from '@colonnade/value';
 
 /** The pillars of one scope, by name. */
 export type Scope = ReadonlyMap<string, PillarRecord>;
@@ -32,16 +32,25 @@ function factText(fact: string): string {
   return `\${colonnade:${fact}}`;
 }
 
-/** Gives a function that starts the merge of a list of scopes. All these merges share what their shared layers give. */
-export function createMerger(): (scopes: readonly Scope[]) => Merging {
+/**
+ * Gives a function that starts the merge of a list of scopes. All these merges share what their shared layers give.
+ * Without grains, each grain stands for itself, like a fact.
+ */
+export function createMerger(): (scopes: readonly Scope[], grains?: ValueObject) => Merging {
   const mergePlain = createPlainMerger();
-  return (scopes) => {
+  return (scopes, own) => {
+    const grains = own ?? 'supposed';
     const keys = new Map<string, LayeredKey | undefined>();
     const find = (name: string) => {
       if (!keys.has(name)) keys.set(name, layersOf(scopes, name));
       return keys.get(name);
     };
-    const resolver = createResolver(find, { facts: FACTS, supposesGenerated: true, mostFaults: MOST_FAULTS });
+    const resolver = createResolver(find, {
+      facts: FACTS,
+      grains,
+      supposesGenerated: true,
+      mostFaults: MOST_FAULTS,
+    });
     const resolve: Merging['resolve'] = (name, evenHidden) => {
       const key = find(name);
       if (key === undefined || (!evenHidden && isHidden(key))) return { value: undefined, faults: [] };

@@ -1,7 +1,10 @@
 import { collectionEnv, MERGE_OPTIONS } from '@colonnade/contracts';
 import type { EstateView, Mutation, PickReads, PillarRecord } from '@colonnade/estate-store';
-import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
+import { BASE_ENV, createCollectionTree, grainsOf } from '@colonnade/merge';
+import type { ValueObject } from '@colonnade/value';
+import { keyOf } from '../minions/reach.ts';
 import type { Both } from './compare.ts';
+import { GRAINS } from './graph.ts';
 import type { Scope } from './merging.ts';
 import {
   type Fleet,
@@ -22,6 +25,8 @@ export type EstateChange = {
   fleets: Both<Fleet>;
   /** The changed minions as they are and as they would be, by `master/id`. */
   minions: Both<ReadonlyMap<string, Minion | undefined>>;
+  /** The grains of the new inventories, by `master/id`. */
+  grains: ReadonlyMap<string, ValueObject>;
   /** Whether a collection gets other ancestors, or a master other environments. */
   movesScopes: boolean;
   /** The names of changed pillars, and those in the scopes that minions join or leave. */
@@ -32,7 +37,7 @@ export type EstateChange = {
 const NAMES_ASKED = 50;
 
 export async function readPillarChanges(
-  store: PickReads,
+  store: Pick<PickReads, 'pickPillars'>,
   mutations: readonly Mutation[],
 ): Promise<PillarChanges> {
   const stored = new Map<string, PillarRecord>();
@@ -74,16 +79,36 @@ export async function readChange(view: EstateView, mutations: readonly Mutation[
   const names = new Set(namesOf([...pillars.removed, ...pillars.added]));
   for await (const pillarenv of inPieces(new Set([...branches, ...envs])))
     for (const name of namesOf(await view.pickPillars({ pillarenv }))) names.add(name);
-  return { pillars, fleets, minions, movesScopes: moved.length + envs.length > 0, names: [...names] };
+  const sent = mutations.flatMap((one) => (one.kind === 'inventory.put' ? one.record : []));
+  const grains = new Map(sent.map((one) => [keyOf(one), grainsOf(one)]));
+  if (grains.size > 0) names.add(GRAINS);
+  return { pillars, fleets, minions, grains, movesScopes: moved.length + envs.length > 0, names: [...names] };
 }
 
 export async function readMinions(
-  view: PickReads,
+  view: Pick<PickReads, 'pickMinions'>,
   keys: Iterable<string>,
 ): Promise<Map<string, Minion | undefined>> {
   const found = new Map<string, Minion | undefined>();
   for await (const some of inPieces(keys))
     for (const [key, minion] of await view.pickMinions(some)) found.set(key, minion);
+  return found;
+}
+
+/** The grains of some minions, before and after a change. */
+export async function readGrains(
+  view: Pick<PickReads, 'pickInventories'>,
+  keys: Iterable<string>,
+  change: EstateChange,
+): Promise<Map<string, Both<ValueObject>>> {
+  const found = new Map<string, Both<ValueObject>>();
+  for await (const some of inPieces(keys)) {
+    const inventories = await view.pickInventories(some);
+    for (const key of some) {
+      const stored = grainsOf(inventories.get(key));
+      found.set(key, [stored, change.grains.get(key) ?? stored]);
+    }
+  }
   return found;
 }
 

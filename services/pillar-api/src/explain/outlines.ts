@@ -1,13 +1,21 @@
 import { ColonnadeError, type Explained, LIMITS, MERGE_OPTIONS, readOutline } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
-import { createResolver, factsOf, isHidden, isOutlined, type LayeredKey } from '@colonnade/merge';
+import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
+import {
+  createResolver,
+  factsOf,
+  grainPathsOf,
+  grainsOf,
+  isHidden,
+  isOutlined,
+  type LayeredKey,
+} from '@colonnade/merge';
 import { canonicalBytes } from '@colonnade/value';
 import { describeFields, targetsOf } from './fields.ts';
 import { openVersions } from './layers.ts';
 import type { SupposedChange } from './supposed-changes.ts';
 
 type Key = Explained['keys'][number];
-type Store = Parameters<typeof openVersions>[0];
+type Store = Parameters<typeof openVersions>[0] & Pick<EstateStore, 'getInventory'>;
 
 /** After so many broken references, an explanation resolves no further ones. */
 const MOST_FAULTS = 200;
@@ -32,9 +40,16 @@ export async function explainOutlines(
   const names = outlined
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)))
     .map(({ name }) => name);
+  const usesGrains = !omitValues && grainPathsOf(outlined).length > 0;
+  const grains = grainsOf(usesGrains ? await store.getInventory(answer.master, answer.minion_id) : undefined);
   const resolveAll = (supposesGenerated: boolean) => {
     const facts = factsOf(answer.master, answer.minion_id);
-    const { resolve, faults } = createResolver(find, { facts, supposesGenerated, mostFaults: MOST_FAULTS });
+    const { resolve, faults } = createResolver(find, {
+      facts,
+      grains,
+      supposesGenerated,
+      mostFaults: MOST_FAULTS,
+    });
     return { resolutions: new Map(omitValues ? [] : names.map((name) => [name, resolve(name)])), faults };
   };
   let resolved = resolveAll(false);

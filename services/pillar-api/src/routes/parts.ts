@@ -24,7 +24,13 @@ export type Parts = SignInSetup & {
   kms: Kms;
   bus: Pick<
     Bus,
-    'request' | 'publishDurable' | 'isConnected' | 'sharedFiles' | 'readStream' | 'readStreamEnds' | 'listServices'
+    | 'request'
+    | 'publishDurable'
+    | 'isConnected'
+    | 'sharedFiles'
+    | 'readStream'
+    | 'readStreamEnds'
+    | 'listServices'
   >;
   /** Limits the events of each service. */
   eventRates: RateLimiter;

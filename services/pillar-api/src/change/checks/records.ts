@@ -9,6 +9,7 @@ import type { Estate } from '../../estate/estate.ts';
 import { checkDefinition } from '../../policies/check-definition.ts';
 import type { Schemas } from '../../schemas/schemas.ts';
 import type { MinionChange } from '../memberships.ts';
+import { checkGrainReferences } from './grains.ts';
 import { type PlaceParts, requirePlaces } from './places.ts';
 import { checkOwnRecipes } from './recipes.ts';
 
@@ -27,6 +28,7 @@ export async function checkPillar(
   if (after === undefined) return;
   await requirePlaces(parts, principal, change);
   checkMergeOptions(after);
+  checkGrainReferences(after);
   checkOwnRecipes(change);
   if (mayDefinePolicy(door, change))
     await checkDefinition({ store: estate, schemas: parts.schemas, principal }, after);

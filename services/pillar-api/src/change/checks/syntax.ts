@@ -28,5 +28,7 @@ function newerSyntaxIn(mutation: Mutation): string | undefined {
     const isNewer = typeof mutation.rule === 'string' && usesNewerOperators(readRule(mutation.rule));
     return isNewer ? 'a rule with not, gt, ge, lt or le' : undefined;
   }
-  return readOutline(newValueOf(mutation))?.hasRemovals ? 'the marker !remove' : undefined;
+  const outline = readOutline(newValueOf(mutation));
+  if (outline?.grains.length) return 'references to grains';
+  return outline?.hasRemovals ? 'the marker !remove' : undefined;
 }

@@ -1,0 +1,25 @@
+// Minions choose their grains. The resolver also stops a grain that gets to these places through other references.
+import { ColonnadeError, isSaltControlName, readOutline } from '@colonnade/contracts';
+import type { PillarDraft } from '@colonnade/estate-store';
+import { isGrainReference, markersIn, referencesOf, showPath } from '@colonnade/value/outline';
+
+/** @throws ColonnadeError `unprocessable` */
+export function checkGrainReferences({ name, value }: PillarDraft): void {
+  const outline = readOutline(value);
+  if (!outline?.grains.length) return;
+  for (const { tag, path, marker } of markersIn(outline.value)) {
+    const grains = referencesOf(marker).filter(isGrainReference);
+    if (grains.length === 0) continue;
+    const refuse = (why: string) => new ColonnadeError('unprocessable', `${showPath(path, name)}: ${why}`);
+    if (grains.some(({ keys }) => keys.length === 1))
+      throw refuse('name one grain, as in colonnade:grains:site');
+    if (tag === '!secret-text')
+      throw refuse(
+        'minions choose their grains, so !secret-text cannot use one. Set the value in a collection',
+      );
+    if (isSaltControlName(name))
+      throw refuse(
+        'minions choose their grains, so a pillar that controls Salt cannot use one. Set the value in a collection',
+      );
+  }
+}
