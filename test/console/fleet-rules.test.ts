@@ -63,3 +63,13 @@ test('a draft says what it lacks', () => {
   assert.match(read({ op: 'in', text: 'a\n'.repeat(65) }).fault ?? '', /at most 64 values/u);
   assert.match(read(...Array(65).fill({ text: '*' })).fault ?? '', /at most 64 conditions/u);
 });
+
+test('negations and comparisons survive the form', () => {
+  const old = { field: 'os.version', op: 'lt', value: '22.10' } as const;
+  const small = { field: 'properties.cpus', op: 'le', value: 2n } as const;
+  const rule: CollectionRule = { all: [{ not: { any: [old, small] } }, { not: old }] };
+  const draft = toDraft(rule);
+  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(typed) }), { rule });
+  assert.equal(describeRule({ not: old }), 'not (os.version is below 22.10)');
+  assert.match(read({ op: 'ge', text: 'new' }).fault ?? '', /an integer or a version/u);
+});

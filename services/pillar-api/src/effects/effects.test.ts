@@ -480,7 +480,9 @@ test("grains show with each minion's value, and an inventory changes only its ow
   };
   await using estate = await openEstate(tell('a', 'fra', 'absent'), tell('b', 'ams', 'absent'));
   const shown = async (...mutations: Mutation[]) =>
-    (await estate.effects(...mutations)).changes.map((row) => `${row.minions} ${row.path} ${row.after}`).sort();
+    (await estate.effects(...mutations)).changes
+      .map((row) => `${row.minions} ${row.path} ${row.after}`)
+      .sort();
   const pillars = [create('web', 'site', ref('colonnade:grains:site')), create('web', 'copy', ref('site'))];
   assert.deepEqual(await shown(...pillars), ['m/a copy fra', 'm/a site fra', 'm/b copy ams', 'm/b site ams']);
   await assert.rejects(estate.check(create('db', 'zone', ref('colonnade:grains:site'))), /m\/c/u);

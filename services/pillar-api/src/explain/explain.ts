@@ -22,7 +22,13 @@ type Key = Explained['keys'][number];
 type Deps = {
   store: Pick<
     EstateStore,
-    'findPillar' | 'readScopeHistory' | 'getInventory' | 'getVersion' | 'getPillar' | 'snapshot' | 'listVersions'
+    | 'findPillar'
+    | 'readScopeHistory'
+    | 'getInventory'
+    | 'getVersion'
+    | 'getPillar'
+    | 'snapshot'
+    | 'listVersions'
   >;
   bus: Pick<Bus, 'request'>;
   call: Call;
