@@ -23,3 +23,13 @@ test('memberships by rule stand under the head, and only where there are any', (
     ...[head, 'a member by rule of debian, edge', none],
   ]);
 });
+
+test('long lists of scopes and collections are counted, unless all are asked for', () => {
+  const ids = [...'abcdefghi'];
+  const many = found({ pillarenv: ids.join(','), rule_collections: ids });
+  assert.deepEqual(explanationLines(many, undefined).slice(0, 2), [
+    'web-1 of east, clock 7, pillarenv 9 scopes (--layers lists them)',
+    'a member by rule of 9 collections (--layers lists them)',
+  ]);
+  assert.equal(explanationLines(many, undefined, true)[1], `a member by rule of ${ids.join(', ')}`);
+});

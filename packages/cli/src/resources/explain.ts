@@ -15,6 +15,8 @@ type Key = Explanation['keys'][number];
 type Origin = Key['winner'];
 type Changes = Body<'POST /explain/preview'>['changes'];
 
+const MOST_LISTED = 8;
+
 export const explain = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and where each value comes from',
@@ -63,7 +65,7 @@ export const explain = defineCommand({
     const explanation = await (changes === undefined && collections === undefined
       ? api.call('GET /explain', { query: { ...asked, at: at?.toString() } })
       : api.call('POST /explain/preview', { body: { ...asked, changes, collections } }));
-    await showLines(session, explanation, (found) => explanationLines(found, name));
+    await showLines(session, explanation, (found) => explanationLines(found, name, options.layers));
   },
 });
 
@@ -106,16 +108,20 @@ function withoutSecret(change: Value): Value {
 }
 
 /** An explanation as a tree: each key, the scope that won, and those it overrode, nearest first. */
-export function explanationLines(found: Explanation, only: string | undefined): string[] {
+export function explanationLines(found: Explanation, only: string | undefined, listsAll = false): string[] {
   const { minion_id, master, pillarenv, clock, at, rule_collections: ruled } = found;
   const wanted = found.keys.filter(({ name }) => only === undefined || name === only);
   // An earlier pillar-api knows no former memberships, and so no gaps.
   const present = found.gaps === undefined ? 'memberships and tasks' : 'tasks';
   const when = at === undefined ? clock : `${at} (${present} of ${clock})`;
-  const head = `${minion_id} of ${master}, clock ${when}, pillarenv ${pillarenv}`;
+  const listed = (items: readonly string[], separator: string, noun: string) =>
+    listsAll || items.length <= MOST_LISTED
+      ? items.join(separator)
+      : `${items.length} ${noun} (--layers lists them)`;
+  const head = `${minion_id} of ${master}, clock ${when}, pillarenv ${listed(pillarenv.split(','), ',', 'scopes')}`;
   const lines = wanted.flatMap((key, i) => keyLines(key, i === wanted.length - 1));
   const none = only === undefined ? '(it gets no pillar)' : `(it does not get "${only}")`;
-  const byRule = ruled === undefined ? [] : [`a member by rule of ${ruled.join(', ')}`];
+  const byRule = ruled === undefined ? [] : [`a member by rule of ${listed(ruled, ', ', 'collections')}`];
   const policies = only === undefined ? policyLines(found) : [];
   return [
     head,

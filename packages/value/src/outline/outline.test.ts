@@ -42,7 +42,7 @@ const JSON_FORM =
 test('tags, number keys, bytes and large integers become markers, and are written back', () => {
   assert.equal(orderedText(read(YAML)), JSON_FORM);
   checkOutline(read(YAML), 32);
-  assert.equal(outlineToYaml(read(YAML)).replace('!secret \n', '!secret\n'), YAML);
+  assert.equal(outlineToYaml(read(YAML)), YAML);
 });
 
 test('any text comes back from behind a tag', () => {
