@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { generatedCases } from '../support/generated-cases.ts';
+import { generatedCases, isSoakTest } from '../support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { copyLibrary } from '../support/salt.ts';
 import { seed } from '../support/seed.ts';
@@ -14,12 +14,12 @@ import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
 /** One master for each test of `trees/test_trees.py` that writes its own tree. */
-const WRITTEN_TREES = 4;
+const WRITTEN_TREES = 11;
 
 test('exported trees are right for new minions, and fit what the last release exported', {
   skip: await reasonToSkip(),
   timeout: 3_600_000,
-}, async () => {
+}, async (t) => {
   await using world = await stackForTests();
   await using folder = await tempDir('trees');
   const { api, redis, secrets } = world.stack;
@@ -30,7 +30,10 @@ test('exported trees are right for new minions, and fit what the last release ex
     masters.push({ master: `m${number}`, port: redis.port, username, password, token, api_url: api.url });
   }
   await copyLibrary(folder.path);
-  const release = await installRelease(RELEASES['0.2']);
+  const releases = {
+    '0.2': isSoakTest ? await installRelease(RELEASES['0.2']) : null,
+    '0.3': await installRelease(RELEASES['0.3']),
+  };
   const python = await ensureVenv(
     'salt-3008',
     await readRequirements(path.join(here, 'requirements-3008.txt')),
@@ -43,7 +46,15 @@ test('exported trees are right for new minions, and fit what the last release ex
       PYTHONWARNINGS: 'ignore',
     },
   });
-  const settings = { masters, trees, seed, release, folder: folder.path, token_file: secrets.adminTokenFile };
+  const settings = {
+    masters,
+    trees,
+    seed,
+    releases,
+    folder: folder.path,
+    token_file: secrets.adminTokenFile,
+  };
   running.child.stdin?.end(JSON.stringify(settings));
-  await running.catch(({ stderr }) => assert.fail(stderr));
+  const { stdout } = await running.catch(({ stderr }) => assert.fail(stderr));
+  t.diagnostic(stdout.trim());
 });

@@ -1,9 +1,9 @@
 """From rendered pillars to collections and rules; no Salt is needed."""
 
 import json
+import pathlib
 import random
 import re
-import types
 import unittest
 
 from colonnade_salt.lib.export import rules
@@ -11,13 +11,17 @@ from colonnade_salt.lib.export.dimensions import survey_grains
 from colonnade_salt.lib.export.estate import Estate
 from colonnade_salt.lib.export.facts import filled, generalise
 from colonnade_salt.lib.export.layers import find_layers, task_of, top_task
+from colonnade_salt.lib.export.naming import Names
 from colonnade_salt.lib.export.numbering import find_numbers, number
 from colonnade_salt.lib.export.plan import Plan
 from colonnade_salt.lib.export.proof import Prover
+from colonnade_salt.lib.export.secrecy import Secrecy
 from colonnade_salt.lib.export.secret_fields import Pillar
+from colonnade_salt.lib.export.secret_guess import looks_secret
 from colonnade_salt.lib.export.shared_secrets import share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
-from colonnade_salt.lib.export.values import field_id, find_secrets, merge_all, text_of
+from colonnade_salt.lib.export.thresholds import numbers_in, values_around
+from colonnade_salt.lib.export.values import field_id, merge_all, text_of
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
 GRAINS = {
@@ -45,7 +49,7 @@ def plan_of(files, strategy="deep", minions=GRAINS):
             "targets": [(target, [file], file in values) for target, [file] in listed],
             "files": [(file, {"x": text_of(value)}, []) for file, value in values.items()],
         }
-        estate.add({"id": minion, "grains": grains}, {**result, "used": [], "encrypted": [], "decrypted": []})
+        estate.add({"id": minion, "grains": grains, "pillarenv": None}, {**result, "used": [], "notes": []})
 
     def prove(task):
         def render(minion, grains):
@@ -54,7 +58,7 @@ def plan_of(files, strategy="deep", minions=GRAINS):
                 return {text_of(file): text_of([target]) for target, [file] in listed}, set()
             return {"x": text_of(by_file[task["file"]][1](minion, grains))}, set(SENT)
 
-        return Prover(render, task, survey_grains(list(minions.values()), SENT)).prove()
+        return Prover(render, task, survey_grains(list(minions.values()), SENT), {}).prove()
 
     layers = find_layers(estate, prove(top_task(estate, SENT)), {}, SENT)
     for layer in layers:
@@ -149,19 +153,19 @@ class Plans(unittest.TestCase):
                 got = text_of(filled(merge_all(given, options["x"]), minion)) if given else None
                 self.assertEqual(got, pillar.get("x"), number)
 
-    def test_what_looks_like_a_secret(self):
-        value = {"db": [{"Password": 1234}], "url": "redis://:pw@host", "UsePassword": "no", "keyboard": "de"}
-        self.assertEqual(list(dict(find_secrets(value, ("x",))).values()), [("x", "db", "Password"), ("x", "url")])
+    def test_the_numbers_of_a_template_are_tried_in_the_form_of_the_grain(self):
+        numbers = numbers_in("port: 80\n{% set old = 9 %}{{ 'a' if grains.osrelease >= '22.04' else 'b' }}", False)
+        self.assertEqual(values_around(numbers, "20.04"), ["22.03", "22.04", "22.05", "8.0", "9.0", "10.0"])
+        self.assertEqual(values_around(numbers, 20), [21, 22, 23, 8, 9, 10])
 
-    def test_a_setting_a_path_and_a_public_key_are_no_secrets(self):
-        value = {
-            "server_tokens": "off",
-            "proxy_pass": ["http://app", "http://app:pw@host"],
-            "ssl_key": "/etc/ssl/site.key",
-            "ssh_key": "ssh-ed25519 AAAAC3Nz ann@host",
-            "api_key": "/9j4AAQ+Sk",
-        }
-        self.assertEqual(list(dict(find_secrets(value, ("x",)))), [("x", "proxy_pass", 1), ("x", "api_key")])
+    def test_ids_end_with_whole_words_and_earlier_ids_stay(self):
+        labels = ["mem_total-not-128000-1970-3900-64000-7900", "site-amsterdam-barcelona-copenhagen-dublin"]
+        self.assertEqual(Names().of_variant("f", labels), "f.mem_total-other.site-amsterdam-barcelona-copenhagen-etc")
+        released = "f.mem_total-not-128000-1970-39"
+        self.assertEqual(Names({released: {}}).of_variant("f", labels[:1]), released)
+        earlier = Names({"same.a-and-2-more": None}, {"same.a-and-2-more": {"a", "b", "c"}})
+        ids = [earlier.of_group("same", minions) for minions in ("ab", "abc", "abd")]
+        self.assertEqual(ids, ["same.a-and-b", "same.a-and-2-more", "same.a-and-2-more-2"])
 
 
 class Outlines(unittest.TestCase):
@@ -181,7 +185,7 @@ class Outlines(unittest.TestCase):
                 to_outline(value, ("x",))
 
 
-LONG = "a long password"
+LONG, OF_OTHER = "a long password", "Zk3p/Q9x"
 SEALED = {"!sealed": "0123456789ab"}
 SHARED, WEB, DB = ("collection", "m.00-shared"), ("collection", "web"), ("minion", "db1")
 
@@ -190,8 +194,9 @@ def marked(value, scope=WEB, decrypted=(), stored=None, joins_lists=False, secre
     """The pillar ``x``. ``decrypted``: pairs of a path and a value. ``stored``: as pillar-api shows it."""
     record = {"tgt_type": scope[0], f"{scope[0]}_id": scope[1], "master": "m", "name": "x", "value": to_outline(value)}
     pillar = Pillar(record, stored_of({"name": "x", "is_secret": True, **stored}) if stored else Stored())
-    estate = types.SimpleNamespace(encrypted=set(), decrypted={field_id(*one) for one in decrypted})
-    pillar.mark(estate, types.SimpleNamespace(secrets=secrets, plain=plain, restructure=False), joins_lists)
+    estate = Estate(decrypted={field_id(*one) for one in decrypted})
+    values = [("x", text_of(record["value"])), ("other", text_of({"password": OF_OTHER}))]
+    pillar.mark(Secrecy(estate, secrets, plain, values), joins_lists)
     return pillar
 
 
@@ -200,6 +205,31 @@ def content(pillar):
 
 
 class Secrets(unittest.TestCase):
+    def test_the_export_guesses_the_same_secrets_as_the_cli(self):
+        guesses = json.loads(pathlib.Path(__file__).with_name("secret-guesses.json").read_text())
+        for kind, fields in guesses.items():
+            for path, text in fields:
+                self.assertEqual(looks_secret(path.split(":"), text), kind == "secret", path)
+
+    def test_a_secret_of_another_pillar_is_found_in_its_usual_encodings(self):
+        pillar = marked(
+            {"a": f"-p{OF_OTHER}", "b": "?p=Zk3p%2FQ9x", "c": "WmszcC9ROXg=", "d": OF_OTHER.encode(), "e": 1}
+        )
+        self.assertEqual([key for _, key in pillar.fields], ["a", "b", "c", "d"])
+
+    def test_a_secret_in_a_key_seals_the_whole_pillar_or_stops(self):
+        value = {"rules": [{f"if {OF_OTHER}": None}]}
+        self.assertEqual(content(marked(value)), {"value": value, "is_secret": True})
+        self.assertRegex(marked({**value, 80: 1}).problems[0], "^one of its keys contains a secret")
+        self.assertFalse(marked({"password": "elasticsearch", "elasticsearch": 1}).is_whole)
+
+    def test_secrets_and_plain_take_paths(self):
+        value = {"l": [{"a": 1, "b": 2}], "m": {"a": 1, "token": "t"}, "token": "t", "pw": "p"}
+        for secrets in (["x:l:a", "x:m"], ["x:l:*:a", "*:m:*"], ["x:l:0:a", "x:m:a", "x:m:token"]):
+            pillar = marked(value, secrets=secrets, plain=["x:token"])
+            paths = [("x", "l", 0, "a"), ("x", "m", "a"), ("x", "m", "token"), ("x", "pw")]
+            self.assertEqual((list(pillar.fields), pillar.exempted), (paths, {("x", "token")}))
+
     def test_only_decrypted_and_telling_fields_are_secret(self):
         pillar = marked({"l": ["a", "b"], "other": "b", "pw": 1, "token": None}, decrypted=[(("x", "l"), "b")])
         outline = {"l": ["a", {"!secret": "b"}], "other": "b", "pw": {"!secret": 1}, "token": None}
@@ -213,8 +243,7 @@ class Secrets(unittest.TestCase):
         record = {"tgt_type": "collection", "collection_id": "web", "name": "x"}
         value = {"dsn": {"!text": "${colonnade:host} opened"}, "dsn2": {"!ref": "colonnade:host"}}
         pillar = Pillar({**record, "value": value}, Stored())
-        estate = types.SimpleNamespace(encrypted=set(), decrypted={field_id(("x", "dsn"), "web1 opened")})
-        pillar.mark(estate, types.SimpleNamespace(secrets=(), plain=(), restructure=False), False)
+        pillar.mark(Secrecy(Estate(decrypted={field_id(("x", "dsn"), "web1 opened")}), [], []), False)
         self.assertEqual(pillar.secret_references(), {("x", "dsn")})
 
     def test_a_value_without_markers_keeps_its_keys(self):

@@ -9,6 +9,7 @@ GRAINS = {
     "virtual": ("kvm", "physical", "xen"),
     "area": ("north", "south", "west"),
     "rack": ("r1", "r2", "r3"),
+    "osmajorrelease": (11, 12, 13),
 }
 NODEGROUPS = {"stores": "db* or G@roles:cache", "edge": ["web1.example", "mail*"]}
 TARGETS = ("web*", "db*", "mail*", "G@os:Debian", "web* and G@area:north", "N@stores", "N@edge", "not web*")
@@ -18,6 +19,7 @@ _TEXTS = (
     "{{ opts['id'] | upper }}",
     "{{ grains.id | length }}",
     "{{ grains.area }}",
+    "{{ grains.area }}-{{ grains.virtual }}",
     "{{ {'north': 'n', 'south': 'n', 'west': 'w'}[grains.area] }}",
     "{{ salt['grains.get']('rack') }}",
     "{{ grains.get('roles', []) | json }}",
@@ -47,6 +49,15 @@ def tree(dice, hosts):
     return {**files, "top.sls": "\n".join(top) + "\n"}
 
 
+def placed(files, number):
+    """The files in their folders, the master's sources, and the ``pillarenv`` of its minions."""
+    files = {f"base/{name}": text for name, text in files.items()}
+    files.update({"dev/top.sls": "dev: {'*': [trial]}", "dev/trial.sls": "only0: testing\napp: {a: testing}"})
+    in_git = {"roots": {"base": "empty"}, "repositories": {"base": "base", "dev": "dev"}}
+    sources = {"roots": {"base": "base", "dev": "dev"}} if number % 2 else in_git
+    return files, sources, "*" if number % 4 > 1 else "base"
+
+
 def _sls(dice, number):
     lines = [f"only{number}: {_value(dice)}", *_maybe(dice, [f"some{number}: {_value(dice)}"])]
     lines += [f"{dice.choice(['app', 'net', f'map{number}'])}:", f"  first{number}: {number}"]
@@ -71,4 +82,6 @@ def _test(dice):
     if name == "roles":
         return f"'{dice.choice(ROLES)}' in grains.get('roles', [])"
     value = dice.choice(GRAINS[name])
+    if name == "osmajorrelease":
+        return f"grains.osmajorrelease | int {dice.choice(['>=', '<', '=='])} {value}"
     return dice.choice([f"grains['{name}'] == '{value}'", f"salt['grains.get']('{name}') != '{value}'"])

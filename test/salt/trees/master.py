@@ -29,14 +29,21 @@ render.run_worker = lambda order: (json.loads(json.dumps(one)) for one in worker
 
 
 class Master:
-    def __init__(self, settings, files, minions, **config):
+    def __init__(self, settings, files, minions, roots=None, repositories=None, **config):
+        """``roots``: a folder of the files for each environment. ``repositories``: an environment for each folder."""
         self._settings, self._token = settings, pathlib.Path(settings["token_file"]).read_text().strip()
         inventories = {"inventory_grains": ["area"], "inventory_token_file": settings["token_file"]}
         self._options = {**settings["masters"].pop(), **inventories}
         self.id = self._options["master"]
         self.folder = pathlib.Path(settings["folder"], self.id)
         self.write(files)
-        roots = {"base": [str(self.folder / "pillars")]}
+        roots = {env: [str(self.folder / "pillars" / folder)] for env, folder in (roots or {"base": ""}).items()}
+        if repositories:
+            remotes = [
+                {f"master file://{self._commit(folder)}": [{"env": env}]} for folder, env in repositories.items()
+            ]
+            config.update(ext_pillar=[{"git": remotes}, *config.get("ext_pillar", ())], git_pillar_provider="gitpython")
+        config.setdefault("module_dirs", [str(self.folder / "pillars")])
         config.update(id="salt_master", interface="127.0.0.1", root_dir=str(self.folder), pillar_roots=roots)
         (self.folder / "master").write_text(json.dumps({**config, "colonnade": self._options}))
         self.opts = salt.config.master_config(str(self.folder / "master"))
@@ -45,6 +52,20 @@ class Master:
         for minion, grains in minions.items():
             (keys / minion).write_text("key")
             salt.cache.factory(self.opts).store("grains", minion, with_names(minion, grains))
+
+    def _commit(self, folder):
+        git = [
+            "git",
+            "-C",
+            self.folder / "pillars" / folder,
+            "-c",
+            "user.name=test",
+            "-c",
+            "user.email=test@example.org",
+        ]
+        for words in (["init", "-b", "master"], ["add", "."], ["commit", "--no-gpg-sign", "-m", "Add the tree"]):
+            subprocess.run([*git, *words], check=True, capture_output=True)
+        return self.folder / "pillars" / folder
 
     def write(self, files):
         for name, text in files.items():
@@ -59,8 +80,12 @@ class Master:
             report = move.export_estate(self.opts, self._settings["token_file"], **arguments)
         return json.loads(json.dumps(report).replace(f"{self.id}.", ""))
 
-    def export_with_release(self, secrets):
-        library = pathlib.Path(self._settings["release"], "infra", "salt")
+    def compare(self, **arguments):
+        with contextlib.redirect_stderr(io.StringIO()):
+            return move.compare_estate(self.opts, keep=None, skip=None, cached=True, workers=1, **arguments)
+
+    def export_with_release(self, version, secrets=""):
+        library = pathlib.Path(self._settings["releases"][version], "infra", "salt")
         words = [library, self.folder / "master", self._settings["token_file"], secrets]
         subprocess.run([sys.executable, "-c", _EXPORT_OF_RELEASE, *words], check=True)
 
@@ -85,8 +110,9 @@ class Master:
         send_inventory(self._options, minion, facts_of(grains, self._options))
         return move._bridge(self.opts)({"id": minion, "pillarenv": None})
 
-    def from_files(self, minion, grains):
-        return salt.pillar.Pillar(dict(self.opts), with_names(minion, grains), minion, None).compile_pillar()
+    def from_files(self, minion, grains, pillarenv=None):
+        grains = with_names(minion, grains)
+        return salt.pillar.Pillar(dict(self.opts), grains, minion, None, pillarenv=pillarenv).compile_pillar()
 
 
 def with_names(minion, grains):

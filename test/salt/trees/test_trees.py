@@ -1,14 +1,22 @@
 """Real Salt renders trees, and a real Colonnade applies the rules. ``move-trees.long.test.ts`` sends the settings."""
 
+import contextlib
+import getpass
 import json
 import logging
+import pathlib
 import random
 import re
+import subprocess
 import sys
+import time
 import unittest
 
+import colonnade_salt
 import generate
+import psutil
 from colonnade_salt.lib.export.values import leaves
+from colonnade_salt.lib.fleet import send_inventories
 from master import Master
 
 SETTINGS = json.load(sys.stdin)
@@ -35,7 +43,7 @@ def warned_paths(warnings, grains):
     for warning in warnings:
         reason, _, subjects = warning.rpartition(": ")
         if unknown := re.match(r"if the grain (\w+) of a new minion is not one of (.*), check", reason):
-            if grains[unknown[1]] in unknown[2].split(", "):
+            if str(grains[unknown[1]]) in unknown[2].split(", "):
                 continue
         if "(" in subjects:
             subjects = ", ".join(re.findall(r"\((.*?)\)", subjects))
@@ -66,13 +74,14 @@ class Trees(unittest.TestCase):
             dice = random.Random(f"{SETTINGS['seed']} {number}")
             minions = dict(generate.minion(dice, at) for at in range(1, 5))
             new = dict(generate.minion(dice, at, is_new=True) for at in (7, 8, 19, 20, 321, 322))
-            files = generate.tree(dice, [*minions, *new])
+            files, sources, pillarenv = generate.placed(generate.tree(dice, [*minions, *new]), number)
             config = {"nodegroups": generate.NODEGROUPS, "pillar_merge_lists": number % 3 == 2}
             with self.subTest(number):
-                master = Master(SETTINGS, files, minions, **config)
-                warnings = self.moved(master)["warnings"]
+                master = Master(SETTINGS, files, minions, **sources, **config)
+                warnings = self.moved(master, pillarenv=pillarenv)["warnings"]
                 for minion, grains in new.items():
-                    wanted, warned = master.from_files(minion, grains), list(warned_paths(warnings, grains))
+                    wanted = master.from_files(minion, grains, pillarenv.strip("*") or None)
+                    warned = list(warned_paths(warnings, grains))
                     found = differences(master.add(minion, grains), wanted)
                     wrong = [one for one in found if not is_warned(one, warned)]
                     tree = "".join(f"# {name}\n{text}" for name, text in files.items())
@@ -80,6 +89,7 @@ class Trees(unittest.TestCase):
                     paths = [path for path, _ in leaves(wanted, ())]
                     values += len(paths)
                     unwarned += sum(not is_warned(path, warned) for path in paths)
+        print(f"warnings name {values - unwarned} of the {values} values of new minions")
         self.assertGreater(unwarned, values / 8, "an export that warns of everything proves nothing")
 
     def test_a_value_follows_the_grain_or_the_name_that_its_file_reads(self):
@@ -188,8 +198,8 @@ base:
         self.assertIn("the top file fails for a made-up id, so check that new minions may join", str(warnings))
         stored = master.stored()
         shared = [("sls.01-common", "ssh"), ("sls.role.mail", "postfix"), ("sls.role.web", "nginx")]
-        rest = [("order.ssh.mail-a50f9b", "ssh"), ("same.roles.web1-f90539", "roles"), ("00-merge", "colonnade_merge")]
-        self.assertEqual(stored.keys(), {*shared, *rest, ("mail", "roles"), ("mail", "ssh")})
+        rest = [("order.ssh.mail", "ssh"), ("00-merge", "colonnade_merge"), *((host, "roles") for host in roles)]
+        self.assertEqual(stored.keys(), {*shared, *rest, ("mail", "ssh")})
         self.assertEqual(stored["mail", "ssh"]["value"], {"relay": True})
         master.write({"hosts/web3.sls": "roles: [web]"})
         self.assert_as_files(master, "web3", NORTH, ["sls.role.web"], but=["roles"])
@@ -210,7 +220,8 @@ base:
         master.write({"top.sls": top.replace("[common]", "[first]")})
         self.assertRegex(master.export()["problems"][0], "^minions would lose dsn in .*sls.01-common")
 
-    def test_an_estate_of_the_last_release_keeps_its_structure_unless_one_asks(self):
+    @unittest.skipUnless(SETTINGS["releases"]["0.2"], "only in the soak run")
+    def test_an_estate_of_release_0_2_keeps_its_structure_unless_one_asks(self):
         files = {
             "top.sls": "base: {'*': [common, users], 'db*': [db]}",
             "common.sls": "place: {{ grains.area }}\ndisks: {{ grains.virtual == 'physical' }}\nme: {{ grains.id }}",
@@ -218,7 +229,7 @@ base:
             "db.sls": "db: {slot: {{ grains.id | upper }}, password: {{ grains.id | upper }}}",
         }
         master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH, "db1": SOUTH, "db2": SOUTH})
-        master.export_with_release(secrets="licence")
+        master.export_with_release("0.2", secrets="licence")
 
         def whole_secrets():
             return {place for place, one in master.stored().items() if one["is_secret"] and "outline" not in one}
@@ -239,6 +250,168 @@ base:
         self.assertEqual(stored["db1", "db"]["outline"]["slot"], "DB1")
         self.assertEqual(list(stored["db1", "db"]["outline"]["password"]), ["!sealed"])
         self.assert_as_files(master, "web3", {**NORTH, "virtual": "kvm"})
+
+    def test_an_estate_of_release_0_3_keeps_its_pillars_and_memberships(self):
+        files = {
+            "top.sls": "base: {'*': [common], web1: [hosts.web1], web2: [hosts.web2]}",
+            "common.sls": "label: {{ grains.area }}-{{ grains.virtual }}\nq: {routing_key: orders, password: hunter}",
+            **{f"hosts/{host}.sls": "backup: {hour: 3}" for host in ("web1", "web2")},
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": SOUTH})
+        master.export_with_release("0.3")
+
+        def state():
+            rules = {one["id"]: one.get("rule") for one in master.call("GET", "/collections?limit=500")["items"]}
+            minions = master.call("GET", f"/masters/{master.id}/minions")["items"]
+            return master.stored().keys(), rules, [(one["collections"], one["rule_collections"]) for one in minions]
+
+        before = state()
+        self.assertIn(("same.backup.web1-f90539", "backup"), before[0])
+        self.moved(master, replace_secrets=True)
+        self.assertEqual(state(), before)
+        report = self.moved(master, replace_secrets=True, restructure=True)
+        self.assertIn(("web1", "backup"), master.stored())
+        self.assertNotIn("minions: 0", str(report["collections"]))
+        self.assertIn("grains that minions have, so for others check: label", str(report["warnings"]))
+
+    def test_the_export_does_not_guess_the_environment_of_a_minion(self):
+        files = {f"{env}/top.sls": f"{env}: {{'*': [app]}}" for env in ("base", "dev")}
+        files.update({"base/app.sls": "release: stable", "dev/app.sls": "release: testing"})
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH}, roots={"base": "base", "dev": "dev"})
+        for report in (master.export(), master.compare()):
+            self.assertRegex(str(report.get("problems")), "web1, web2: the pillarenv is unknown.*pillarenv=NAME")
+        warnings = self.moved(master, pillarenv="base")["warnings"]
+        self.assertRegex(warnings[-1], "^these environments are not exported.*override.*: dev$")
+        self.assertEqual(master.add("web3", NORTH), {"release": "stable"})
+        self.assertEqual(master.compare(pillarenv="dev")["problems"], ["web1, web2: release differs"])
+
+        (master.folder / "hosts").write_text(json.dumps({"web3": SOUTH, "other": SOUTH}))
+        self.assertEqual(send_inventories(master.opts, "web*", master.folder / "hosts"), {"sent": 1})
+        self.assertIn("south", str(master.call("GET", f"/masters/{master.id}/minions/web3/inventory")))
+
+    def test_no_known_secret_is_readable_or_printed(self):
+        app = """
+db: {password: Zk3pQ9xLm2Vt8RbW}
+pool: {main: 'user=app Zk3pQ9xLm2Vt8RbW', size: 5}
+api: {token: Hq7nD4sYc1Jf6XeA}
+proxy: {'if ($key != Hq7nD4sYc1Jf6XeA)': {{ grains.id | upper }}}
+login: {password: Of-{{ grains.id }}-Secret7}
+cron: {job: run Of-{{ grains.id }}-Secret7, licence: --with Lic-4f8a-Nn21, note: by-Path-77}
+"""
+        files = {
+            "top.sls": "base: {'*': [app, private.vendor, mixed]}",
+            "app.sls": app,
+            "private/vendor.sls": "vendor: {code: Lic-4f8a-Nn21, pin: 4711}",
+            "private/map.yaml": "word: Imported-9",
+            "mixed.sls": "{% import_yaml 'private/map.yaml' as map %}mixed: {a: {{ map.word }}}",
+        }
+        secrets = "Zk3pQ9x|Hq7nD4s|Secret7|Lic-4f8a|'pin': 4711|by-Path|Imported-9"
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
+        self.assertNotRegex(str(master.export(apply=False)), secrets)
+        problems = master.export(secrets="cron:nte", secret_files="privat.*")["problems"]
+        self.assertEqual([problem.rpartition(": ")[2] for problem in problems], ["cron:nte", "privat.*"])
+        report = self.moved(master, keep="db", secrets="cron:note", secret_files="private.*")
+        self.assertNotRegex(str([report, stored := master.stored()]), secrets)
+        self.assertEqual(stored["sls.01-app", "pool"]["outline"]["size"], 5)
+
+    def test_calls_are_named_and_never_get_a_real_id_with_other_grains(self):
+        module = """
+def lease(*words):
+    with open(__file__ + ".log", "a") as log:
+        print(*words, file=log)
+    return words[0]
+"""
+        lease = "{{ salt['store.lease'](grains.area, grains.id, grains.fqdn) }}"
+        files = {
+            "top.sls": "base: {'*': [db, keyed, mine, net]}",
+            "db.sls": f"db_password: {lease}",
+            "keyed.sls": f"{{% set own = {{'web-1': 1, 'web-2': 1}}[grains.id] + 0 %}}keyed: {lease}",
+            "mine.sls": "peers: {{ grains.area }}{{ salt['saltutil.runner']('test.arg', arg=[1]) | length }}",
+            "net.sls": "ip: {{ salt['grains.get']('net:ip') }}",
+            "modules/store.py": module,
+        }
+        minions = {"web-1": {**NORTH, "fqdn": "a.example"}, "web-2": {**SOUTH, "fqdn": "b.example"}}
+        minions = {minion: {**grains, "net": {"ip": grains["fqdn"]}} for minion, grains in minions.items()}
+        master = Master(SETTINGS, files, minions)
+        report = self.moved(master)
+        calls = (master.folder / "pillars" / "modules" / "store.py.log").read_text().splitlines()
+        real = {call for call in calls if not re.fullmatch(r"\S+ \S+\.invalid \S+\.invalid", call)}
+        self.assertEqual(real, {"north web-1 a.example", "south web-2 b.example"})
+        frozen = "and Colonnade keeps only today's answers; if they can change, use keep= for"
+        for warning in (
+            f"db calls store.lease, {frozen}: db_password",
+            f"mine calls saltutil.runner, {frozen}: peers",
+            "net reads the grain net (inventory_grains lacks net), so a new minion needs its own value for: ip",
+        ):
+            self.assertIn(warning, report["warnings"])
+        self.assertNotRegex(str(report["warnings"]), "virtual|cpus")
+        self.assertNotIn("minions: 0", str(report["collections"]))
+
+    def test_sigterm_ends_the_export_and_its_workers(self):
+        module = (
+            "import os, time\ndef wait():\n    os.symlink(str(os.getpid()), __file__ + '.pid')\n    time.sleep(999)"
+        )
+        files = {"top.sls": "base: {'*': [a]}", "a.sls": "a: {{ salt['slow.wait']() }}", "modules/slow.py": module}
+        runners = pathlib.Path(next(iter(colonnade_salt.__path__)), "runners")
+        master = Master(SETTINGS, files, {"web1": NORTH}, runner_dirs=[str(runners)], user=getpass.getuser())
+        pathlib.Path(master.opts["cachedir"], "proc").mkdir(parents=True, exist_ok=True)
+        command = [pathlib.Path(sys.executable).with_name("salt-run"), "-c", master.folder, "colonnade.export"]
+        link = master.folder / "pillars" / "modules" / "slow.py.pid"
+        with subprocess.Popen([*command, SETTINGS["token_file"], "cached=True"], stdout=sys.stderr) as runner:
+            while not link.is_symlink():
+                self.assertIsNone(runner.poll())
+                time.sleep(0.1)
+            worker = psutil.Process(int(link.readlink().name))
+            runner.terminate()
+            # The worker's own time limit would end it after 120 s.
+            deadline = time.monotonic() + 90
+            with contextlib.suppress(psutil.NoSuchProcess):
+                while worker.status() != psutil.STATUS_ZOMBIE:
+                    self.assertLess(time.monotonic(), deadline)
+                    time.sleep(0.1)
+
+    def test_a_numeric_comparison_is_proved_near_its_number_and_named_beyond(self):
+        files = {
+            "top.sls": "base: {'*': [tls, odd]}",
+            "tls.sls": "tls: {{ 'modern' if grains.osmajorrelease | int >= 13 else 'legacy' }}\nport: 443",
+            "odd.sls": "odd: {{ grains.area.startswith('we') }}",
+        }
+        minions = {f"web{release}": {**NORTH, "osmajorrelease": release} for release in (11, 12)}
+        master = Master(SETTINGS, files, minions)
+        warnings = self.moved(master)["warnings"]
+        self.assert_as_files(master, "web13", {**NORTH, "osmajorrelease": 13})
+        self.assertEqual(master.add("web20", {**NORTH, "osmajorrelease": 20}), {"port": 443, "odd": False})
+        self.assertIn(
+            "with a new value of the grain osmajorrelease, a new minion needs its own value for: tls", warnings
+        )
+        self.assertIn("odd reads area, but no tried value changed the result, so check: odd", warnings)
+
+    def test_git_pillar_and_the_gpg_pillar_move_like_files(self):
+        keys = pathlib.Path(SETTINGS["folder"], "gpg")
+        keys.mkdir(mode=0o700)
+        self.addCleanup(subprocess.run, ["gpgconf", "--homedir", keys, "--kill", "gpg-agent"])
+
+        def gpg(*words, text=""):
+            command = ["gpg", "--homedir", keys, "--batch", *words]
+            return subprocess.run(command, input=text, text=True, capture_output=True, check=True).stdout
+
+        gpg("--passphrase", "", "--quick-generate-key", "master", "future-default")
+        message = json.dumps(gpg("--armor", "--encrypt", "-r", "master", text="opened-by-gpg"))
+        files = {
+            "local/top.sls": "base: {'*': [app]}",
+            "local/app.sls": f"app: {{from: files, port: 80, word: {message}}}",
+            "repo/top.sls": "base: {'web*': [app]}",
+            "repo/app.sls": f"app: {{from: git, place: {{{{ grains.area }}}}}}\nlicence: {message}",
+        }
+        config = {"ext_pillar": [{"gpg": {}}, {"cmd_json": "echo {}"}], "gpg_keydir": str(keys)}
+        sources = {"roots": {"base": "local"}, "repositories": {"repo": "base"}}
+        master = Master(SETTINGS, files, {"web1": NORTH, "db1": SOUTH}, **sources, **config)
+        report = self.moved(master)
+        self.assertEqual(report["secrets"], {"app": "app:word is encrypted", "licence": "licence is encrypted"})
+        self.assertIn("sls.02-git2.app", report["collections"])
+        self.assertRegex(str(report["warnings"]), "right after git.*not exported.*: cmd_json.*need: gpg")
+        self.assert_as_files(master, "web2", SOUTH)
+        self.assertNotIn("opened-by-gpg", str(master.stored()))
 
 
 logging.disable(logging.CRITICAL)

@@ -1,5 +1,8 @@
 """What the runners need of all minions: their grains, their inventories, and a display of progress."""
 
+import fnmatch
+import json
+import pathlib
 import sys
 import time
 
@@ -8,6 +11,7 @@ import salt.exceptions
 import salt.utils.minions
 
 from .api import ApiError
+from .errors import misconfigured
 from .inventory import facts_of, send_inventory
 from .options import required_options
 
@@ -32,11 +36,28 @@ def ask_minions(opts, minions, function, *args):
     return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
 
 
-def send_inventories(opts, glob):
+def read_hosts(file, is_wanted):
+    """The grains by host, from a file that ``salt-ssh`` printed. Raises ``misconfigured``."""
+    advice = "write it with salt-ssh '*' grains.items --static --out=json"
+    try:
+        hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_bytes()))
+    except (OSError, TypeError, ValueError):
+        raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
+    hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
+    for host, grains in hosts.items():
+        if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
+            raise misconfigured(f"the file of hosts= has no grains for {host}: {advice}, or leave that host out")
+    return hosts
+
+
+def send_inventories(opts, glob, hosts=None):
     """The result of ``colonnade.inventory``. Raises ``misconfigured``, and ``ApiError`` if no minion is at fault."""
     options = required_options(opts, "master", "api_url", "inventory_token_file")
-    minions = accepted_minions(opts, glob)
-    grains = ask_minions(opts, minions, "grains.items")
+    if hosts is None:
+        minions = accepted_minions(opts, glob)
+        grains = ask_minions(opts, minions, "grains.items")
+    else:
+        minions = grains = read_hosts(hosts, lambda host: fnmatch.fnmatchcase(host, str(glob)))
     failed = {minion: "it does not answer" for minion in minions if minion not in grains}
     for minion in counted("sent", grains, len(grains)):
         try:

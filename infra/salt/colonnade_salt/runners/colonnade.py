@@ -47,14 +47,22 @@ def export(
     share=True,
     hosts=None,
     restructure=False,
+    pillarenv=None,
+    secret_files=None,
 ):
     """
     Move the pillar files of this master into Colonnade. Without ``apply=True`` it only shows what it would import.
 
     token_file
         A file (0600) with an API token that may import.
-    keep, secrets, plain
-        Pillar names to leave in their files, to encrypt as a whole, and not to encrypt. Globs, separated by commas.
+    keep
+        Pillar names to leave in their files. Globs, separated by commas.
+    secrets, plain
+        Pillar names or field paths, such as ``db:dsn``, to encrypt and not to encrypt. Globs, separated by commas.
+    secret_files
+        SLS files in which every value is a secret, such as ``private.*``. Globs, separated by commas.
+    pillarenv
+        The environment of minions that cannot be asked for theirs. ``'*'`` means that they set none.
     skip
         Minions to leave out. Globs, separated by commas.
     hosts
@@ -77,14 +85,15 @@ def export(
 
         salt-run colonnade.export ~/api-token
         salt-run colonnade.export ~/api-token apply=True keep=motd secrets='licence,snmp*'
+        salt-run colonnade.export ~/api-token cached=True pillarenv=base secret_files='private.*' plain=cdn:cache_token
     """
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
-    marking = {"secrets": secrets, "plain": plain, "share": share}
+    marking = {"secrets": secrets, "plain": plain, "secret_files": secret_files, "share": share}
     writing = {"apply": apply, "replace_secrets": replace_secrets, "restructure": restructure}
-    return _run(_move().export_estate, token_file, **rendering, **marking, **writing)
+    return _run(_move().export_estate, token_file, pillarenv=pillarenv, **rendering, **marking, **writing)
 
 
-def compare(keep=None, skip=None, cached=False, workers=None, hosts=None):
+def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillarenv=None):
     """
     Check that each minion gets the same from Colonnade as from the pillar files. The arguments are those of ``export``.
 
@@ -94,20 +103,26 @@ def compare(keep=None, skip=None, cached=False, workers=None, hosts=None):
 
         salt-run colonnade.compare keep=motd
     """
-    return _run(_move().compare_estate, keep=keep, skip=skip, cached=cached, workers=workers, hosts=hosts)
+    rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
+    return _run(_move().compare_estate, pillarenv=pillarenv, **rendering)
 
 
-def inventory(tgt="*"):
+def inventory(tgt="*", hosts=None):
     """
     Send the inventories of the minions that match a glob, from their grains.
+
+    hosts
+        Send those of salt-ssh hosts instead, from a JSON file as ``salt-ssh '*' grains.items --static --out=json``
+        prints it.
 
     CLI Example:
 
     .. code-block:: bash
 
         salt-run colonnade.inventory 'web-*'
+        salt-run colonnade.inventory hosts=~/hosts.json
     """
-    return _run(send_inventories, tgt)
+    return _run(send_inventories, tgt, hosts)
 
 
 def _move():

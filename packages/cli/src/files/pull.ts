@@ -24,7 +24,7 @@ import type { Session } from '../session.ts';
 import { confirm, YES_OPTION } from '../terminal/prompt.ts';
 import { readWorkingTree, writeTexts } from './folder.ts';
 import { findChanged } from './git.ts';
-import { findSuspects } from './suspects.ts';
+import { describeDoubt, findSuspects } from './suspects.ts';
 
 const FILES_NAMED = 20;
 
@@ -118,9 +118,12 @@ async function refuseSuspects(
   records: readonly FileRecord[],
   settings: Settings | undefined,
 ) {
-  const paths = [...new Set(records.flatMap((record) => findSuspects(record, settings)))].sort();
-  if (paths.length === 0) return false;
   const { out, json } = session;
+  const found = records.map((record) => findSuspects(record, settings));
+  for (const doubted of new Set(found.flatMap((one) => one.doubted)))
+    out.note(`warning: ${describeDoubt(doubted)}`);
+  const paths = [...new Set(found.flatMap((one) => one.refused))].sort();
+  if (paths.length === 0) return false;
   out.note(
     `Nothing was written, because ${quantity(paths.length, 'plain value sounds', 'plain values sound')} like a secret.`,
   );

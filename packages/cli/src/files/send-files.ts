@@ -19,7 +19,7 @@ import { createProgress } from '../terminal/output.ts';
 import type { FolderTexts } from './folder.ts';
 import { isAncestor, readHead } from './git.ts';
 import type { PlacedPlan } from './plan-view.ts';
-import { findSuspects } from './suspects.ts';
+import { describeDoubt, findSuspects } from './suspects.ts';
 
 /** The files of a folder, checked as far as that needs no server. */
 export type CheckedFiles = EstateFolder & { folder: string };
@@ -44,17 +44,27 @@ export function checkFiles(folder: string, { texts, problems }: FolderTexts, whe
     throw refusal(
       `${where} has ${files.records.length} records, and one plan takes fewer than ${LIMITS.importRecords}`,
     );
-  return { ...files, folder, problems: all };
+  return { ...files, folder, problems: all, notes: [...files.notes, ...doubtsOf(files)] };
 }
 
 function suspectsOf({ records, settings }: EstateFolder): Problem[] {
   // Without its settings, every listed path would be refused too.
   if (settings === undefined) return [];
   return records.flatMap(({ record, file, line }) =>
-    findSuspects(record, settings).map((suspect) => ({
+    findSuspects(record, settings).refused.map((suspect) => ({
       file,
       line: line(),
       reason: `${suspect} sounds like a secret, and is plain. If it is none, list its path under not_secret in ${SETTINGS_FILE}`,
+    })),
+  );
+}
+
+function doubtsOf({ records, settings }: EstateFolder): Problem[] {
+  return records.flatMap(({ record, file, line }) =>
+    findSuspects(record, settings).doubted.map((path) => ({
+      file,
+      line: line(),
+      reason: describeDoubt(path),
     })),
   );
 }

@@ -3,10 +3,31 @@ import { fitsGlob, type Settings } from '@colonnade/estate-files';
 import { writeReference } from '@colonnade/value/outline';
 import { suspectedPaths } from '../host/likely-secrets.ts';
 
-/** The paths of a pillar's plain values that sound like secrets, unless `not_secret` lists them. */
-export function findSuspects(record: FileRecord, settings: Settings | undefined): string[] {
-  if (record.kind !== 'pillar') return [];
+/** Releases up to 0.3 refused a value only below such a key, so stored estates and their files may hold any other. */
+const REFUSED_KEY = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
+
+/** The paths of plain values that look like secrets, unless `not_secret` lists them or a path above them. */
+export function findSuspects(
+  record: FileRecord,
+  settings: Settings | undefined,
+): { refused: string[]; doubted: string[] } {
+  if (record.kind !== 'pillar') return { refused: [], doubted: [] };
   const listed = settings?.not_secret ?? [];
-  const paths = suspectedPaths(record.name, record.form).map((path) => writeReference(record.name, path));
-  return [...new Set(paths)].filter((path) => !listed.some((glob) => glob === path || fitsGlob(glob, path)));
+  const isListed = (path: string) => listed.some((glob) => glob === path || fitsGlob(glob, path));
+  const refused = new Set<string>();
+  const doubted = new Set<string>();
+  for (const steps of suspectedPaths(record.name, record.form)) {
+    const keys = [record.name, ...steps];
+    const paths = keys.map((_, length) => writeReference(record.name, steps.slice(0, length)));
+    if (paths.some(isListed)) continue;
+    const telling = paths[keys.findIndex((key) => REFUSED_KEY.test(String(key)))];
+    if (telling === undefined) doubted.add(writeReference(record.name, steps));
+    else refused.add(telling);
+  }
+  return { refused: [...refused], doubted: [...doubted] };
+}
+
+/** The warning for a path that is doubted but not refused. */
+export function describeDoubt(path: string): string {
+  return `${path} looks like a secret but is not encrypted. Seal it with "colonnade pillar seal", or list its path under not_secret`;
 }

@@ -2,14 +2,14 @@ import type { Value } from '@colonnade/value';
 import { isScalarTag, mapMarkers, type Step, sealScalars } from '@colonnade/value/outline';
 import type { Output } from '../terminal/output.ts';
 import { askYesOrNo, canAsk } from '../terminal/prompt.ts';
+import { looksSecret } from './secret-guess.ts';
 
 type Imported = { kind?: unknown; name?: unknown; value?: unknown; outline?: unknown; is_secret?: unknown };
 
-const SECRET_NAME = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 const MOST_NAMED = 20;
 
 /**
- * Finds plain pillars whose name, or a key in whose value, sounds like a secret. It asks a person about each name, and sets
+ * Finds plain pillars that seem to hold a secret. It asks a person about each name, and sets
  * `is_secret` in the chosen records, or seals their outlines. A script, a dry run and a long list get a warning instead.
  * @param how what makes them secrets, for the warning
  */
@@ -21,7 +21,9 @@ export async function reviewSecrets(
 ): Promise<void> {
   const likely = records.filter(
     (one) =>
-      one.kind === 'pillar' && one.is_secret !== true && soundsSecret(String(one.name), readablePart(one)),
+      one.kind === 'pillar' &&
+      one.is_secret !== true &&
+      suspectedIn([String(one.name)], readablePart(one)).length > 0,
   );
   const byName = Map.groupBy(likely, ({ name }) => name);
   if (byName.size === 0) return;
@@ -41,31 +43,26 @@ export async function reviewSecrets(
   }
 }
 
-/** The value of a record, with null for each marked field. */
+/** The value of a record, with bytes as text and null for each other marked field. */
 function readablePart({ value, outline }: Imported): unknown {
   if (outline === undefined) return value;
-  return mapMarkers(outline as Value, ({ tag, marker }) => (isScalarTag(tag) ? marker : null));
+  return mapMarkers(outline as Value, ({ tag, marker }) => {
+    if (!isScalarTag(tag)) return null;
+    const text = String(Object.values(marker)[0]);
+    return tag === '!binary' ? Buffer.from(text, 'base64').toString() : text;
+  });
 }
 
-function holdsData(value: unknown): boolean {
-  if (typeof value !== 'object') return typeof value !== 'boolean';
-  return value !== null && Object.values(value).some(holdsData);
-}
-
-function soundsSecret(key: string, value: unknown): boolean {
-  return suspectedIn(key, value).length > 0;
-}
-
-/** The paths in an outline whose last key sounds like a secret, and that lead to plain data. `*` is a list's item. */
+/** The paths of an outline's plain scalars that look like secrets. `*` is a list's item. */
 export function suspectedPaths(name: string, outline: Value): Step[][] {
-  return suspectedIn(name, readablePart({ outline }));
+  return suspectedIn([name], readablePart({ outline }));
 }
 
-function suspectedIn(key: string, value: unknown): Step[][] {
-  if (value === null || !holdsData(value)) return [];
-  if (SECRET_NAME.test(key)) return [[]];
-  if (typeof value !== 'object') return [];
-  return Object.entries(value).flatMap(([step, member]) =>
-    suspectedIn(step, member).map((path) => [Array.isArray(value) ? '*' : step, ...path]),
+function suspectedIn(keys: readonly string[], value: unknown): Step[][] {
+  if (value === null || value === undefined) return [];
+  if (typeof value !== 'object') return looksSecret(keys, String(value)) ? [[]] : [];
+  const isList = Array.isArray(value);
+  return Object.entries(value).flatMap(([key, member]) =>
+    suspectedIn(isList ? keys : [...keys, key], member).map((path) => [isList ? '*' : key, ...path]),
   );
 }

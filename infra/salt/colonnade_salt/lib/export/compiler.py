@@ -1,5 +1,6 @@
 """Salt's compiler, which also tells what the top file lists and what each SLS gives, for any grains."""
 
+import contextlib
 import copy
 import fnmatch
 import functools
@@ -7,16 +8,20 @@ import json
 import pathlib
 
 import jinja2
+import salt.exceptions
 import salt.loader.lazy
 import salt.pillar
 import salt.utils.entrypoints
 
-from ..outline import NoOutline, from_outline, read_key, to_outline, write_key
+from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key
+from .calls import calls_in, is_python, watch_calls
 from .decryption import Rendering, changed, under_way, watch_salt
-from .values import ENCRYPTED, field_id, keys_of, leaves, matches_any, text_of
+from .known_secrets import KnownSecrets
+from .secret_guess import looks_secret
+from .thresholds import numbers_in
+from .values import ENCRYPTED, field_id, keys_of, label_of, leaves, matches_any, text_of
+from .watched_grains import read_grains
 
-# The names of the grains that templates have read, since somebody last cleared it.
-read_grains = set()
 _MODULES = salt.loader.lazy.LOADED_BASE_NAME
 
 
@@ -24,6 +29,7 @@ _MODULES = salt.loader.lazy.LOADED_BASE_NAME
 def prepare_salt():
     """Change the Salt of this process, so that a :class:`Compiler` can watch it."""
     watch_salt()
+    watch_calls()
     _list_modules_once()
     load, compile_template = salt.loader.lazy.LazyLoader._load_module, salt.pillar.compile_template
 
@@ -37,7 +43,7 @@ def prepare_salt():
 
     def compile_once(path, renderers, *args, **kwargs):
         render = functools.partial(compile_template, path, renderers, *args, **kwargs)
-        return under_way[-1].compiler.remembered(repr((path, args, kwargs)), render) if under_way else render()
+        return under_way[-1].compiler.remembered(path, repr((args, kwargs)), render) if under_way else render()
 
     salt.loader.lazy.LazyLoader._load_module = load_unwatched
     salt.pillar.compile_template = compile_once
@@ -73,37 +79,6 @@ def _list_modules_once():
     loader_class._refresh_file_mapping = refresh_once
 
 
-class WatchedGrains(dict):
-    """Notes which grains a template reads. It stays one object through Salt's copies of its options."""
-
-    def __deepcopy__(self, memo):
-        return self
-
-    def __getitem__(self, name):
-        read_grains.add(name)
-        return super().__getitem__(name)
-
-    def __contains__(self, name):
-        read_grains.add(name)
-        return super().__contains__(name)
-
-    def get(self, name, default=None):
-        read_grains.add(name)
-        return super().get(name, default)
-
-    def items(self):
-        read_grains.update(self)
-        return super().items()
-
-    def values(self):
-        read_grains.update(self)
-        return super().values()
-
-    def __iter__(self):
-        # With this method, dict(grains) and grains.copy() read each grain through __getitem__.
-        return super().__iter__()
-
-
 class Given(dict):
     """
     Salt's record of included files. It begins with those that every minion has before, so no collection repeats them.
@@ -122,25 +97,57 @@ class Given(dict):
 
 class Compiler(salt.pillar.Pillar):
     """
-    For one id. ``keep``: globs of names to leave out. Values come as JSON texts of outlines, by name.
+    For one id and one of its trees. Values come as JSON texts of outlines, by name.
+
+    The order has ``keep``, globs of names to leave out, and ``secret_files``, globs of SLS files.
 
     Salt's modules hold the options of the compiler that loaded them last. So compilers that are in use together need
     different ``modules``: the name below which Salt loads them.
     """
 
-    def __init__(self, opts, grains, minion, keep, modules=_MODULES):
+    def __init__(self, opts, grains, minion, tree, order, modules=_MODULES):
         # Triples of a target, its files, and whether the minion matches it. A file is an environment and an SLS.
         self.targets, self.of_files = [], {}
-        # Names from files that are encrypted as a whole, and the `field_id` of each decrypted value.
-        self.encrypted, self.decrypted = set(), set()
-        self._grains, self._keep, self._is_skipping = grains, keep, False
+        # See the fields of `Estate`.
+        self._encrypted, self._decrypted_ids, self._in_secret_files = {}, set(), set()
+        self._matched_globs, self._kept, self._calls = set(), set(), {}
+        self._grains, self._tree, self._order, self._is_skipping = grains, tree, order, False
         # The files that it has rendered, also as includes.
         self.used = set()
+        # The numbers in the logic of the files that it renders. A proof replaces it with its own mapping.
+        self.numbers = {}
+        # The answers of Salt's functions, by call.
+        self.answers = {}
         self._sources, self._remembered = {}, {}
-        self._whole_files, self._encrypted_keys, self._opened = set(), set(), set()
+        self._whole_keys, self._opened, self._listed_fields, self._callers = {}, set(), set(), {}
         self._modules = modules
         self._use_own_modules()
-        super().__init__(dict(opts), grains, minion["id"], minion.get("saltenv"), pillarenv=minion.get("pillarenv"))
+        opts, saltenv, pillarenv = dict(opts), minion["saltenv"], minion["pillarenv"]
+        if tree["is_git"]:
+            # These are the options with which git_pillar renders a checkout.
+            opts.update({"pillar_roots": tree["roots"], "pillarenv": pillarenv, "ext_pillar": [], "__git_pillar": True})
+            [saltenv], pillarenv = tree["roots"], None
+        super().__init__(opts, grains, minion["id"], saltenv, pillarenv=pillarenv)
+
+    def notes(self):
+        """What it has learned about secrets and calls, for ``Estate.note``."""
+        return {
+            "encrypted": self._encrypted,
+            "decrypted": list(self._decrypted_ids),
+            "in_secret_files": list(self._in_secret_files),
+            "matched_globs": list(self._matched_globs),
+            "kept": list(self._kept),
+            "calls": [(label, list(functions), list(names)) for label, (functions, names) in self._calls.items()],
+        }
+
+    def tagged(self, env):
+        """The name of one of this tree's environments outside the compiler."""
+        return tagged(self._tree, env)
+
+    def files(self):
+        """The files that the minion's environments have."""
+        envs = (env for env in self.avail if self.opts["pillarenv"] in (None, "", env))
+        return [(self.tagged(env), sls) for env in envs for sls in self.avail[env] if sls != "top"]
 
     def set_grains(self, grains):
         """What follows is rendered with these grains."""
@@ -158,83 +165,115 @@ class Compiler(salt.pillar.Pillar):
             self.compile_pillar()
 
     def listed(self, top):
-        """Yield each target of a rendered top file with its items and its files."""
+        """Yield each target of a rendered top file with its environment, its items and its files."""
         for env, body in top.items():
             for text, items in body.items() if self.opts["pillarenv"] in (None, "", env) else ():
                 kind = next((one["match"] for one in items if isinstance(one, dict) and "match" in one), "compound")
                 globs = [one for one in items if isinstance(one, str)]
                 names = [sls for glob in globs for sls in fnmatch.filter(self.avail.get(env, ()), glob) or [glob]]
-                yield (env, text, kind), items, [(env, sls) for sls in names]
+                yield env, (self.tagged(env), text, kind), items, [(self.tagged(env), sls) for sls in names]
 
     def render_file(self, env, sls, given):
         """The values of one SLS with its includes but the :class:`Given`, and Salt's errors. Raises ``NoOutline``."""
+        self._callers.clear()
+        env = next((one for one in self.avail if self.tagged(one) == env), env)
         state, _, errors = self.render_pstate(sls, env, given)
         if errors or not isinstance(state, dict):
             return {}, errors
-        # An include with `key` puts the keys of its file below another name.
-        self.encrypted.update(str(key) for key in state if _has_key({key: state[key]}, self._encrypted_keys))
+        for why, keys in self._whole_keys.items():
+            self._encrypted.update({str(name): why for name in state if _has_key({name: state[name]}, keys)})
+        for label, (functions, keys) in self._callers.items():
+            # An include with `key` puts the keys of its file below another name.
+            names = [name for name in state if name in keys] or [name for name in state if _has_key(state[name], keys)]
+            moving = [name for name in names if not matches_any(name, self._order["keep"])]
+            if moving or not names:
+                self._note_calls(label, functions, moving)
         plain = self._decrypted(state)
         self._opened.update(changed(state, plain))
         texts = self.texts(plain)
-        for name, text in texts.items() if self._opened else ():
+        kept = {str(name): _loose_text(value) for name, value in plain.items() if name not in texts}
+        self._kept.update(kept.items())
+        for name, text in {**texts, **kept}.items() if self._opened or self._listed_fields else ():
             for path, scalar in leaves(json.loads(text), (write_key(name),)):
-                if (read_key(keys_of(path)[-1]), from_outline(scalar)) in self._opened:
-                    self.decrypted.add(field_id(path, scalar))
+                keys = keys_of(path)
+                if (read_key(keys[-1]), from_outline(scalar)) in self._opened:
+                    self._decrypted_ids.add(field_id(path, scalar))
+                if any(field_id(keys[at:], scalar) in self._listed_fields for at in range(len(keys))):
+                    self._in_secret_files.add(field_id(path, scalar))
         return texts, []
 
     def texts(self, pillar):
         """Raises ``NoOutline``."""
-        return {name: _exact_text(name, value) for name, value in pillar.items() if not matches_any(name, self._keep)}
+        keep = self._order["keep"]
+        return {name: _exact_text(name, value) for name, value in pillar.items() if not matches_any(name, keep)}
 
     def describe(self, fault):
         """A ``NoOutline`` with its file, and what to do."""
         file = next((f"{file}: " for file, state in self._sources.items() if _has_fault(state, fault)), "")
-        return f"{file}{fault}, or leave it in its file with keep={read_key(fault.path[0])}"
+        # The path may contain a secret, and a failed rendering tells the estate of none.
+        known = KnownSecrets()
+        for path, scalar in leaves(json.loads(_loose_text(self.of_files)), ()):
+            if looks_secret(keys_of(path), str(scalar)):
+                known.add(keys_of(path)[-1], str(scalar))
+        for key, plaintext in self._opened:
+            known.add(str(key), str(plaintext), is_certain=True)
+        return known.masked(f"{file}{fault}, or leave it in its file with keep={read_key(fault.path[0])}")
 
-    def remembered(self, key, render):
+    def remembered(self, path, arguments, render):
         """A file is rendered again only if a grain that it has read is different now."""
-        known, rendering = self._remembered.setdefault(key, []), under_way[-1]
-        for seen, state in known:
+        known, rendering = self._remembered.setdefault((path, arguments), []), under_way[-1]
+        # One rendering covers all top files, so it cannot stand for one of them.
+        for seen, state, first in known if rendering.sls != "top" else ():
             if all(repr(dict.get(self._grains, name)) == value for name, value in seen.items()):
                 read_grains.update(seen)
-                rendering.is_repeated = True
+                vars(rendering).update(vars(first))
                 return copy.deepcopy(state)
         before = set(read_grains)
         read_grains.clear()
         try:
+            rendering.texts.extend([pathlib.Path(path).read_text(errors="replace")] if path else [])
             state = render()
-            known.append(({name: repr(dict.get(self._grains, name)) for name in read_grains}, copy.deepcopy(state)))
+            rendering.state = copy.deepcopy(state)
+            seen = {name: repr(dict.get(self._grains, name)) for name in read_grains}
+            known.append((seen, rendering.state, rendering))
             return state
         finally:
             read_grains.update(before)
+
+    def get_top(self):
+        with self._watching("top") as rendering:
+            found = super().get_top()
+        if functions := rendering.calls | calls_in(rendering.texts):
+            self._note_calls("the top file", functions, ())
+        return found
 
     def top_matches(self, top, *args, **kwargs):
         if self._is_skipping:
             return {}
         matches = super().top_matches(top, *args, **kwargs)
-        for (env, text, kind), items, files in self.listed(top):
+        for env, (tag, text, kind), items, files in self.listed(top):
             is_member = env in super().top_matches({env: {text: items}})
-            self.targets.append(((env, str(text), kind), files, is_member))
+            self.targets.append(((tag, str(text), kind), files, is_member))
         return matches
 
     def render_pstate(self, sls, saltenv, *args, **kwargs):
-        self.used.add((saltenv, sls))
-        under_way.append(Rendering(sls, self))
-        try:
+        self.used.add(file := (self.tagged(saltenv), sls))
+        with self._watching(sls) as rendering:
             state, mods, errors = super().render_pstate(sls, saltenv, *args, **kwargs)
-        finally:
-            rendering = under_way.pop()
+        own = {key: item for key, item in _as_mapping(rendering.state).items() if key != "include"}
+        if functions := rendering.calls | calls_in(rendering.texts):
+            self._callers[label_of(file)] = functions, set(own or _as_mapping(state))
         if isinstance(state, dict):
-            path = self.client.get_state(sls, saltenv).get("dest")
             # An included file comes before the one that includes it.
-            self._sources[path or sls] = state
+            self._sources[self.client.get_state(sls, saltenv).get("dest") or sls] = state
             self._opened |= rendering.opened
-            if path and not rendering.is_repeated:
-                rendering.texts.append(pathlib.Path(path).read_text(errors="replace"))
             if rendering.is_whole_secret(state):
-                self._whole_files.add(sls)
-            if sls in self._whole_files:
-                self._encrypted_keys.update(state)
+                self._whole_keys.setdefault("its file is encrypted as a whole", set()).update(state)
+            if self._is_secret_file(sls):
+                self._listed_fields.update(field_id(*field) for field in leaves(json.loads(_loose_text(own)), ()))
+            elif [name for name in rendering.imports if self._is_secret_file(name)]:
+                # A template can put any part of what it imports anywhere.
+                self._whole_keys.setdefault("its file imports a secret file", set()).update(own)
         return state, mods, errors
 
     def render_pillar(self, *args, **kwargs):
@@ -242,12 +281,73 @@ class Compiler(salt.pillar.Pillar):
         self.of_files = self._decrypted(pillar)
         return pillar, errors
 
+    @contextlib.contextmanager
+    def _watching(self, sls):
+        under_way.append(rendering := Rendering(sls, self))
+        try:
+            yield rendering
+        finally:
+            under_way.pop()
+            for text in rendering.texts:
+                for number, is_compared in _numbers_in(text).items():
+                    self.numbers[number] = self.numbers.get(number) or is_compared
+
+    def _note_calls(self, label, functions, names):
+        called, given = self._calls.setdefault(label, (set(), set()))
+        called.update(functions)
+        given.update(map(str, names))
+
+    def _is_secret_file(self, name):
+        """``name`` is an SLS or a path, and so is each glob."""
+        found = {glob for glob in self._order["secret_files"] if matches_any(_dotted(name), [_dotted(glob)])}
+        self._matched_globs |= found
+        return bool(found)
+
     def _decrypted(self, pillar):
-        if not self.opts.get("decrypt_pillar"):
+        if not (self.opts.get("decrypt_pillar") or self._tree["decrypted_by"]):
             return pillar
         plain = copy.deepcopy(pillar)
+        for renderer in self._tree["decrypted_by"] if ENCRYPTED.search(repr(plain)) else ():
+            # What fails to decrypt stays as it is, and is reported with its path.
+            with contextlib.suppress(salt.exceptions.SaltRenderError):
+                plain = self.rend[renderer](plain)
         self.decrypt_pillar(plain)
         return plain
+
+
+def tagged(tree, env):
+    """The name of a tree's environment among those of all trees."""
+    return env if not tree["tag"] else tree["tag"] if env == "base" else f"{tree['tag']}.{env}"
+
+
+@functools.cache
+def _numbers_in(text):
+    return numbers_in(text, is_python(text))
+
+
+def _dotted(name):
+    return name.removesuffix(".sls").removesuffix("/init").replace("/", ".")
+
+
+def _as_mapping(state):
+    return state if isinstance(state, dict) else {}
+
+
+def _loose_text(value):
+    """The outline of any value, with strings for what Colonnade cannot hold."""
+
+    def loose(item):
+        if isinstance(item, dict):
+            return {key if type(key) is int and key in INTEGERS else str(key): loose(one) for key, one in item.items()}
+        if isinstance(item, (list, tuple)):
+            return list(map(loose, item))
+        try:
+            to_outline(item)
+        except NoOutline:
+            return str(item)
+        return item
+
+    return text_of(to_outline(loose(value)))
 
 
 def _has_key(value, keys):
@@ -261,7 +361,7 @@ def _exact_text(name, value):
     text = text_of(outline := to_outline(value, root))
     if ENCRYPTED.search(text):
         path = next((path for path, scalar in leaves(outline, root) if ENCRYPTED.search(str(scalar))), root)
-        raise NoOutline(path, "is still encrypted: give this master the key")
+        raise NoOutline(path, "is still encrypted: give this master the key, and start the file with #!yaml|gpg")
     return text
 
 

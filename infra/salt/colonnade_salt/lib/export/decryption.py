@@ -19,13 +19,16 @@ class Rendering:
 
     sls: str
     compiler: object
-    # The compiler remembered the result, so nothing was seen this time.
-    is_repeated: bool = False
     # Its own text, and those that its Jinja has imported. Ciphertext may stand in each.
     texts: list = dataclasses.field(default_factory=list)
     # What its renderers decrypted: pairs of the nearest key and a plaintext.
     opened: set = dataclasses.field(default_factory=set)
     has_renderer: bool = False
+    # The names of the files that its Jinja has imported, and of the functions that it has called.
+    imports: list = dataclasses.field(default_factory=list)
+    calls: set = dataclasses.field(default_factory=set)
+    # Its own result, before Salt merges its includes into it.
+    state: object = None
     # Plaintext went into a template or a parser, so any key or value may hold a part of it.
     is_mixed: bool = False
 
@@ -47,9 +50,10 @@ def watch_salt():
     """From now on, the last rendering of ``under_way`` learns of imports and of decrypted values."""
     get_source, read_pipe = salt.utils.jinja.SaltCacheLoader.get_source, salt.template.check_render_pipe_str
 
-    def watched_source(*args):
-        found = get_source(*args)
+    def watched_source(loader, environment, name):
+        found = get_source(loader, environment, name)
         if under_way:
+            under_way[-1].imports.append(name)
             under_way[-1].texts.append(found[0])
         return found
 

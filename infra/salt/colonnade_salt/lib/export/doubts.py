@@ -18,6 +18,9 @@ def find_doubts(layers, top_proof, plan, sent, whole_secrets):
             found.setdefault(text, set()).update(subjects)
         for text in _of_grains(top_proof, text_of(layer.file)) if "names" in top_proof else ():
             found.setdefault(text, set()).update(_keys(names_of(layer)))
+    if idle := top_proof.get("idle"):
+        text = f"the top file reads {', '.join(idle)}, but no tried value changed the result, so check"
+        found[text] = ["the files of a new minion"]
     if set(top_proof.get("ids") or ()).isdisjoint(STRANGERS):
         text = "the top file fails for a made-up id, so check that new minions may join"
         found[text] = [one for layer in layers if layer.rule for one in _collections(layer, plan)]
@@ -29,6 +32,19 @@ def find_doubts(layers, top_proof, plan, sent, whole_secrets):
         if is_repeated or (second.rule and _may_swap(first, second)):
             text = f"for a new minion, Salt may merge {first.label} at another place than Colonnade, so check"
             found.setdefault(text, set()).update(_keys(plan.conflicts(first.file, second.file)))
+    return found
+
+
+def find_frozen(estate, plan):
+    """The keys of the files that call functions, by the text of their warning."""
+    found = {}
+    exported = {name for one in plan.collections.values() for name in one.pillars}.union(*plan.own.values())
+    for label, (functions, names) in sorted(estate.calls.items()):
+        text = f"{label} calls {', '.join(sorted(functions))}, and Colonnade keeps only today's answers"
+        if names:
+            found[f"{text}; if they can change, use keep= for"] = _keys(names & exported)
+        else:
+            found[f"{text}, so it will not notice changes to"] = ["what it gives"]
     return found
 
 
@@ -53,6 +69,9 @@ def _of_layer(layer, plan, sent, whole_secrets):
     if unused := plan.unused.get(layer.file):
         text = "these files are exported only for the grains of today's members, so for other grains check"
         yield text, [f"{layer.label} ({', '.join(sorted(_keys(unused)))})"]
+    for name, paths in plan.left_out.get(layer.file, {}).items():
+        text = f"{layer.label} is exported only for the combinations of grains that minions have, so for others check"
+        yield text, _keys([name]) if name in whole_secrets else map(write_path, paths)
     if set(layer.proof["ids"]).isdisjoint(STRANGERS):
         yield f"{layer.label} fails for a made-up id, so for a new minion check", keys
     for grain in layer.proof["only_known"]:
@@ -60,6 +79,8 @@ def _of_layer(layer, plan, sent, whole_secrets):
     if untried := layer.proof["untried"]:
         text = f"{layer.label} reads {', '.join(untried)}, and not all their combinations were tried, so check"
         yield text, keys
+    if idle := layer.proof["idle"]:
+        yield f"{layer.label} reads {', '.join(idle)}, but no tried value changed the result, so check", keys
     for name in names_of(layer):
         paths = [() if name in whole_secrets else path for path in plan.gaps.get((layer.file, name), ())]
         paths = [tuple("*" if MADE_UP in key else key for key in path) for path in paths]

@@ -5,6 +5,7 @@ import re
 
 from ..api import ApiError, call_api
 from ..fleet import counted
+from .naming import Names
 from .plan import MERGE_OPTIONS
 from .stored import Stored, list_all, read_stored
 from .values import keys_of
@@ -14,7 +15,7 @@ class Earlier:
     """
     The master's exported ``collections`` by id, and the ``pillars`` of these and of the minions by scope and name.
 
-    ``ruled``: the ids of those with a rule. ``of_targets``: the collections to keep, from an export that made one
+    ``names``: for the ids of a plan. ``of_targets``: the collections to keep, from an export that made one
     for each target. Raises ``ApiError``.
     """
 
@@ -27,14 +28,22 @@ class Earlier:
         found = {one["id"]: one for one in list_all(options, token, "/collections")}
         self.collections = {key: one for key, one in found.items() if key.startswith(prefixes) or of_target.match(key)}
         ruled = [one for one in self.collections.values() if one.get("rule")]
-        self.ruled = [one["id"] for one in ruled]
         self.of_targets = [] if restructure else [one for one in ruled if of_target.match(one["id"])]
         minions = list_all(options, token, f"/masters/{master}/minions")
         self._named = {one["id"]: one["collections"] for one in minions}
+        self.names = Names({key: one.get("rule") for key, one in self.collections.items()}, restructure=restructure)
+        for minion in pillars_of_files:
+            for one in self._named.get(minion, ()):
+                self.names.members.setdefault(one, set()).add(minion)
         self.pillars = read_stored(options, token, {f"{master}.00-shared", *self.collections}, pillars_of_files)
         self._leaving_of, self._of_files, self._sealed = (None, {}), pillars_of_files, {}
         for (_, name), stored in self.pillars.items():
             self._sealed.setdefault(name, set()).update(map(keys_of, stored.secret))
+
+    @property
+    def sealed(self):
+        """The keys of the fields that are secret in the estate."""
+        return {keys for found in self._sealed.values() for keys in found}
 
     def named(self, plan, minion):
         """The collections that are to name the minion. Those that somebody added stay, and win."""

@@ -13,7 +13,7 @@ class Estate:
     A file is an environment and an SLS. A target is an environment, a text and a matcher.
     """
 
-    # Minion -> its id, grains, saltenv and pillarenv.
+    # Minion -> its id, grains, saltenv, pillarenv and trees.
     minions: dict = dataclasses.field(default_factory=dict)
     grains: dict = dataclasses.field(default_factory=dict)
     # Minion -> name -> value.
@@ -30,10 +30,17 @@ class Estate:
     targets: dict = dataclasses.field(default_factory=dict)
     # A rendered top file, as pairs of a target and its files -> the minions for which it reads so.
     listings: dict = dataclasses.field(default_factory=dict)
-    # Names from files that are encrypted as a whole.
-    encrypted: set = dataclasses.field(default_factory=set)
+    # The name of each pillar whose file is secret as a whole -> the reason.
+    encrypted: dict = dataclasses.field(default_factory=dict)
     # The `field_id` of each single value that Salt decrypted.
     decrypted: set = dataclasses.field(default_factory=set)
+    # The `field_id` of each value from the files of secret_files=, and the globs that have matched a file.
+    in_secret_files: set = dataclasses.field(default_factory=set)
+    matched_globs: set = dataclasses.field(default_factory=set)
+    # Pairs of a name and a value that stay in their files. Their secrets may have copies in other pillars.
+    kept: set = dataclasses.field(default_factory=set)
+    # The label of a file -> the functions that it calls, and the names that it gives.
+    calls: dict = dataclasses.field(default_factory=dict)
     # Reason -> the minions that cannot be exported for it.
     errors: dict = dataclasses.field(default_factory=dict)
 
@@ -55,13 +62,28 @@ class Estate:
             self.targets.setdefault(target, {}).update({minion_id: files} if is_member else {})
 
     def note(self, minion_id, result):
-        """Take the error or the secrets of any result. Returns whether it has no error."""
+        """Take the error or the notes of any result. Returns whether it has no error."""
         if "error" in result:
             self.errors.setdefault(result["error"], []).append(minion_id)
             return False
-        self.encrypted.update(result["encrypted"])
-        self.decrypted.update(result["decrypted"])
+        for notes in result["notes"]:
+            self.encrypted.update(notes["encrypted"])
+            self.decrypted.update(notes["decrypted"])
+            self.in_secret_files.update(notes["in_secret_files"])
+            self.matched_globs.update(notes["matched_globs"])
+            self.kept.update(map(tuple, notes["kept"]))
+            for label, called, given in notes["calls"]:
+                functions, names = self.calls.setdefault(label, (set(), set()))
+                functions.update(called)
+                names.update(given)
         return True
+
+    def values(self):
+        """Yield pairs of a name and a value: all that the files give, even if a later file overrides it."""
+        yield from self.kept
+        for by_minion in (self.pillars, *self.files.values()):
+            for values in by_minion.values():
+                yield from values.items()
 
     def selected(self, rule, among=None):
         """The minions that meet the rule."""

@@ -8,7 +8,7 @@ import re
 from . import rules
 from .facts import generalise
 from .sharing import find_shares
-from .values import host_of, text_of
+from .values import host_of, label_of, text_of
 
 EVERYBODY = {"all": []}
 _MOST_SHAPES = 32
@@ -42,13 +42,19 @@ class Layer:
 
     @property
     def label(self):
-        env, sls = self.file
-        return sls if env == "base" else f"{env}.{sls}"
+        return label_of(self.file)
 
 
 def top_task(estate, sent):
     """The task that proves the top file."""
-    return _task(estate, None, list(estate.pillars), EVERYBODY, sent)
+    return _task(estate, None, _of_usual_environment(estate), EVERYBODY, sent)
+
+
+def _of_usual_environment(estate):
+    by_env = {}
+    for minion in estate.minions.values():
+        by_env.setdefault(minion["pillarenv"], []).append(minion["id"])
+    return max(by_env.values(), key=len)
 
 
 def task_of(estate, layer, sent):
@@ -57,7 +63,11 @@ def task_of(estate, layer, sent):
 
 
 def _task(estate, file, members, rule, sent):
-    first, *others = dict.fromkeys([*members, *estate.pillars])
+    listing = (some for key, some in estate.listings.items() if any(file in files for _, files in key))
+    first = next(iter(members or next(listing, None) or _of_usual_environment(estate)))
+    env = estate.minions[first]["pillarenv"]
+    others = dict.fromkeys([*members, *estate.pillars])
+    others = [one for one in others if one != first and estate.minions[one]["pillarenv"] == env]
     shapes = ({name: estate.grains[minion].get(name) for name in sent} for minion in members)
     return {
         "file": file,
@@ -65,7 +75,7 @@ def _task(estate, file, members, rule, sent):
         "minion": estate.minions[first],
         "members": list({repr(shape): shape for shape in shapes}.values())[:_MOST_SHAPES],
         "rule": rule,
-        "donors": others[:1] + others[1:][-1:],
+        "donors": [(one, estate.grains[one]) for one in others[:1] + others[1:][-1:]],
         "is_own": False,
     }
 
@@ -115,6 +125,8 @@ def _find_rule(layer, estate, proof, members, nodegroups):
     name = text_of(layer.file)
     shares, gaps, _ = find_shares(proof, name, members, lambda pairs: generalise(pairs, may_refer=lambda _: False))
     if gaps:
+        if len({minion["pillarenv"] for minion in estate.minions.values()}) > 1:
+            layer.why = "the minions have different pillarenvs, which no rule can test"
         if grains := [cause for cause in proof["causes"].get(name, ()) if cause != "id"]:
             layer.why = f"the top file lists it by the grain {', '.join(grains)}, which no rule can use"
         return

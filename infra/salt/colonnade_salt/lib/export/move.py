@@ -1,28 +1,31 @@
 """The steps of ``colonnade.export`` and ``colonnade.compare``, and their reports. No report holds a value."""
 
 import dataclasses
+import itertools
 import os
 import time
 
 from ..api import ApiError, call_api
 from ..bridge import ask
 from ..errors import ColonnadeError, misconfigured
-from ..fleet import counted, quantity, say
+from ..fleet import counted, quantity, read_hosts, say
 from ..inventory import facts_of, sent_grains
 from ..options import given_options, read_options, read_secret, required_options
 from ..outline import to_outline, write_path
 from ..pillar import environments
 from ..redis_client import import_redis
 from .dimensions import survey_grains
-from .doubts import find_doubts
+from .doubts import find_doubts, find_frozen
 from .earlier import Earlier
 from .estate import Estate
 from .layers import find_layers, task_of, top_task
 from .plan import Plan
-from .render import find_minions, read_hosts, render_master, render_minions, run_proofs
+from .render import find_minions, render_master, render_minions, run_proofs, without_key
 from .rules import grains_in
-from .secret_fields import Pillar, secret_texts
+from .secrecy import Secrecy
+from .secret_fields import Pillar
 from .shared_secrets import share_secrets
+from .sources import Sources
 from .stored import scope_of
 from .targets import keep_targets
 from .values import keys_of, matches_any, text_of
@@ -41,7 +44,9 @@ class Choices:
     cached: bool
     workers: int
     hosts: str = None
+    pillarenv: str = None
     secrets: list = None
+    secret_files: list = None
     plain: list = None
     apply: bool = False
     replace_secrets: bool = False
@@ -56,6 +61,7 @@ class Choices:
             if field.type is list:
                 globs = value if isinstance(value, list) else [] if value is None else str(value).split(",")
                 setattr(self, field.name, [str(glob).strip() for glob in globs])
+        self.pillarenv = None if self.pillarenv is None else str(self.pillarenv)
         self.workers = len(os.sched_getaffinity(0)) if self.workers is None else self.workers
         if type(self.workers) is not int or not 1 <= self.workers <= 256:
             raise misconfigured("workers must be a number from 1 to 256")
@@ -69,18 +75,20 @@ def export_estate(opts, token_file, **arguments):
     # A wrong option or token shows before minutes of rendering.
     bridge = _bridge(opts)
     call_api(options, token, "GET", f"/masters/{options['master']}")
-    estate = _render(opts, choices)
+    sources = Sources(opts)
+    estate = _render(opts, sources, choices)
     if not estate.errors and not any(estate.pillars.values()):
-        advice = "check pillar_roots, top.sls and keep="
+        advice = "check pillar_roots or git_pillar, top.sls, pillarenv= and keep="
         return _failed("Nothing was imported.", [f"the files give no minion a pillar: {advice}"])
     layers, top_proof = ([], None) if estate.errors else _prove(opts, estate, choices, sent_grains(options))
     if problems := _listed(estate.errors) or _find_unsteady(layers):
-        return _failed("Nothing was imported.", problems)
+        return _secrecy_of(estate, choices).known.masked(_failed("Nothing was imported.", problems))
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
-    plan, records, pillars, doubts = _plan(opts, options, estate, layers, earlier, choices)
+    secrecy = _secrecy_of(estate, choices, layers, earlier.sealed)
+    plan, records, pillars, doubts = _plan(opts, options, estate, layers, earlier, secrecy, choices)
     if doubts is None:
         whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
-        doubts = find_doubts(layers, top_proof, plan, sent_grains(options), whole | estate.encrypted)
+        doubts = find_doubts(layers, top_proof, plan, sent_grains(options), whole | set(estate.encrypted))
     grains = _grains_of(plan)
     shared_id = f"{options['master']}.00-shared"
     shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
@@ -89,9 +97,10 @@ def export_estate(opts, token_file, **arguments):
     send = _importer(options, token, records, choices.replace_secrets)
     say(f"checking {quantity(len(records), 'record')}")
     preview = send(dry_run="true")
-    found = {**doubts, **_risks(plan, pillars.values(), options), **earlier.changes(plan, pillars.values())}
+    found = {**doubts, **find_frozen(estate, plan), **_risks(plan, pillars.values(), secrecy, options)}
+    found.update(earlier.changes(plan, pillars.values()))
     warnings = [f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names]
-    warnings.extend(_other_sources(opts))
+    warnings.extend(sources.warnings(estate.minions.values()))
     report = {**_report(plan, preview), **_report_secrets(pillars.values(), shared), "warnings": warnings}
     # Our own problems of a record say more than pillar-api's.
     by_line = {one["line"]: [one["detail"]] for one in preview["problems"]}
@@ -100,42 +109,57 @@ def export_estate(opts, token_file, **arguments):
     if missing := sorted(grains - set(sent_grains(options))):
         problems.append(f"rules need more grains: add {', '.join(missing)} to the option inventory_grains")
     problems.extend(earlier.problems(plan))
+    # A misspelled glob would leave secrets readable.
+    problems += [f"secrets= matches no field: {glob}" for glob in secrecy.unused() if ":" in glob]
+    unmatched = [glob for glob in choices.secret_files if glob not in estate.matched_globs]
+    problems += [f"secret_files= matches no file that a minion gets: {glob}" for glob in unmatched]
     if problems:
-        return {**report, **_failed("Nothing was imported.", problems)}
-    if not choices.apply:
+        report.update(_failed("Nothing was imported.", problems))
+    elif not choices.apply:
         warnings.extend(_find_strangers(estate, bridge, choices.keep))
-        return {**report, "summary": "This is a preview. To import, run it again with apply=True."}
-    say("importing")
-    send(confirm=preview["confirm"])
-    earlier.finish(plan, pillars.values())
-    compared = _compare(opts, estate, bridge, choices.keep)
-    return {**report, **compared, "summary": f"Imported. {compared['summary']}"}
+        report["summary"] = "This is a preview. To import, run it again with apply=True."
+    else:
+        say("importing")
+        send(confirm=preview["confirm"])
+        earlier.finish(plan, pillars.values())
+        report.update(_compare(opts, estate, bridge, choices.keep))
+        report["summary"] = f"Imported. {report['summary']}"
+    return secrecy.known.masked(report)
 
 
 def compare_estate(opts, **arguments):
     """Compare each minion's pillar from the files with its pillar from Colonnade. Raises ``ColonnadeError``."""
     choices, bridge = Choices(**arguments), _bridge(opts)
-    estate = _render(opts, choices)
+    estate = _render(opts, Sources(opts), choices)
     if estate.errors:
-        return _failed("Nothing was compared.", _listed(estate.errors))
-    return _compare(opts, estate, bridge, choices.keep)
+        report = _failed("Nothing was compared.", _listed(estate.errors))
+    else:
+        report = _compare(opts, estate, bridge, choices.keep)
+    return _secrecy_of(estate, choices).known.masked(report) if "problems" in report else report
 
 
-def _render(opts, choices):
-    hosts = {} if choices.hosts is None else read_hosts(choices.hosts, choices.skip)
-    minions = {**hosts, **find_minions(opts, choices.skip, choices.cached)}
+def _secrecy_of(estate, choices, layers=(), sealed=()):
+    proved = ((name, one["cells"]) for layer in layers for name, one in layer.proof.get("names", {}).items())
+    made_up = ((name, text) for name, cells in proved for _, pairs in cells for _, text in pairs if text is not None)
+    return Secrecy(estate, choices.secrets, choices.plain, itertools.chain(estate.values(), made_up), sealed)
+
+
+def _render(opts, sources, choices):
+    hosts = {} if choices.hosts is None else read_hosts(choices.hosts, lambda one: not matches_any(one, choices.skip))
+    minions = {host: without_key(host, grains) for host, grains in hosts.items()}
+    minions.update(find_minions(opts, choices.skip, choices.cached))
     if not minions:
         raise misconfigured("no minion is accepted, or skip names them all: see salt-key --list accepted")
     estate = Estate()
-    render_minions(estate, opts, minions, choices.keep, choices.workers)
+    render_minions(estate, opts, sources, minions, choices)
     if not estate.errors and not matches_any(opts["id"], choices.skip):
-        render_master(estate, opts, choices.keep)
+        render_master(estate, opts, sources, choices)
     return estate
 
 
 def _prove(opts, estate, choices, sent):
     """The layers with their proofs, and the proof of the top file."""
-    how = survey_grains(list(estate.grains.values()), sent), choices.keep, choices.workers
+    how = survey_grains(list(estate.grains.values()), sent), choices
     say("rendering the files for made-up minions")
     [top_proof] = run_proofs(estate, opts, [top_task(estate, sent)], *how)
     layers = find_layers(estate, top_proof, opts.get("nodegroups") or {}, sent)
@@ -152,26 +176,23 @@ def _find_unsteady(layers):
     return [f"{name} changes with each rendering: leave it in its file with keep={name}" for name in sorted(names)]
 
 
-def _plan(opts, options, estate, layers, earlier, choices):
+def _plan(opts, options, estate, layers, earlier, secrecy, choices):
     """The plan, its records, its pillars by the lines of their records, and the doubts if it keeps targets."""
     # No reference can stand in a secret, and only a plan shows what is secret.
     unreferred = {()} if earlier.of_targets else set()
     while True:
-        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), unreferred), None
+        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), unreferred, earlier.names), None
         if earlier.of_targets:
             doubts = keep_targets(plan, estate, layers, earlier)
         else:
-            plan.add_layers(layers, earlier.ruled)
+            plan.add_layers(layers)
         records = list(_records(estate, plan, options, earlier))
-        pillars, known = {}, {}
-        for one in plan.collections.values():
-            for name, value in one.pillars.items():
-                known.setdefault(name, set()).update(secret_texts(value, name, estate.decrypted))
+        pillars = {}
         for line, record in enumerate(records, 1):
             if record["kind"] == "pillar":
                 pillars[line] = pillar = Pillar(record, earlier.stored(plan, scope_of(record), record["name"]))
                 joins_lists = plan.strategies.get(pillar.name) == "deep_unique"
-                pillar.mark(estate, choices, joins_lists, known.get(pillar.name, ()))
+                pillar.mark(secrecy, joins_lists, choices.restructure)
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
         if clashes <= unreferred:
             return plan, records, pillars, doubts
@@ -256,7 +277,7 @@ def _report_secrets(pillars, shared):
     }
 
 
-def _risks(plan, pillars, options):
+def _risks(plan, pillars, secrecy, options):
     by_grains = {one.id for one in plan.collections.values() if one.rule and grains_in(one.rule)}
     with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
     return {
@@ -264,17 +285,11 @@ def _risks(plan, pillars, options):
         "without the option inventory_token_file, no new minion joins": (
             [] if "inventory_token_file" in options else by_grains
         ),
+        "plain= leaves these readable although they seem to hold a secret; for git, list them under not_secret": {
+            write_path(path) for one in pillars for path in one.exempted
+        },
+        "secrets= matches no pillar": [glob for glob in secrecy.unused() if ":" not in glob],
     }
-
-
-def _other_sources(opts):
-    """Colonnade must take the place of the files among the sources, or another value wins after the move."""
-    others = ", ".join(name for entry in opts.get("ext_pillar") or [] for name in entry if name != "colonnade")
-    if others and opts.get("ext_pillar_first"):
-        yield f"in ext_pillar, put colonnade after: {others}"
-        yield f"the export keeps today's value of whatever the files read from: {others}"
-    elif others:
-        yield f"in ext_pillar, put colonnade before: {others}"
 
 
 def _bridge(opts):

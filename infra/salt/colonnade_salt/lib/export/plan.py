@@ -7,20 +7,22 @@ those with a rule in the order of their ids, which is the order of the top file,
 
 import dataclasses
 import functools
-import hashlib
 import itertools
 import json
 
 from ..outline import is_marker, write_key
 from . import rules
 from .facts import filled, generalise
+from .naming import MAX_ID, Names
 from .numbering import find_numbers, number
 from .sharing import find_shares, with_base
 from .values import difference, host_of, is_mapping, keys_to_order, leaves, merge, merge_all, slug, text_of
 
 MERGE_OPTIONS = "colonnade_merge"
-# Colonnade allows 64 collections for a minion, and 128 bytes for an id. The rest is left for what comes later.
-MAX_COLLECTIONS, MAX_ID = 48, 120
+# Colonnade allows 64 collections for a minion. The rest is left for what comes later.
+MAX_COLLECTIONS = 48
+# Beyond so many unused combinations of grains, a value is built from the grains rather than chosen by them.
+_MOST_UNUSED_COMBINATIONS = 2
 
 
 @dataclasses.dataclass(eq=False)
@@ -38,21 +40,24 @@ class Plan:
     ``collections`` by id, and ``own`` pillars by minion. Values are outlines.
 
     ``gaps``: by file and name, the paths that a new minion would lack. ``unused``: by file, the names with a variant
-    that nobody could join. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
+    that nobody could join. ``left_out``: by file, the paths of variants that nobody has and that are not worth a
+    collection. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
     ``unreferred``: paths below which no reference to a fact may stand.
     """
 
-    def __init__(self, estate, master, strategy, unreferred=frozenset()):
+    def __init__(self, estate, master, strategy, unreferred=frozenset(), names=None):
         self.collections, self.own = {}, {minion: {} for minion in estate.pillars}
         self.gaps, self.unused, self.strategies, self.of_file = {}, {}, {}, {}
         self.master, self.strategy, self.of_master = master, strategy, rules.for_master(master)
         self._estate, self._unreferred = estate, unreferred
+        self.left_out, self._names = {}, names or Names()
         self._joined = {minion: [] for minion in estate.pillars}
 
-    def add_layers(self, layers, earlier_ids=()):
+    def add_layers(self, layers):
         """Make the collections of the files, and complete each minion's pillar. A file keeps its earlier id."""
         prefix, slugs = f"{self.master}.sls.", {layer: slug(layer.label, ".", 48) for layer in layers}
         ruled = {layer: slugs[layer] for layer in layers if layer.rule and not layer.is_own}
+        earlier_ids = [one for one, rule in self._names.rules.items() if rule]
         earlier = find_numbers(set(ruled.values()), [one.removeprefix(prefix) for one in earlier_ids])
         numbers = dict(zip(ruled, number(list(ruled.values()), earlier), strict=True))
         for layer in layers:
@@ -60,7 +65,7 @@ class Plan:
         self._fold_if_crowded()
         self.sort_memberships()
         self._add_orders(self.complete(may_order=True))
-        self._share_copies()
+        self._share_copies(layers)
         self.add_merge_options()
 
     def add(self, wanted_id, name, members, rule=None):
@@ -109,7 +114,8 @@ class Plan:
                 shares, gaps = [], {()}
             if gaps:
                 self.gaps[layer.file, name] = gaps
-            for share in with_base(shares, self.strategy) if is_total else shares:
+            shares = with_base(shares, self.strategy) if is_total else shares
+            for share in self._worth_keeping(layer, layer_id, name, shares):
                 variants.setdefault(repr(share.conditions), (share.conditions, {}))[1][name] = share.value
         for conditions, pillars in sorted(variants.values(), key=lambda one: [label for label, _ in one[0]]):
             labels = [label for label, _ in conditions]
@@ -118,11 +124,30 @@ class Plan:
             if not (layer.rule or members):
                 self.unused.setdefault(layer.file, set()).update(pillars)
                 continue
-            new_id, name = ".".join([layer_id, *map(slug, labels)]), ", ".join([layer.label, *labels])
+            new_id, name = self._names.of_variant(layer_id, labels), ", ".join([layer.label, *labels])
             # A rule cannot ask for a membership by name, so the variants of a named collection name their members too.
             one = self.add(new_id, name, members, layer.rule and rule)
             one.pillars = pillars
             self.of_file.setdefault(layer.file, []).append(one)
+
+    def _worth_keeping(self, layer, layer_id, name, shares):
+        """A variant without members must follow from the file's own logic, not from a call or a list of cases."""
+        unused = [
+            share
+            for share in shares
+            if layer.rule and share.conditions
+            if not self._names.must_keep(self._names.of_variant(layer_id, [label for label, _ in share.conditions]))
+            if not self._estate.selected(self._rule_of(layer, share.conditions), layer.members)
+        ]
+        if not any(name in names for _, names in self._estate.calls.values()):
+            unused = [share for share in unused if len(share.conditions) > 1]
+            is_built = (layer.file, name) in self.gaps or len(unused) > _MOST_UNUSED_COMBINATIONS
+            unused = unused if is_built else []
+        has_base = any(not share.conditions for share in shares)
+        for share in unused:
+            paths = [(write_key(name), key) for key in share.value] if has_base else [(write_key(name),)]
+            self.left_out.setdefault(layer.file, {}).setdefault(name, set()).update(paths)
+        return [share for share in shares if share not in unused]
 
     def _fold_if_crowded(self):
         """A minion can be in only so many collections. Then files with the same rule share one, if no value minds."""
@@ -194,18 +219,26 @@ class Plan:
                 groups.setdefault(tuple(minions[at : at + rules.MOST_LISTED]), {})[name] = json.loads(keys)
         for minions, pillars in groups.items():
             rule = rules.for_master(self.master, rules.one_of("minion_id", list(minions)))
-            new_id = f"{self.master}.order.{slug(min(pillars))}.{_label_of(minions)}"
+            new_id = self._names.of_group(f"{self.master}.order.{slug(min(pillars))}", minions, rule)
             self.add(new_id, f"Order of keys in {', '.join(pillars)}", minions, rule).pillars = pillars
 
-    def _share_copies(self):
-        """What is left to several minions alike goes into a collection that names them: equal values, then parts."""
-        made = {}
+    def _share_copies(self, layers):
+        """
+        What is left to several minions alike goes into a collection that names them: equal values, then parts.
+
+        What a host's own file gives stays together, unless an earlier export has shared it already.
+        """
+        made, of_hosts = {}, [layer for layer in layers if layer.is_own]
+        together = {(minion, name) for one in of_hosts for minion, values in one.members.items() for name in values}
+        if any(one.startswith(f"{self.master}.same.") and self._names.must_keep(one) for one in self._names.members):
+            together.clear()
         for likeness in (text_of, _keys_of):
             groups = {}
             for minion, own in self.own.items():
                 for name, value in own.items():
                     is_whole = write_key(name) in own.get(MERGE_OPTIONS, ())
-                    if name != MERGE_OPTIONS and (likeness is text_of or not is_whole):
+                    is_free = name != MERGE_OPTIONS and (minion, name) not in together
+                    if is_free and (likeness is text_of or not is_whole):
                         groups.setdefault((name, is_whole, likeness(value)), []).append(minion)
             for (name, is_whole, _), minions in groups.items():
                 if len(minions) > 1 and self._has_room(minions):
@@ -216,7 +249,7 @@ class Plan:
         if gaps and (self.strategy == "whole" or not any(leaves(value, ()))):
             return
         if minions not in made:
-            new_id = f"{self.master}.same.{slug(name)}.{_label_of(minions)}"
+            new_id = self._names.of_group(f"{self.master}.same.{slug(name)}", minions)
             made[minions] = self.add(new_id, f"Same for {', '.join(map(host_of, minions))}", minions)
         pillars = made[minions].pillars
         pillars[name] = value
@@ -262,11 +295,6 @@ def names_of(layer):
     proof = layer.proof or {}
     sources = [proof.get("values") or (), proof.get("names", ()), *layer.members.values()]
     return list(dict.fromkeys(name for names in sources for name in names))
-
-
-def _label_of(minions):
-    """Other members make another id, so a later export gives nobody what an earlier one left in the collection."""
-    return f"{slug(host_of(minions[0]))}-{hashlib.sha256(text_of(sorted(minions)).encode()).hexdigest()[:6]}"
 
 
 def _keys_of(value):

@@ -2,15 +2,20 @@
 Renders one file for minions that do not exist, to learn what each of its names depends on.
 
 A point is one choice for each dimension that the file reads. The work depends on the points, not on the minions.
+
+A template may ask a secret store for credentials. So a real id is rendered only with that minion's own grains.
 """
 
+import hashlib
 import itertools
 import json
 import math
+import re
 
 from ..inventory import as_list
-from .dimensions import MADE_UP, OTHER, Dimension, altered, dimensions_of, other_values, remote, set_grain
+from .dimensions import MADE_UP, OTHER, Dimension, altered, dimensions_of, named_values, other_values, remote, set_grain
 from .rules import grain_at, holds
+from .thresholds import is_numeric, values_around
 from .values import host_of, text_of
 
 STRANGERS = ("zq7.one.invalid", "xk-made-up-20b.second.example.invalid")
@@ -18,7 +23,7 @@ STRANGERS = ("zq7.one.invalid", "xk-made-up-20b.second.example.invalid")
 MAX_POINTS = 400
 MAX_STARTS = 6
 ID = "id"
-_NAME_GRAINS = ("host", "fqdn", "nodename", "localhost")
+_NAME_GRAINS = ("host", "fqdn", "nodename", "localhost", "fqdns")
 
 
 class _Spy(str):
@@ -51,17 +56,22 @@ class Prover:
     ``render(id, grains)`` gives the file's values, or None if it fails, and the grains that it read.
 
     The task has the ``minion`` to start from, the sent grains of other ``members``, the ``rule`` of the file's
-    collection, and ``donors``: real ids, for a file that fails for made-up ones. See ``survey_grains`` for ``survey``.
+    collection, and ``donors``: other real ids with their grains. See ``survey_grains`` for ``survey``. ``numbers``
+    grows with each rendering: see ``numbers_in``.
     """
 
-    def __init__(self, render, task, survey):
-        self._render, self._task, self._survey = render, task, survey
-        self._id, self._grains = task["minion"]["id"], task["minion"]["grains"]
-        self._names = [name for name in _NAME_GRAINS if self._grains.get(name) in (self._id, host_of(self._id))]
+    def __init__(self, render, task, survey, numbers):
+        self._render, self._task, self._survey, self._numbers = render, task, survey, numbers
+        self._real_id, self._grains = task["minion"]["id"], task["minion"]["grains"]
+        # The made-up id for which the grains are varied.
+        self._id = None
+        self._names = [name for name in _NAME_GRAINS if self._grains.get(name)]
         self._fields = {name: found for name, found in survey["fields"].items() if name not in (ID, *self._names)}
         self._read, self._compared, self._choices, self._rendered = set(), {}, {}, {}
         self._swaps, self._causes, self._unseen, self._ids = {}, {}, {}, None
         self._lookups, self._only_known = set(), set()
+        # For each numeric dimension, the choices that only come from the file's numbers. The last is far above all.
+        self._probes = {}
 
     def prove(self):
         """
@@ -69,16 +79,23 @@ class Prover:
 
         ``causes``: for each name, the grains that change it and that no rule can use. ``unseen``: the same for grains
         that no minion has. ``ids``: the other ids for which the file renders. ``only_known``: the grains that no
-        rule can use, and for which the file fails with a made-up value.
+        rule can use, and for which the file fails with a made-up value. ``idle``: the grains that the file reads, but
+        of which no tried value changed anything.
         """
-        values = self._at({})
+        values, read = self._render(self._real_id, self._grains)
         if values is None or self._task["is_own"]:
             return {"values": values}
+        ids = (_resembling(self._real_id, 0), *STRANGERS)
+        self._id = next((one for one in ids if self._as(one, self._grains) is not None), None)
+        if self._id is None:
+            return self._prove_for_real_minions(values, read)
         points, is_complete = self._explore()
         dimensions = self._find_dimensions(points)
         grids = {name: self._grid(found) for name, found in dimensions.items()}
         samples = self._vary([{}, *(point for grid in grids.values() for point in grid)], dimensions)
         names = {name: self._cells(name, dimensions.get(name, []), grids.get(name, [{}]), samples) for name in samples}
+        for name in (name for name in names if values.get(name) != self._at({}).get(name)):
+            self._causes.setdefault(name, set()).add(ID)
         return {
             "values": values,
             "names": names,
@@ -88,8 +105,32 @@ class Prover:
             "unseen": {name: sorted(found) for name, found in self._unseen.items()},
             "ids": self._ids,
             "only_known": sorted(self._only_known),
+            "idle": self._find_idle(dimensions),
             "reads_grains": bool(self._read),
         }
+
+    def _prove_for_real_minions(self, values, read):
+        """The file needs a real id, so no grain can be varied. What real minions have in common is all there is."""
+        found = {minion: self._render(minion, grains)[0] for minion, grains in self._task["donors"]}
+        donors = {minion: one for minion, one in found.items() if one is not None}
+        samples = {self._real_id: values, **donors}
+        pairs = {name: [(one, some.get(name)) for one, some in samples.items()] for v in samples.values() for name in v}
+        return {
+            **{field: [] for field in ("choices", "untried", "only_known", "idle")},
+            "values": values,
+            "names": {name: {"dimensions": [], "cells": [([], some)]} for name, some in pairs.items()},
+            "causes": {},
+            "unseen": {},
+            "ids": list(donors),
+            "reads_grains": bool(read),
+        }
+
+    def _find_idle(self, dimensions):
+        labels = [one.label for some in dimensions.values() for one in some]
+        labels += [one for found in (self._causes, self._unseen) for some in found.values() for one in some]
+        # The file's rule leaves such a grain only one value.
+        labels += [one.label for one, choices in self._choices.items() if len(choices) == 1]
+        return sorted(self._read - {ID, *self._names, *self._only_known, *(one.partition(":")[0] for one in labels)})
 
     def _grains_at(self, point, which_other=0):
         grains = dict(self._grains)
@@ -103,7 +144,7 @@ class Prover:
     def _rendering_at(self, point):
         key = frozenset(pair for pair in point.items() if pair[1] != pair[0].choice_of(self._grains))
         if key not in self._rendered:
-            self._rendered[key] = _, read = self._render(self._id, self._grains_at(point))
+            self._rendered[key] = _, read = self._render_as(self._id, self._grains_at(point))
             self._read |= read
         return self._rendered[key]
 
@@ -122,7 +163,7 @@ class Prover:
             for grains in map(self._grains_at, starts):
                 if (key := repr((grains, sorted(self._read)))) not in spied and self._read - {ID, *self._names}:
                     spied.add(key)
-                    self._render(self._id, self._with_spies(grains))
+                    self._render_as(self._id, self._with_spies(grains))
             self._choices = self._find_choices()
             if self._choices == choices:
                 return points, is_complete
@@ -147,6 +188,12 @@ class Prover:
         found = {}
         for field in (field for name in sorted(self._read) for field in self._fields.get(name, ())):
             found.update(dimensions_of(field, self._compared.get(tuple(field["path"]), ())))
+        for dimension, some in found.items():
+            if OTHER in some and is_numeric(values := named_values(some)):
+                around = values_around(self._numbers, values[0])
+                tried = [*around, other_values(list(map(text_of, [*values, *around])))[1]]
+                self._probes[dimension] = [text for text in map(text_of, tried) if text not in some]
+                some.extend(self._probes[dimension])
         found = {one: [choice for choice in some if self._can_join(one, choice, some)] for one, some in found.items()}
         for name in sorted(self._read - {ID, *self._names, *self._fields}):
             values = [self._grains.get(name), *self._alternatives(name)]
@@ -183,12 +230,23 @@ class Prover:
             for name, some in found.items():
                 if is_lookup or any(len({values.get(name) for values in line}) > 1 for line in lines.values()):
                     some.append(dimension)
+        self._drop_probes(points)
         for name, some in found.items():
             self._causes[name] = {one.label for one in some if not self._is_ruled(one)}
             if math.prod(len(self._choices[one]) for one in some) > MAX_POINTS:
                 self._causes[name].update(one.label for one in some)
                 found[name] = []
         return found
+
+    def _drop_probes(self, points):
+        """A number from the file stays a choice only if the file treats it otherwise than a low unknown value."""
+        for dimension, probes in self._probes.items():
+            telling = {
+                point[dimension]
+                for point in points
+                if point[dimension] in probes[:-1] and self._at(point) != self._at({**point, dimension: OTHER})
+            }
+            self._choices[dimension] = [one for one in self._choices[dimension] if one not in probes or one in telling]
 
     def _grid(self, dimensions):
         combinations = itertools.product(*(self._choices[one] for one in dimensions))
@@ -226,7 +284,8 @@ class Prover:
         grains, (values, read) = self._grains_at(point), self._rendering_at(point)
         if self._ids is None:
             works = (minion for minion in STRANGERS if self._as(minion, grains) is not None)
-            self._ids = list(works) or [one for one in self._task["donors"] if self._as(one, grains) is not None]
+            similar = (_resembling(donor, at) for at, (donor, _) in enumerate(self._task["donors"], 1))
+            self._ids = list(works) or [one for one in similar if self._as(one, grains) is not None]
         found = [(ID, minion, self._as(minion, grains)) for minion in self._ids]
         found.extend((cause, self._id, self._as(self._id, other)) for cause, other in self._lookalikes(point, read))
         found.extend((name, self._id, {}) for name in self._without_alternative(grains, read))
@@ -278,15 +337,28 @@ class Prover:
         compared = [json.loads(text) for text in sorted(self._compared.get((name,), ()))]
         values = [*self._survey["samples"].get(name, ()), altered(own)]
         values += [remote(own, True), remote(own, False)]
+        # An absent switch may default to either state.
+        values += [False] * (own is None and name not in self._survey["samples"])
+        if is_numeric([own]):
+            values += [*values_around(self._numbers, own), *other_values([text_of(own)])]
         values += [[*as_list(own), one] for one in compared] + [[], compared] if self._is_list(name) else compared
         return [value for value in {repr(value): value for value in values}.values() if value != own]
 
     def _as(self, minion, grains):
-        """The values for another id. Grains that repeat the id change with it."""
-        names = {name: minion if grains[name] == self._id else host_of(minion) for name in self._names}
-        if "host" in names:
-            names["host"] = host_of(minion)
-        return self._render(minion, {**grains, **(names if minion != self._id else {})})[0]
+        return self._render_as(minion, grains)[0]
+
+    def _render_as(self, minion, grains):
+        """Render for a made-up id. The grains that name the host change with it."""
+        names = {}
+        for name in self._names:
+            real = self._grains[name]
+            if real in (self._real_id, host_of(self._real_id)):
+                names[name] = minion if real == self._real_id and name != "host" else host_of(minion)
+            else:
+                # It does not repeat the id, so no reference to the id may fit it.
+                other = f"n{hashlib.sha256(minion.encode()).hexdigest()[:5]}.name.invalid"
+                names[name] = [other] if isinstance(real, list) else other if "." in str(real) else host_of(other)
+        return self._render(minion, {**grains, **names})
 
     def _cells(self, name, dimensions, grid, samples):
         """The name's dimensions, and for each point that renders: its choices, and its pairs of an id and a value."""
@@ -298,6 +370,12 @@ class Prover:
         for point in grid if self._lookups.intersection(ruled) else ():
             cells.setdefault(tuple(point[one] for one in ruled), [(self._id, None)])
         return {"dimensions": ruled, "cells": [(choices, list(pairs)) for choices, pairs in cells.items()]}
+
+
+def _resembling(minion, number):
+    """A made-up id of the same form, so that it takes the branches that look at parts of the id."""
+    host, dot, domain = minion.partition(".")
+    return f"{re.sub(r'[0-9]+$', '', host)}0{number}731{dot}{domain}.invalid"
 
 
 def _outcome(values, name, point, dimensions):

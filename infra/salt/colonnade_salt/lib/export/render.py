@@ -17,6 +17,7 @@ import salt.utils.minions
 
 from ..errors import misconfigured
 from ..fleet import accepted_minions, ask_minions, counted, say
+from .sources import ALL_ENVIRONMENTS
 from .values import matches_any
 from .worker import MINION_LIMIT_S
 
@@ -24,57 +25,64 @@ from .worker import MINION_LIMIT_S
 BATCH = 50
 # A new process, since a fork of salt-run can hang in a lock of one of its threads.
 _WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.lib.export.worker import main; main()"
+_running = set()
 
 
 def find_minions(opts, skip, cached):
-    """The accepted minions with their grains: from the minion if it answers, otherwise from the master's cache."""
+    """
+    The accepted minions with their grains: from the minion if it answers, otherwise from the master's cache.
+
+    Only a minion that answers has a ``pillarenv``, which is None if it sets none.
+    """
     ids = [minion for minion in accepted_minions(opts) if not matches_any(minion, skip)]
     live = {} if cached else ask_minions(opts, ids, "grains.items")
-    envs = {option: ask_minions(opts, live, "config.get", option) for option in ("saltenv", "pillarenv")}
+    saltenvs, pillarenvs = (ask_minions(opts, live, "config.get", option) for option in ("saltenv", "pillarenv"))
+    unset = [minion for minion, env in pillarenvs.items() if not env and saltenvs.get(minion)]
+    following = ask_minions(opts, unset, "config.get", "pillarenv_from_saltenv")
+    pillarenvs.update({minion: saltenvs[minion] for minion, is_following in following.items() if is_following})
     return {
         minion: {
             "id": minion,
             "grains": live.get(minion) or salt.utils.minions.get_minion_data(minion, opts)[1],
-            **{option: answers.get(minion) or None for option, answers in envs.items()},
+            "saltenv": saltenvs.get(minion) or None,
+            **({"pillarenv": pillarenvs[minion] or None} if minion in pillarenvs else {}),
         }
         for minion in ids
     }
 
 
-def read_hosts(file, skip):
-    """The hosts of a file with their grains, as ``salt-ssh`` prints them. Raises ``misconfigured``."""
-    advice = "write it with salt-ssh '*' grains.items --static --out=json"
-    try:
-        hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_text()))
-    except (OSError, TypeError, ValueError):
-        raise misconfigured(f"hosts= must name a file with a JSON mapping of ids to grains: {advice}") from None
-    hosts = {host: grains for host, grains in hosts.items() if not matches_any(host, skip)}
-    for host, grains in hosts.items():
-        if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
-            raise misconfigured(f"the file of hosts= has no grains for {host}: {advice}, or use skip={host}")
-    return {host: _without_key(host, grains) for host, grains in hosts.items()}
+def without_key(host, grains):
+    """A host that the master cannot ask."""
+    return {"id": host, "grains": {**grains, "id": host}, "saltenv": None}
 
 
-def _without_key(host, grains):
-    return {"id": host, "grains": {**grains, "id": host}, "saltenv": None, "pillarenv": None}
-
-
-def render_minions(estate, opts, minions, keep, workers):
-    """Add these minions to the estate. ``keep``: globs of names to leave out."""
+def render_minions(estate, opts, sources, minions, choices):
+    """Add these minions to the estate."""
     known = [minion for minion in minions.values() if minion["grains"]]
     if unknown := [minion["id"] for minion in minions.values() if not minion["grains"]]:
         estate.errors["no answer and no cached grains: start the minion, or leave it out with skip="] = unknown
-    results = _run_all({"config": opts["conf_file"], "keep": keep}, known, workers, "rendered", "minion")
+    if choices.pillarenv not in (None, ALL_ENVIRONMENTS) and not sources.has_environment(choices.pillarenv):
+        raise misconfigured(f"pillarenv= must be one of this master's environments: {', '.join(sources.environments)}")
+    unasked = [minion["id"] for minion in known if "pillarenv" not in minion]
+    if unasked and sources.has_several_environments and choices.pillarenv is None:
+        reason = f"the pillarenv is unknown, and this master has the environments {', '.join(sources.environments)}"
+        advice = f"state it with pillarenv=NAME, or pillarenv='{ALL_ENVIRONMENTS}' for minions that set none"
+        estate.errors[f"{reason}: {advice}. Running minions are asked, unless you give cached=True"] = unasked
+        return
+    stated = None if choices.pillarenv == ALL_ENVIRONMENTS else choices.pillarenv
+    known = [sources.place({"pillarenv": stated, **minion}) for minion in known]
+    results = _run_all(_order(opts, choices), known, choices.workers, "rendered", "minion")
     for minion, result in zip(known, results, strict=True):
         estate.add(minion, result)
 
 
-def render_master(estate, opts, keep):
+def render_master(estate, opts, sources, choices):
     """Add the master's own id, whose pillar runners and orchestrations get, if a target is only for it."""
     unmatched = [text for (_, text, _), members in estate.targets.items() if not members]
     if opts["id"] not in estate.minions and matches_any(opts["id"], unmatched):
-        master = _without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
-        [result] = run_worker({"config": opts["conf_file"], "keep": keep, "tasks": [master]})
+        master = without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
+        master = sources.place({**master, "pillarenv": None})
+        [result] = _run_all(_order(opts, choices), [master], 1, "rendered", "master")
         if "error" in result:
             # Salt has no pillar for it either, so the minions can move without it.
             say(f"leaving out {opts['id']}: {result['error']}")
@@ -82,10 +90,14 @@ def render_master(estate, opts, keep):
             estate.add(master, result)
 
 
-def run_proofs(estate, opts, tasks, survey, keep, workers):
+def _order(opts, choices):
+    return {"config": opts["conf_file"], "keep": choices.keep, "secret_files": choices.secret_files}
+
+
+def run_proofs(estate, opts, tasks, survey, choices):
     """The proof of each task. The estate learns of the secrets in branches that no minion takes."""
-    order = {"config": opts["conf_file"], "keep": keep, "survey": survey}
-    proofs = _run_all(order, tasks, workers, "proved", "file" if all(task["file"] for task in tasks) else "top file")
+    noun = "file" if all(task["file"] for task in tasks) else "top file"
+    proofs = _run_all({**_order(opts, choices), "survey": survey}, tasks, choices.workers, "proved", noun)
     for task, proof in zip(tasks, proofs, strict=True):
         estate.note(task["minion"]["id"], proof)
     return proofs
@@ -111,7 +123,11 @@ def _run_all(order, tasks, workers, verb, noun):
                 raise result
             results[at] = result
     finally:
-        pool.shutdown(cancel_futures=True)
+        # After SIGTERM or Ctrl-C, nobody waits for the remaining results.
+        pool.shutdown(wait=False, cancel_futures=True)
+        for process in list(_running):
+            process.kill()
+        pool.shutdown()
     return results
 
 
@@ -125,12 +141,18 @@ def run_worker(order):
         # Salt's log can quote a secret, so it goes into no file.
         log = threading.Thread(target=last_line.extend, args=[process.stderr])
         log.start()
-        with contextlib.suppress(BrokenPipeError), process.stdin:
-            process.stdin.write(json.dumps(order, default=str))
+        _running.add(process)
+        with contextlib.suppress(BrokenPipeError):
+            # The pipe stays open, because the worker exits when it closes.
+            print(json.dumps(order, default=str), file=process.stdin, flush=True)
         for line in (line for line in process.stdout if line.endswith("\n")):
             left -= 1
             yield json.loads(line, object_hook=_shared)
         log.join()
+        process.wait()
+        _running.discard(process)
+        with contextlib.suppress(BrokenPipeError):
+            process.stdin.close()
     why = f"Salt stopped with code {process.returncode}: {''.join(last_line).strip()}"
     if process.returncode == -signal.SIGALRM:
         why = f"Salt took more than {MINION_LIMIT_S} s for the first of these minions"

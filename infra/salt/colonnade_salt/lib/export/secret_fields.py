@@ -5,8 +5,9 @@ import shlex
 from ..outline import from_outline, write_key, write_path
 from .facts import is_reference
 from .plan import MERGE_OPTIONS
+from .secret_guess import looks_secret, readable
 from .stored import scope_of
-from .values import field_id, find_secrets, is_plain, keys_of, leaves, matches_any, replaced
+from .values import all_keys, field_id, is_plain, keys_of, leaves, replaced
 
 
 class Pillar:
@@ -23,32 +24,34 @@ class Pillar:
         # It is a whole secret in the estate. The import keeps that, and a later request makes it an outline.
         self.is_opening = False
         self.reasons, self.problems = set(), []
+        # The paths that plain= leaves readable, although they look like a secret or contain one.
+        self.exempted = set()
         self._record, self._outline, self._root = record, record["value"], (write_key(self.name),)
 
-    def mark(self, estate, choices, joins_lists, known=()):
-        """
-        Find the secrets. ``joins_lists``: Colonnade merges this name with ``deep_unique``.
-
-        ``known``: the secret texts that collections hold under this name.
-        """
+    def mark(self, secrecy, joins_lists, restructure=False):
+        """Find the secrets. ``joins_lists``: Colonnade merges this name with ``deep_unique``."""
         if self.name == MERGE_OPTIONS:
             return
-        may_open = choices.restructure and self.stored.is_whole_secret and is_plain(self._outline)
-        if matches_any(self.name, choices.secrets):
-            self._mark_whole("you named it")
-        elif matches_any(self.name, choices.plain):
-            self.is_opening = may_open
-            return
-        elif self.name in estate.encrypted:
-            self._mark_whole("its file is encrypted as a whole")
-        elif self.stored.is_whole_secret and not may_open:
+        may_open = restructure and self.stored.is_whole_secret and is_plain(self._outline)
+        is_exempt = secrecy.is_plain(self._root)
+        has_secret_key = any(map(secrecy.known.is_in_key, all_keys(self._outline)))
+        if secrecy.known.is_in_key(self.name):
+            self.problems.append("its name contains a secret: rename it, or leave it in its file with keep=")
+        if why := secrecy.why_whole(self.name):
+            self._mark_whole(why)
+        elif has_secret_key and not is_exempt:
+            self._mark_whole("one of its keys contains a secret")
+        elif self.stored.is_whole_secret and not (may_open or is_exempt):
             self._mark_whole("it is a whole secret in the estate")
         else:
-            self._mark_fields(estate.decrypted)
-            self._mark_copies({*known, *_long_texts(self.fields.values())})
+            self._mark_fields(secrecy)
+            self.exempted.update([self._root] * has_secret_key)
             if joins_lists and any(path != keys_of(path) for path in self.fields):
                 # A merge cannot tell that two secret fields are equal, so it would keep both items.
                 self._mark_whole("pillar_merge_lists joins its lists, which have secrets")
+        if has_secret_key and self.is_whole and (self.stored.has_outline or not is_plain(self._outline)):
+            cure = "delete that pillar" if is_plain(self._outline) else "quote its number keys, or use keep="
+            self.problems.append(f"one of its keys contains a secret, but only its values can be encrypted: {cure}")
         self.is_opening = may_open and not (self.is_whole or self.is_one_secret)
         self.problems.extend(self._find_exposed())
 
@@ -87,26 +90,16 @@ class Pillar:
         if self.stored.is_whole_secret:
             self.problems.append(f"it {why}, which its whole secret in the estate cannot hold: delete that pillar")
 
-    def _mark_fields(self, decrypted):
-        suspects = dict(find_secrets(self._outline, self._root))
+    def _mark_fields(self, secrecy):
         sealed = set(map(keys_of, self.stored.secret))
-        readable = {field_id(*field) for field in self.stored.plain.items() if keys_of(field[0]) in sealed}
+        stay_plain = {field_id(*field) for field in self.stored.plain.items() if keys_of(field[0]) in sealed}
         for path, scalar in leaves(self._outline, self._root):
-            if field_id(path, scalar) in decrypted or (is_reference(scalar) and _has_path(decrypted, path)):
-                self.reasons.add(f"{write_path(keys_of(path))} is encrypted")
-            elif path in suspects:
-                self.reasons.add(f"{write_path(suspects[path])} looks like a secret")
-            elif keys_of(path) in sealed and field_id(path, scalar) not in readable:
-                self.reasons.add(f"{write_path(keys_of(path))} is a secret in the estate")
-            else:
-                continue
-            self.fields[path] = scalar
-
-    def _mark_copies(self, texts):
-        """A template may have put a secret into a command line."""
-        for path, scalar in leaves(self._outline, self._root):
-            if path not in self.fields and any(text in _text_in(scalar) for text in texts):
-                self.reasons.add(f"{write_path(keys_of(path))} contains a secret")
+            keys, why = keys_of(path), secrecy.why(path, scalar)
+            if not why and secrecy.is_plain(path):
+                if looks_secret(keys, readable(scalar)) or secrecy.known.is_in_value(readable(scalar)):
+                    self.exempted.add(keys)
+            elif why or (keys in sealed and field_id(path, scalar) not in stay_plain):
+                self.reasons.add(f"{write_path(keys)} {why or 'is a secret in the estate'}")
                 self.fields[path] = scalar
 
     def _find_exposed(self):
@@ -125,26 +118,3 @@ class Pillar:
         words = ["colonnade", "pillar", "seal", self.name, f"--{kind}", scope]
         words += ["--master", self._record["master"]] if kind == "minion" else []
         return shlex.join(words + (["--field", write_path(path[1:])] if path[1:] else []))
-
-
-def secret_texts(outline, name, decrypted):
-    """The texts in this pillar that no readable field may contain."""
-    root = (write_key(name),)
-    suspects = dict(find_secrets(outline, root))
-    fields = (field for field in leaves(outline, root) if field[0] in suspects or field_id(*field) in decrypted)
-    return _long_texts(scalar for _, scalar in fields)
-
-
-def _long_texts(scalars):
-    """Shorter texts may be equal by chance."""
-    return {one for one in scalars if isinstance(one, str) and len(one) >= 12}
-
-
-def _has_path(field_ids, path):
-    """A reference has another text than each value that it stands for, so only its path can tell."""
-    start = field_id(path, None).removesuffix("null]")
-    return any(one.startswith(start) for one in field_ids)
-
-
-def _text_in(scalar):
-    return scalar if isinstance(scalar, str) else scalar.get("!text", "") if is_reference(scalar) else ""

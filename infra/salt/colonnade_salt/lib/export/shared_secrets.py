@@ -5,6 +5,8 @@ import itertools
 import re
 
 from ..outline import from_outline, read_key
+from .known_secrets import is_ordinary
+from .secret_guess import names_secret
 from .values import keys_of, text_of
 
 PREFIX = "shared/"
@@ -32,7 +34,10 @@ def share_secrets(pillars, stored, collection):
     for pillar in pillars:
         for path, scalar in () if pillar.is_whole or pillar.stored.is_whole_secret else pillar.fields.items():
             value = from_outline(scalar)
-            if isinstance(value, (str, bytes)) and len(value) >= SHORTEST:
+            # Two secret files may name the same host, and changing one must not change the other.
+            is_shared = "!secret-ref" in pillar.stored.secret.get(path, {}) or names_secret(keys_of(path)[-1])
+            may_coincide = isinstance(value, str) and is_ordinary(value) and not is_shared
+            if isinstance(value, (str, bytes)) and len(value) >= SHORTEST and not may_coincide:
                 places.setdefault(text_of(scalar), []).append((pillar, path))
     shared = [_shared(found, collection) for found in places.values() if len(found) > 1]
     in_estate, in_export = {}, {}

@@ -1,17 +1,14 @@
-"""Pillar values as outlines: how Colonnade merges them, how they differ, and which look like secrets."""
+"""Pillar values as outlines: how Colonnade merges them, and how they differ."""
 
 import fnmatch
 import functools
 import json
 import re
+from collections.abc import Iterator
 
-from ..outline import from_outline, is_marker, read_key
+from ..outline import is_marker, read_key
 
 ENCRYPTED = re.compile(r"-----BEGIN PGP MESSAGE-----|NACL\[")
-_SECRET_KEY = re.compile(r"pass(w|phrase)|secret|token|private|credential|apikey|(^|[_.-])(key|pass|pwd?|psk)$", re.I)
-_SETTING_KEY = re.compile(r"(proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens", re.I)
-_PUBLIC_TEXT = re.compile(r"/(etc|home|opt|root|run|srv|usr|var)/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?")
-_SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|://[^/\s:]*:[^/\s@]+@|^\$(\d[a-z]?|y|apr1|argon2\w*)\$")
 
 
 def text_of(value):
@@ -45,6 +42,14 @@ def leaves(value, path):
             yield from leaves(item, (*path, step))
     elif value is not None:
         yield path, value
+
+
+def all_keys(value: object) -> Iterator[str]:
+    """Yield the keys of all mappings in the value."""
+    if is_mapping(value):
+        yield from value
+    for item in value.values() if is_mapping(value) else value if isinstance(value, list) else ():
+        yield from all_keys(item)
 
 
 def replaced(value, by_path, path):
@@ -111,27 +116,12 @@ def host_of(minion):
     return minion.partition(".")[0]
 
 
+def label_of(file: tuple[str, str]) -> str:
+    """How reports and ids name an environment's SLS."""
+    env, sls = file
+    return sls if env == "base" else f"{env}.{sls}"
+
+
 def slug(text, kept="", longest=28):
     """A part of a collection's id."""
     return re.sub(rf"[^a-z0-9_{kept}]+", "-", text.lower()).strip("-")[:longest]
-
-
-def find_secrets(value, path):
-    """Yield the path of each scalar that looks like a secret, with the keys that lead to the telling key or text."""
-    for inner, scalar in leaves(value, path):
-        if str(scalar).lower() in ("", "none", "true", "false", "yes", "no"):
-            continue
-        keys = keys_of(inner)
-        text = _readable(scalar)
-        named = next((at for at, key in enumerate(keys, 1) if _tells_of_secret(key)), None)
-        if (named and not _PUBLIC_TEXT.fullmatch(text)) or _SECRET_TEXT.search(text):
-            yield inner, keys[:named]
-
-
-def _tells_of_secret(key):
-    return _SECRET_KEY.search(key) and not _SETTING_KEY.fullmatch(key)
-
-
-def _readable(scalar):
-    value = from_outline(scalar) if is_marker(scalar) and "!binary" in scalar else scalar
-    return value.decode(errors="replace") if isinstance(value, bytes) else str(value)

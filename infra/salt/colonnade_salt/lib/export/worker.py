@@ -1,21 +1,24 @@
 """A process that renders with Salt: the pillars of some minions, or the proofs of some files."""
 
 import contextlib
-import functools
 import itertools
 import json
 import os
 import signal
 import sys
+import threading
 
 import salt.config
+import salt.utils.dictupdate
 
 from ..outline import NoOutline
-from .compiler import Compiler, Given, WatchedGrains, compile_templates_once, prepare_salt, read_grains
+from .compiler import Compiler, Given, compile_templates_once, prepare_salt, tagged
 from .proof import Prover
 from .values import text_of
+from .watched_grains import WatchedGrains, read_grains
 
 MINION_LIMIT_S = 120
+_MOST_COMPILERS = 12
 
 
 def work(order):
@@ -25,15 +28,18 @@ def work(order):
     others = [entry for entry in opts["ext_pillar"] or [] if "colonnade" not in entry]
     opts["ext_pillar"] = others if opts.get("ext_pillar_first") else []
     prepare_salt()
-    numbers = itertools.count()
+    numbers, compilers = itertools.count(), {}
 
-    # The made-up ids are the same for all files, so their compilers serve many proofs.
-    @functools.lru_cache(8)
-    def compiler_of(minion, saltenv, pillarenv):
-        grains = WatchedGrains(task["minion"]["grains"], id=minion)
-        place = {"id": minion, "saltenv": saltenv, "pillarenv": pillarenv}
-        compiler = Compiler(opts, grains, place, order["keep"], f"salt.loaded{next(numbers)}")
-        compiler.load_other_sources()
+    def compiler_of(minion, tree):
+        """The made-up ids are the same for most files, so their compilers serve many proofs."""
+        key = text_of([minion["id"], minion["saltenv"], minion["pillarenv"], tree])
+        if not (compiler := compilers.pop(key, None)):
+            grains = WatchedGrains(minion["grains"])
+            compiler = Compiler(opts, grains, minion, tree, order, f"salt.loaded{next(numbers)}")
+            compiler.load_other_sources()
+        compilers[key] = compiler
+        if len(compilers) > _MOST_COMPILERS:
+            del compilers[next(iter(compilers))]
         return compiler
 
     try:
@@ -42,55 +48,68 @@ def work(order):
             if "survey" in order:
                 yield _prove(task, order["survey"], compiler_of)
             else:
-                yield _render(opts, task, order["keep"], WatchedGrains)
+                yield _render(opts, task, order, WatchedGrains)
     finally:
         signal.alarm(0)
 
 
-def _render(opts, minion, keep, kind_of_grains):
-    compiler = Compiler(opts, kind_of_grains(minion["grains"], id=minion["id"]), minion, keep)
-    if errors := compiler.compile_pillar().get("_errors"):
-        # A template that writes out all grains needs an ordinary mapping.
-        is_watched = kind_of_grains is WatchedGrains
-        return _render(opts, minion, keep, dict) if is_watched else {"error": str(errors[0]).splitlines()[0]}
-    files = list(dict.fromkeys(file for _, files, is_member in compiler.targets if is_member for file in files))
-    of_all = {file for (_, text, _), files, _ in compiler.targets if text == "*" for file in files}
-
-    def rendered(file):
-        given = [sls for env, sls in files[: files.index(file)] if env == file[0] and (env, sls) in of_all]
-        return file, compiler.render_file(*file, Given(given, set()))[0], given
-
+def _render(opts, minion, order, kind_of_grains):
+    result, pillar = {"targets": [], "used": [], "files": [], "notes": []}, {}
+    how = opts["pillar_source_merging_strategy"], opts["renderer"], opts["pillar_merge_lists"]
     try:
-        return {
-            "pillar": compiler.texts(compiler.of_files),
-            "targets": compiler.targets,
-            "used": sorted(compiler.used),
-            "files": list(map(rendered, files)),
-            **_secrets([compiler]),
-        }
+        for tree in minion["trees"]:
+            compiler = Compiler(opts, kind_of_grains(minion["grains"], id=minion["id"]), minion, tree, order)
+            if errors := compiler.compile_pillar().get("_errors"):
+                # A template that writes out all grains needs an ordinary mapping.
+                is_watched = kind_of_grains is WatchedGrains
+                return _render(opts, minion, order, dict) if is_watched else {"error": str(errors[0]).splitlines()[0]}
+            pillar = salt.utils.dictupdate.merge(pillar, compiler.of_files, *how)
+            result["pillar"] = compiler.texts(pillar)
+            result["targets"] += compiler.targets
+            result["used"] += sorted(compiler.used)
+            result["files"] += _render_files(compiler)
+            result["notes"].append(compiler.notes())
     except NoOutline as fault:
         return {"error": compiler.describe(fault)}
+    return result
+
+
+def _render_files(compiler):
+    files = list(dict.fromkeys(file for _, files, is_member in compiler.targets if is_member for file in files))
+    of_all = {file for (_, text, _), files, _ in compiler.targets if text == "*" for file in files}
+    for at, file in enumerate(files):
+        given = [sls for env, sls in files[:at] if env == file[0] and (env, sls) in of_all]
+        yield file, compiler.render_file(*file, Given(given, set()))[0], given
 
 
 def _prove(task, survey, compiler_of):
     compile_templates_once()
-    used, included = set(), set()
+    trees, used, included, numbers = task["minion"]["trees"], set(), set(), {}
+    if task["file"]:
+        of_git = [tree for tree in trees if tree["is_git"] and task["file"][0] == tagged(tree, *tree["roots"])]
+        trees = [*of_git, *(tree for tree in trees if not tree["is_git"]), *trees][:1]
+
+    def compilers(minion, grains):
+        return [compiler_of({**task["minion"], "id": minion, "grains": {**grains, "id": minion}}, one) for one in trees]
 
     def render(minion, grains):
         signal.alarm(MINION_LIMIT_S)
-        compiler = compiler_of(minion, task["minion"]["saltenv"], task["minion"]["pillarenv"])
-        used.add(compiler)
-        compiler.set_grains({**grains, "id": minion})
+        values, failed, found = {}, False, compilers(minion, grains)
         read_grains.clear()
-        values, errors = None, True
-        with contextlib.suppress(NoOutline):
-            given = Given(task["given"], included)
-            values, errors = compiler.render_file(*task["file"], given) if task["file"] else _render_top(compiler)
-        return None if errors else values, {name for name in read_grains if isinstance(name, str)}
+        for compiler in found:
+            used.add(compiler)
+            compiler.set_grains({**grains, "id": minion})
+            compiler.numbers, some, errors = numbers, {}, True
+            with contextlib.suppress(NoOutline):
+                given = Given(task["given"], included)
+                some, errors = compiler.render_file(*task["file"], given) if task["file"] else _render_top(compiler)
+            values, failed = {**values, **some}, failed or errors
+        return None if failed else values, {name for name in read_grains if isinstance(name, str)}
 
-    proof = {**Prover(render, task, survey).prove(), **_secrets(used), "included": sorted(included)}
+    proof = Prover(render, task, survey, numbers).prove()
+    proof.update(notes=[compiler.notes() for compiler in used], included=sorted(included))
     if not task["file"]:
-        proof["files"] = sorted((env, sls) for env, found in used.pop().avail.items() for sls in found if sls != "top")
+        proof["files"] = sorted({file for compiler in used for file in compiler.files()})
     return proof
 
 
@@ -98,22 +117,23 @@ def _render_top(compiler):
     """The top file as if it were an SLS: each file is a name, and its value are the targets that list it."""
     top, errors = compiler.get_top()
     listings = {}
-    for (env, text, kind), _, files in compiler.listed(top):
+    for _, (env, text, kind), _, files in compiler.listed(top):
         for file in files:
             listings.setdefault(text_of(file), []).append((env, str(text), kind))
     return {file: text_of(targets) for file, targets in listings.items()}, errors
 
 
-def _secrets(compilers):
-    return {
-        "encrypted": [name for compiler in compilers for name in compiler.encrypted],
-        "decrypted": [field for compiler in compilers for field in compiler.decrypted],
-    }
+def _exit_with_runner(lifeline):
+    """The runner holds the pipe open, so it closes however the runner ends."""
+    os.read(lifeline, 1)
+    os._exit(1)
 
 
 def main():
     """Read the order from standard input, and write a line of JSON for each task."""
-    order = json.load(sys.stdin)
+    order = json.loads(sys.stdin.readline())
+    threading.Thread(target=_exit_with_runner, args=[os.dup(0)], daemon=True).start()
+    os.dup2(os.open(os.devnull, os.O_RDONLY), 0)
     # Renderers may print.
     results = os.fdopen(os.dup(1), "w")
     os.dup2(2, 1)

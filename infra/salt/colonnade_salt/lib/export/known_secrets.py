@@ -1,0 +1,70 @@
+"""Finds the secrets that the export knows inside other strings, so that no copy is stored readable or printed."""
+
+import base64
+import re
+import urllib.parse
+from collections.abc import Iterator
+
+from ..masking import MASK
+from ..outline import write_key, write_step
+from .secret_guess import embedded_secrets, names_secret
+
+# Shorter strings turn up by chance. Eight characters are enough if they are more than a word.
+_SHORTEST, _SHORTEST_WORD = 8, 12
+_WORDS = re.compile(r"[A-Za-z][a-z_ -]*")
+# One or two words, a host name, a path, a URL or an address.
+_ORDINARY = re.compile(r"[a-z_]+(-[a-z_]+)?|(?=.*[./:])[a-z0-9_.@:/-]+")
+
+
+def is_ordinary(text: str) -> bool:
+    """Whether unrelated settings are likely to contain the same string."""
+    return bool(_ORDINARY.fullmatch(text)) and not any(embedded_secrets(text))
+
+
+class KnownSecrets:
+    def __init__(self) -> None:
+        # The first characters -> each secret that starts with them -> whether a key that contains it is secret too.
+        self._by_start: dict[str, dict[str, bool]] = {}
+
+    def add(self, key: str, text: str, is_certain: bool = False) -> None:
+        """Add the value of a secret field. Unless it is certain to be a secret, an ordinary string is ignored."""
+        for password in embedded_secrets(text):
+            self._add(password, True)
+            self._add(urllib.parse.unquote(password), True)
+        is_certain = is_certain or names_secret(key)
+        if is_certain or not is_ordinary(text.strip()):
+            self._add(text.strip(), is_certain)
+
+    def _add(self, text: str, is_certain: bool) -> None:
+        is_words = bool(_WORDS.fullmatch(text))
+        if len(text) < (_SHORTEST_WORD if is_words or text.isdigit() else _SHORTEST):
+            return
+        # A password such as `elasticsearch` must not turn every key with that word into a secret.
+        counts_in_keys = not is_words or (is_certain and not text.isalpha())
+        raw = text.encode(errors="replace")
+        encoded = urllib.parse.quote(raw, safe=""), base64.b64encode(raw).decode().rstrip("=")
+        for form in {text, write_step(write_key(text)), *encoded}:
+            forms = self._by_start.setdefault(form[:_SHORTEST], {})
+            forms[form] = forms.get(form, False) or counts_in_keys
+
+    def is_in_value(self, text: str) -> bool:
+        return any(self._find(text))
+
+    def is_in_key(self, key: str) -> bool:
+        return any(counts_in_keys for _, counts_in_keys in self._find(key))
+
+    def masked(self, report: object) -> object:
+        """The report with a mask in place of each secret. Reports quote keys, but never values."""
+        if isinstance(report, dict):
+            return {self.masked(key): self.masked(item) for key, item in report.items()}
+        if isinstance(report, list):
+            return list(map(self.masked, report))
+        if isinstance(report, str):
+            for secret in sorted({one for one, in_keys in self._find(report) if in_keys}, key=len, reverse=True):
+                report = report.replace(secret, MASK)
+        return report
+
+    def _find(self, text: str) -> Iterator[tuple[str, bool]]:
+        for at in range(len(text) - _SHORTEST + 1):
+            if forms := self._by_start.get(text[at : at + _SHORTEST]):
+                yield from (pair for pair in forms.items() if text.startswith(pair[0], at))

@@ -1,0 +1,53 @@
+"""The ids of collections. An id from an earlier export stays, because pillars and memberships may depend on it."""
+
+import dataclasses
+import hashlib
+import itertools
+from collections.abc import Sequence
+
+from .values import host_of, slug, text_of
+
+# Colonnade allows 128 bytes. The rest is left for a number that tells equal ids apart.
+MAX_ID = 120
+_LONGEST_LABEL = 40
+
+
+@dataclasses.dataclass
+class Names:
+    """The earlier collections: the ``rules`` of all, None without one, and the ``members`` that each names."""
+
+    rules: dict[str, dict | None] = dataclasses.field(default_factory=dict)
+    members: dict[str, set[str]] = dataclasses.field(default_factory=dict)
+    # The user lets the export drop collections that it would not make today.
+    restructure: bool = False
+
+    def must_keep(self, collection: str) -> bool:
+        return collection in self.rules and not self.restructure
+
+    def of_variant(self, file_id: str, labels: Sequence[str]) -> str:
+        # Releases up to 0.3 cut each label at a fixed length.
+        released = ".".join([file_id, *map(slug, labels)])[:MAX_ID]
+        return released if released in self.rules else ".".join([file_id, *map(_shortened, labels)])[:MAX_ID]
+
+    def of_group(self, prefix: str, minions: Sequence[str], rule: dict | None = None) -> str:
+        """Other members get another id, so that nobody gets what an earlier export left in the collection."""
+        first, *others = (slug(host_of(minion)) for minion in minions)
+        digest = hashlib.sha256(text_of(sorted(minions)).encode()).hexdigest()[:6]
+        if (released := f"{prefix}.{first}-{digest}"[:MAX_ID]) in self.rules:
+            return released
+        rest = others if len(others) < 2 else [f"{len(others)}-more"]
+        wanted = f"{prefix}.{'-and-'.join([first, *rest])}"[:MAX_ID]
+        ids = itertools.chain([wanted], (f"{wanted}-{number}" for number in itertools.count(2)))
+        return next(one for one in ids if one not in self.rules or self._is_for(one, minions, rule))
+
+    def _is_for(self, collection: str, minions: Sequence[str], rule: dict | None) -> bool:
+        return self.rules[collection] == rule if rule else self.members.get(collection) == set(minions)
+
+
+def _shortened(label: str) -> str:
+    """A long list of values ends after a whole word."""
+    text = slug(label, longest=None)
+    if len(text) <= _LONGEST_LABEL:
+        return text
+    grain, is_negated, _ = text.partition("-not-")
+    return f"{grain}-other" if is_negated else f"{text[:_LONGEST_LABEL].rpartition('-')[0]}-etc"

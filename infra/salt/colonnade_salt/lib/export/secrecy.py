@@ -1,0 +1,94 @@
+"""Decides which values of a tree are secret, from the arguments, Salt's decryption, the guess and copies."""
+
+import json
+from collections.abc import Iterable, Iterator
+
+from ..outline import read_key, write_key, write_path
+from .estate import Estate
+from .facts import is_reference
+from .known_secrets import KnownSecrets
+from .secret_guess import looks_secret, readable
+from .values import field_id, keys_of, leaves, matches_any
+
+_ENCRYPTED, _NAMED = "is encrypted", "is named in secrets="
+
+
+class Secrecy:
+    """
+    ``secrets`` and ``plain`` are globs of names or of paths. A path begins with the pillar's name.
+
+    ``values`` are pairs of a name and JSON text: all that any rendering gave. ``sealed`` has the keys of the fields
+    that are secret in Colonnade already.
+    """
+
+    def __init__(
+        self,
+        estate: Estate,
+        secrets: list[str],
+        plain: list[str],
+        values: Iterable[tuple[str, str]] = (),
+        sealed: Iterable[tuple] = (),
+    ) -> None:
+        self._estate, self._secrets, self._plain = estate, secrets, plain
+        self.known, self._used = KnownSecrets(), set()
+        # Thousands of minions have mostly the same fields.
+        found = (field for name, text in set(values) for field in leaves(json.loads(text), (write_key(name),)))
+        fields = list({(path, repr(scalar)): (path, scalar) for path, scalar in found}.values())
+        fields += [(tuple(keys), scalar) for keys, scalar in map(json.loads, estate.decrypted)]
+        sealed = set(sealed)
+        for path, scalar in fields:
+            keys, why = keys_of(path), self._why(path, scalar)
+            if self.why_whole(read_key(path[0])) or why or (keys in sealed and not self.is_plain(path)):
+                self.known.add(keys[-1], readable(scalar), is_certain=why in (_ENCRYPTED, _NAMED))
+        self._secret_paths = {keys_of(path) for path, scalar in fields if self.why(path, scalar)}
+
+    def why_whole(self, name: str) -> str | None:
+        """The reason to encrypt this pillar as a whole."""
+        if self._matches([name], self._secrets):
+            return "you named it"
+        if name in self._estate.encrypted and not matches_any(name, self._plain):
+            return self._estate.encrypted[name]
+        return None
+
+    def why(self, path: tuple, scalar: object) -> str | None:
+        """The reason to encrypt this field, worded to follow its path."""
+        if (why := self._why(path, scalar)) or self.is_plain(path):
+            return why
+        if is_reference(scalar):
+            # A reference differs from each string that it stands for, so only its path can tell.
+            return "contains a secret" if keys_of(path) in self._secret_paths else None
+        return "contains a secret" if self.known.is_in_value(readable(scalar)) else None
+
+    def is_plain(self, path: tuple) -> bool:
+        """Whether ``plain=`` names the field, a mapping above it or its pillar."""
+        return matches_any(read_key(path[0]), self._plain) or self._matches_path(path, self._plain)
+
+    def unused(self) -> list[str]:
+        """The globs of ``secrets=`` that have matched nothing."""
+        return [glob for glob in self._secrets if glob not in self._used]
+
+    def _why(self, path: tuple, scalar: object) -> str | None:
+        if self._matches_path(path, self._secrets):
+            return _NAMED
+        if self.is_plain(path):
+            return None
+        if field_id(path, scalar) in self._estate.decrypted:
+            return _ENCRYPTED
+        if field_id(path, scalar) in self._estate.in_secret_files:
+            return "is in a secret file"
+        return "looks like a secret" if looks_secret(keys_of(path), readable(scalar)) else None
+
+    def _matches_path(self, path: tuple, globs: list[str]) -> bool:
+        globs = [glob for glob in globs if ":" in glob]
+        return bool(globs) and self._matches(list(_spellings(path)), globs)
+
+    def _matches(self, texts: list[str], globs: list[str]) -> bool:
+        found = {glob for glob in globs if any(matches_any(text, [glob]) for text in texts)}
+        self._used |= found
+        return bool(found)
+
+
+def _spellings(path: tuple) -> Iterator[str]:
+    """The path and those above it, with and without list positions."""
+    for steps in (path, keys_of(path)):
+        yield from (write_path(steps[:length]) for length in range(2, len(steps) + 1))

@@ -1,0 +1,87 @@
+"""
+Guesses from its keys and its text whether a value is a secret.
+
+``packages/cli/src/host/secret-guess.ts`` makes the same guess for ``pull`` and ``plan``. Both are tested against
+``infra/salt/test/secret-guesses.json``.
+"""
+
+import functools
+import re
+from collections.abc import Iterator, Sequence
+
+from ..outline import from_outline, is_marker
+
+# These four match keys in snake case.
+_HOLDS_SECRETS = re.compile(
+    r"(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$"
+    r"|(^|_|root|bind|admin)pwd?$"
+)
+_HINTS_AT_SECRET = re.compile(
+    r"passw|passphrase|secret(?!ar)|token(?!iz)|credential|(api|private)_?key|(^|_|db)(key|pass|pepper|private)$"
+    r"|(auth|nonce|hash|cookie|session|key)_salt$"
+)
+_DESCRIBES_SECRET = re.compile(
+    r"_(file|path|dir|name|url|uri|endpoint|length|ttl|lifetime|expiry|timeout|days|policy|type|method|algorithm"
+    r"|header|authentication|encryption)$"
+)
+_NEVER_SECRET = re.compile(
+    r"(^|_)((proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens"
+    r"|(routing|public|pub|sort|partition|shard|foreign|cache|lookup)_key)$"
+)
+_SWITCH = re.compile(r"|none|true|false|yes|no|on|off", re.I)
+_SMALL_NUMBER = re.compile(r"-?[0-9]{1,3}")
+_PUBLIC_TEXT = re.compile(
+    r"(/(etc|home|opt|root|run|srv|usr|var)|salt:/)/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?"
+    r"|https?://[\w./-]+\.(asc|gpg|pub)|[0-9]+(\.[0-9]+){3}(/[0-9]+)?"
+    r"|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*",
+    re.A,
+)
+_SECRET_TEXT = re.compile(r"PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$([0-9][a-z]?|y|apr1|argon2\w*)\$", re.A)
+_EMBEDDED = re.compile(
+    r"://[^/\s:]*:([^/\s@]+)@|://([0-9a-f]{16,})@"
+    r"""|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)""",
+    re.I,
+)
+_RANDOM = re.compile(r"(?=.*[0-9])((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*")
+
+
+def looks_secret(keys: Sequence[str], text: str) -> bool:
+    """``keys`` lead to the scalar, starting with the pillar's name. ``text`` is the scalar as a string."""
+    if _SWITCH.fullmatch(text):
+        return False
+    if _SECRET_TEXT.search(text) or any(embedded_secrets(text)):
+        return True
+    words = list(map(_snake_case, keys))
+    last = words[-1]
+    if _PUBLIC_TEXT.fullmatch(text) or _NEVER_SECRET.search(last):
+        return False
+    if any(_HOLDS_SECRETS.search(word) and not _NEVER_SECRET.search(word) for word in words):
+        return True
+    if _HINTS_AT_SECRET.search(last) and (not _DESCRIBES_SECRET.search(last) or "\n" in text):
+        return not _SMALL_NUMBER.fullmatch(text)
+    # A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.
+    has_hint = last.endswith("salt") or any(_HINTS_AT_SECRET.search(word) or "private" in word for word in words)
+    return has_hint and bool(_RANDOM.fullmatch(text))
+
+
+def names_secret(key: str) -> bool:
+    """Whether the key leaves no doubt, as ``db_password`` does."""
+    return bool(_HOLDS_SECRETS.search(_snake_case(key)))
+
+
+def embedded_secrets(text: str) -> Iterator[str]:
+    """Yield the passwords in URLs and connection strings."""
+    found = (match[match.lastindex] for match in _EMBEDDED.finditer(text))
+    return (one for one in found if not _SWITCH.fullmatch(one))
+
+
+def readable(scalar: object) -> str:
+    """A scalar of an outline as a string."""
+    if is_marker(scalar) and "!binary" in scalar:
+        return from_outline(scalar).decode(errors="replace")
+    return str(next(iter(scalar.values())) if is_marker(scalar) else scalar)
+
+
+@functools.lru_cache(4096)
+def _snake_case(key: str) -> str:
+    return re.sub(r"[^a-z0-9]+", "_", re.sub(r"([a-z0-9])([A-Z])", r"\1_\2", key).lower())

@@ -1,0 +1,150 @@
+"""The trees that a master renders, from ``pillar_roots`` and ``git_pillar``, and what else it has beside them."""
+
+import dataclasses
+import pathlib
+from collections.abc import Iterable, Iterator
+
+import salt.loader
+
+from ..errors import misconfigured
+
+# The value of pillarenv= for minions that set none, and so get all environments.
+ALL_ENVIRONMENTS = "*"
+_DYNAMIC = "__env__"
+_DECRYPTING = ("gpg", "nacl")
+
+
+@dataclasses.dataclass
+class Tree:
+    """Folders with a top file of their own. Salt merges one tree after the other."""
+
+    # For a checkout, its environment -> its folders. Otherwise the master's pillar_roots apply.
+    roots: dict[str, list[str]]
+    is_git: bool
+    # The external pillars that decrypt its values afterwards.
+    decrypted_by: list[str]
+    # Tells its files from those of an earlier tree for the same environment.
+    tag: str = ""
+
+
+class Sources:
+    """Raises ``misconfigured`` if ``git_pillar`` gives no checkout."""
+
+    def __init__(self, opts: dict) -> None:
+        self._opts, self._trees = opts, {}
+        entries = (entry for entry in opts.get("ext_pillar") or [] if isinstance(entry, dict))
+        excluded = ("colonnade", *(opts.get("exclude_ext_pillar") or ()))
+        self._entries = [(name, value) for entry in entries for name, value in entry.items() if name not in excluded]
+        self._remotes = [remote for name, remotes in self._entries if name == "git" for remote in remotes]
+        self._in_roots = [
+            env for env, folders in opts["pillar_roots"].items() if env == _DYNAMIC or _has_files(folders)
+        ]
+        in_git = [env for tree in self._find_trees(None, None) if tree.is_git for env in tree.roots]
+        is_dynamic = [_DYNAMIC in repr(remote) for remote in self._remotes]
+        self.environments = list(dict.fromkeys([*self._in_roots, *in_git, *[_DYNAMIC] * any(is_dynamic)]))
+        expected = [one for one in self._remotes if _DYNAMIC not in repr(one) and "mountpoint" not in repr(one)]
+        if len(in_git) < len(expected):
+            raise misconfigured(
+                f"git_pillar has checked out only {len(in_git)} of its {len(self._remotes)} remotes: "
+                "run salt-run git_pillar.update, and check the master's log"
+            )
+
+    @property
+    def has_several_environments(self) -> bool:
+        return len(self.environments) > 1 or _DYNAMIC in self.environments
+
+    def has_environment(self, name: str) -> bool:
+        return name in self.environments or _DYNAMIC in self.environments
+
+    def place(self, minion: dict) -> dict:
+        """The minion with the ``pillarenv`` that the master uses for it, and its ``trees``."""
+        saltenv, pillarenv = minion["saltenv"], minion["pillarenv"]
+        if not pillarenv:
+            pillarenv = saltenv if self._opts.get("pillarenv_from_saltenv") else self._opts.get("pillarenv")
+        if (saltenv, pillarenv) not in self._trees:
+            self._trees[saltenv, pillarenv] = list(map(dataclasses.asdict, self._find_trees(saltenv, pillarenv)))
+        return {**minion, "pillarenv": pillarenv, "trees": self._trees[saltenv, pillarenv]}
+
+    def warnings(self, minions: Iterable[dict]) -> Iterator[str]:
+        """What happens to the other environments and external pillars after the switch."""
+        yield from self._of_environments({minion["pillarenv"] for minion in minions})
+        names = [name for name, _ in self._entries]
+        others = ", ".join(dict.fromkeys(name for name in names if name not in ("git", *_DECRYPTING)))
+        # Colonnade must take the place of the files among the sources, or another value wins after the move.
+        if "git" in names:
+            yield "git_pillar is exported: in ext_pillar, put colonnade right after git, and then remove git"
+        elif others:
+            position = "after" if self._opts.get("ext_pillar_first") else "before"
+            yield f"in ext_pillar, put colonnade {position}: {others}"
+        if others:
+            yield f"these external pillars are not exported, and Salt still asks them after the switch: {others}"
+        if "git" in names and others and self._in_roots:
+            yield f"pillar_roots and git_pillar become one source, so check keys that they share with: {others}"
+        if self._opts.get("ext_pillar_first") and self._in_roots and (read := others or "git" * ("git" in names)):
+            yield f"the export keeps today's value of whatever the files read from: {read}"
+        if decrypting := ", ".join(name for name in _DECRYPTING if name in names):
+            yield f"exported values are decrypted and sealed, so after the switch only other sources need: {decrypting}"
+
+    def _of_environments(self, used: set[str | None]) -> Iterator[str]:
+        if not self.has_several_environments:
+            return
+        if None in used:
+            text = "as in Salt, minions without a pillarenv get the merged values of the environments"
+            yield f"{text}: {', '.join(self.environments)}"
+        elif unused := [env for env in self.environments if env not in used]:
+            yield (
+                "these environments are not exported, and after the switch Colonnade's values override theirs, "
+                f"even with pillarenv=: {', '.join(unused)}"
+            )
+        if len(used) > 1:
+            text = "no rule can test a pillarenv, so check the collections of each new minion; today's minions use"
+            yield f"{text}: {', '.join(sorted(env or 'none' for env in used))}"
+
+    def _find_trees(self, saltenv: str | None, pillarenv: str | None) -> list[Tree]:
+        def decrypting(start: int) -> list[str]:
+            return [name for name, _ in self._entries[start:] if name in _DECRYPTING]
+
+        trees = [
+            Tree(roots, True, decrypting(at))
+            for at, (name, remotes) in enumerate(self._entries)
+            if name == "git"
+            for roots in _check_out({**self._opts, "saltenv": saltenv, "pillarenv": pillarenv}, remotes)
+        ]
+        seen = list(self._in_roots)
+        for tree in trees:
+            [env] = tree.roots
+            earlier = seen.count(env) + seen.count(_DYNAMIC)
+            tree.tag = f"git{earlier + 1}" if earlier else ""
+            seen.append(env)
+        if trees and not self._in_roots:
+            return trees
+        if self._opts.get("ext_pillar_first"):
+            return [*trees, Tree({}, False, [])]
+        return [Tree({}, False, decrypting(0)), *trees]
+
+
+def _has_files(folders: list[str]) -> bool:
+    return any(any(pathlib.Path(folder).rglob("*.sls")) for folder in folders)
+
+
+def _check_out(opts: dict, remotes: list) -> list[dict[str, list[str]]]:
+    """Let Salt's own module check the remotes out, and record the roots that it would render."""
+    found = []
+
+    class Recorder:
+        def __init__(self, opts: dict, *_: object, **__: object) -> None:
+            found.append({env: list(folders) for env, folders in opts["pillar_roots"].items()})
+
+        def compile_pillar(self, **_: object) -> dict:
+            return {}
+
+    modules = salt.loader.pillars(opts, {})
+    if "git" not in modules:
+        raise misconfigured("Salt cannot load git_pillar: install GitPython or pygit2, and check the master's log")
+    names = modules["git"].__globals__
+    original, names["Pillar"] = names["Pillar"], Recorder
+    try:
+        modules["git"](opts["id"], {}, *remotes)
+    finally:
+        names["Pillar"] = original
+    return found

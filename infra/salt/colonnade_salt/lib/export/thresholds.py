@@ -1,0 +1,48 @@
+"""The numbers at which a template may change its mind about a numeric grain, such as ``osmajorrelease >= 13``."""
+
+import re
+from collections.abc import Iterable, Sequence
+
+_TAG = re.compile(r"\{[{%].*?[%}]\}", re.S)
+_NUMBER = r"(?<![\w.])\d{1,9}(?:\.\d{1,9}){0,2}(?![\w.])"
+_COMPARED = re.compile(rf"""(?:[<>]|[<>=!]=)[\s'"(\[]*({_NUMBER})|({_NUMBER})[\s'")\]]*(?:[<>]|[=!]=)""")
+_MAY_COMPARE = re.compile(r"[<>]|[=!]=|\b(in|is|set|get)\b|cmp|compare|filter_by")
+_LONGEST_STATEMENT = 300
+_MOST_NUMBERS = 8
+
+
+def numbers_in(text: str, is_python: bool) -> dict[str, bool]:
+    """The numbers in a template's logic, and whether each is next to a comparison operator."""
+    statements = text.splitlines() if is_python else _TAG.findall(text)
+    short = (one for one in statements if len(one) <= _LONGEST_STATEMENT and _MAY_COMPARE.search(one))
+    found = {number: False for one in short for number in re.findall(_NUMBER, one)}
+    return found | {left or right: True for one in statements for left, right in _COMPARED.findall(one)}
+
+
+def is_numeric(values: Sequence[object]) -> bool:
+    """Whether these values of a grain are numbers or dotted versions."""
+    return bool(values) and all(
+        type(one) in (int, float, str) and re.fullmatch(r"[\d.]*\d", str(one)) for one in values
+    )
+
+
+def values_around(numbers: dict[str, bool], like: object) -> list[object]:
+    """The likeliest numbers and their neighbors, in the form of the grain's value ``like``."""
+    found = []
+    for number in sorted(numbers, key=lambda one: not numbers[one])[:_MOST_NUMBERS]:
+        if isinstance(like, str) and "." in like:
+            found += _versions_around(number)
+        else:
+            found += map(type(like), _around(int(number.partition(".")[0])))
+    return list(dict.fromkeys(found))
+
+
+def _versions_around(number: str) -> list[str]:
+    start, _, last = number.rpartition(".")
+    if not start:
+        return [f"{one}.0" for one in _around(int(last))]
+    return [f"{start}.{one:0{len(last) if last[0] == '0' else 1}}" for one in _around(int(last))]
+
+
+def _around(number: int) -> Iterable[int]:
+    return range(max(number - 1, 0), number + 2)

@@ -1,0 +1,55 @@
+// `colonnade.export` makes the same guess in infra/salt/colonnade_salt/lib/export/secret_guess.py.
+// Both are tested against infra/salt/test/secret-guesses.json.
+
+// These four match keys in snake case.
+const HOLDS_SECRETS =
+  /(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$|(^|_|root|bind|admin)pwd?$/u;
+const HINTS_AT_SECRET =
+  /passw|passphrase|secret(?!ar)|token(?!iz)|credential|(api|private)_?key|(^|_|db)(key|pass|pepper|private)$|(auth|nonce|hash|cookie|session|key)_salt$/u;
+const DESCRIBES_SECRET =
+  /_(file|path|dir|name|url|uri|endpoint|length|ttl|lifetime|expiry|timeout|days|policy|type|method|algorithm|header|authentication|encryption)$/u;
+const NEVER_SECRET =
+  /(^|_)((proxy|fastcgi|uwsgi|scgi|grpc)_pass|server_tokens|(routing|public|pub|sort|partition|shard|foreign|cache|lookup)_key)$/u;
+
+const SWITCH = /^(|none|true|false|yes|no|on|off)$/iu;
+const SMALL_NUMBER = /^-?\d{1,3}$/u;
+const PUBLIC_TEXT =
+  /^((\/(etc|home|opt|root|run|srv|usr|var)|salt:\/)\/[\w./-]+|(ssh|ecdsa)-[\w-]+ AAAA[\w+/=]+( .*)?\n?|https?:\/\/[\w./-]+\.(asc|gpg|pub)|\d+(\.\d+){3}(\/\d+)?|-----BEGIN (CERTIFICATE|(PGP )?PUBLIC KEY( BLOCK)?)-----[\s\S]*)$/u;
+const SECRET_TEXT = /PRIVATE KEY( BLOCK)?-----|AGE-SECRET-KEY-1|^\$(\d[a-z]?|y|apr1|argon2\w*)\$/u;
+const EMBEDDED =
+  /:\/\/[^/\s:]*:([^/\s@]+)@|:\/\/([0-9a-f]{16,})@|(?:password|passwd|pwd|secret|token|api_?key) ?= ?["']?([^\s"'$%{<=/;&][^\s"';&]*)/giu;
+const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z])[^\s:]{12,})\s*$/u;
+
+/**
+ * Guesses whether a scalar is a secret.
+ * @param keys lead to the scalar, starting with the pillar's name
+ */
+export function looksSecret(keys: readonly string[], text: string): boolean {
+  if (SWITCH.test(text)) return false;
+  if (SECRET_TEXT.test(text) || hasEmbeddedSecret(text)) return true;
+  const words = keys.map(snakeCase);
+  const last = words.at(-1) ?? '';
+  if (PUBLIC_TEXT.test(text) || NEVER_SECRET.test(last)) return false;
+  if (words.some((word) => HOLDS_SECRETS.test(word) && !NEVER_SECRET.test(word))) return true;
+  if (HINTS_AT_SECRET.test(last) && (!DESCRIBES_SECRET.test(last) || text.includes('\n')))
+    return !SMALL_NUMBER.test(text);
+  // A weak hint, such as the mapping `private-a` or the key `token_name`, counts only for random-looking text.
+  const hasHint =
+    last.endsWith('salt') || words.some((word) => HINTS_AT_SECRET.test(word) || word.includes('private'));
+  return hasHint && RANDOM.test(text);
+}
+
+function hasEmbeddedSecret(text: string): boolean {
+  const found = Array.from(
+    text.matchAll(EMBEDDED),
+    ([, inUrl, asUser, assigned]) => inUrl ?? asUser ?? assigned,
+  );
+  return found.some((password = '') => !SWITCH.test(password));
+}
+
+function snakeCase(key: string): string {
+  return key
+    .replaceAll(/([a-z0-9])([A-Z])/gu, '$1_$2')
+    .toLowerCase()
+    .replaceAll(/[^a-z0-9]+/gu, '_');
+}
