@@ -3,6 +3,7 @@ import { readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
+import { soakTest } from '../../../test/support/generated-cases.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { openRunStore } from '../src/store/run-store.ts';
 import { isRunning } from './hooks-support.ts';
@@ -168,7 +169,9 @@ describe('two runners on one folder', () => {
     ['whose whole folder was moved away', (state) => rename(state, `${state}.old`)],
   ];
   for (const [what, spoil] of spoilt) {
-    test(`a leader ${what} steps down, and one of the two goes on`, async () => {
+    // The last case only combines the other two.
+    const add = what.includes('whole') ? soakTest : test;
+    void add(`a leader ${what} steps down, and one of the two goes on`, async () => {
       await using prepared = await prepareRunner();
       await prepared.hook('pillar-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
       await using one = await startProcess(prepared, 'one');
