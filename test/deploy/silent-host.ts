@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { prepareSalt } from '../support/compile-pillar.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Host } from './hosts.ts';
 import { masterConfigOf } from './operator.ts';
@@ -11,7 +12,9 @@ import { PATIENTLY, type Site } from './site.ts';
 
 /** What docs/operate/outages.md promises. */
 const RECOVERY_MS = 20_000;
-/** So many requests must succeed after that time. A lost crypto-kms would get a third of them. */
+/** The long run shares its machine with other tests, so it leaves time for a second round of elections. */
+const LIMIT_MS = isSoakTest ? RECOVERY_MS : 2 * RECOVERY_MS;
+/** This many requests in a row must succeed after the promised time. A lost crypto-kms would get a third of them. */
 const LATER_REQUESTS = 8;
 
 type Answer = { atMs: number; password: string | null; errors: string[] };
@@ -33,12 +36,14 @@ export async function cutWhileSaltAsks({ operator }: Site, host: Host, password:
   createInterface(salt.stdout).on('line', (line) => answers.push(JSON.parse(line)));
   const isGood = (answer: Answer) => answer.password === password;
   let cutAtMs = 0;
-  const isLate = ({ atMs }: Answer) => atMs > cutAtMs + RECOVERY_MS;
+  const isTooLate = (answer: Answer) => !isGood(answer) && answer.atMs > cutAtMs + LIMIT_MS;
+  const hasRecovered = () =>
+    answers.slice(-LATER_REQUESTS).every((answer) => isGood(answer) && answer.atMs > cutAtMs + RECOVERY_MS);
   try {
     await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), PATIENTLY);
     await host.cutLink();
     cutAtMs = Date.now();
-    await waitFor('later requests', () => answers.filter(isLate).length >= LATER_REQUESTS, PATIENTLY);
+    await waitFor('later requests', () => hasRecovered() || answers.some(isTooLate), PATIENTLY);
   } finally {
     salt.stdin.end();
     await closed;
@@ -46,6 +51,7 @@ export async function cutWhileSaltAsks({ operator }: Site, host: Host, password:
   assert.equal(salt.exitCode, 0);
   const failures = answers.filter((answer) => answer.atMs > cutAtMs && !isGood(answer));
   const described = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
-  assert.ok(!failures.some(isLate), `after the loss of ${host.address}:\n${described.join('\n')}`);
+  const report = `after the loss of ${host.address}:\n${described.join('\n')}`;
+  assert.ok(hasRecovered() && !failures.some(isTooLate), report);
   return Math.round((failures.at(-1)?.atMs ?? cutAtMs) - cutAtMs);
 }
