@@ -25,7 +25,9 @@ export type RedisAddress = {
 
 /** How long a command may take before the bridge counts as unavailable. */
 const COMMAND_TIMEOUT_MS = 2000;
-const RECONNECT: Backoff = { firstMs: 100, maxMs: 2000, jitter: [0.5, 1] };
+/** During a failover the client keeps meeting the lost host: its Sentinel, and its Redis until another is promoted. */
+const SEARCH_TIMEOUT_MS = 1000;
+const RECONNECT: Backoff = { firstMs: 100, maxMs: 500, jitter: [0.5, 1] };
 
 /**
  * One connection to a Redis, not yet opened. It reconnects for ever; while there is no connection every
@@ -55,8 +57,6 @@ export function createRedis(
     ...(use !== 'reader' && { commandTimeout: COMMAND_TIMEOUT_MS }),
     // A command that is given up leaves its socket open. Only a closed one makes the client ask for the Redis that is there now.
     socketTimeout: 2 * COMMAND_TIMEOUT_MS,
-    // Until the Sentinels have replaced a silent Redis, they keep sending the client there.
-    connectTimeout: COMMAND_TIMEOUT_MS,
     retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
   });
   // When all clients' buffers are over their limit, Redis closes the largest client. That should be the flooding
@@ -79,6 +79,7 @@ function whereIs({ url, sentinels, caFile }: RedisAddress): RedisOptions {
     ...(sentinels.password === undefined ? {} : { sentinelPassword: sentinels.password }),
     // A Sentinel that hangs must not keep the client from asking the next one.
     sentinelCommandTimeout: COMMAND_TIMEOUT_MS,
+    connectTimeout: SEARCH_TIMEOUT_MS,
     ...(isTls ? { tls, sentinelTLS: tls, enableTLSForSentinelMode: true } : {}),
     // The one that was the master is a replica now: ask the Sentinels again.
     reconnectOnError: (error) => error.message.startsWith('READONLY'),

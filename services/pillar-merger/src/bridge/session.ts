@@ -1,4 +1,5 @@
 import { BRIDGE_ALIVE_KEY } from '@colonnade/contracts';
+import { within } from '@colonnade/service-kit';
 import type { Redis } from 'ioredis';
 import { createVerdict } from '../verdict.ts';
 import { loadFunctions } from './functions.ts';
@@ -39,6 +40,8 @@ type SessionOptions = {
 const ALIVE_MS = 5000;
 /** Someone may change the settings of a running Redis. */
 const RECHECK_MS = 30_000;
+/** A lost host may take the store's primary along with Redis. A merger that knows its masters does not wait for both. */
+const RELIST_MS = 1000;
 
 /**
  * Prepares each connection (settings, functions, groups) before anything is read, shows that a merger lives, and
@@ -54,10 +57,11 @@ export function createSession(options: SessionOptions): Session {
     verdict.fail(reason, tell);
     checkedAtMs = Number.NEGATIVE_INFINITY;
   };
+  const relist = () => within(options.listMasters(), RELIST_MS, () => new Error('the store is slow'));
   const prepare = async (): Promise<void> => {
     await checkRedis(commands);
     await loadFunctions(commands);
-    await updateStreams(options);
+    await updateStreams(options.streams.masters.length === 0 ? options : { ...options, listMasters: relist });
     checkedAtMs = performance.now();
   };
   const beat = async (): Promise<void> => {
