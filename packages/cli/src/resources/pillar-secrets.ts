@@ -57,7 +57,8 @@ export const PILLAR_SECRETS = [
       const pillar = await readPillar(session, given);
       if (field !== undefined || pillar.outline !== undefined)
         return await replaceField(session, pillar, keys, given.options);
-      if (!pillar.is_secret) throw new ColonnadeError('conflict', 'this pillar is not a secret');
+      if (!pillar.is_secret)
+        throw new ColonnadeError('conflict', 'this pillar is not a secret', { reason: 'not_secret' });
       await replaceWhole(session, pillar, given.options);
     },
   }),
