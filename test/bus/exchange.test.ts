@@ -53,7 +53,7 @@ const USERS = {
   AUTH: { login: own('AUTH'), publishes: ['$SYS._INBOX.x'], subscribes: ['$SYS.REQ.USER.AUTH'] },
   SYS: {
     login: own('SYS'),
-    publishes: ['$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ', '$SYS.REQ.SERVER.x.KICK'],
+    publishes: ['$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ', '$SYS.REQ.SERVER.x.KICK', '$JS.API.SERVER.REMOVE'],
     subscribes: ['_INBOX.pillar-api.x'],
   },
 };

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { parseAllDocuments } from 'yaml';
@@ -23,12 +23,15 @@ function urlOf({ apiVersion, kind, metadata }: Manifest): string {
   return `${group}${scope}/${plural}/${metadata.name}?fieldManager=test&fieldValidation=Strict`;
 }
 
-test('kube-apiserver takes the kustomization, an upgrade of it, and its pods under the policy "restricted"', {
+test('kube-apiserver takes the kustomization with the overlay of the manual, an upgrade of it, and its pods under the policy "restricted"', {
   skip: (await skipWithoutKube()) || skipWithoutPrograms('age'),
 }, async () => {
   await using operator = await createOperator();
   await using kube = await startKube();
   const tools = await installFromConda('deployTools');
+  const manual = await readFile(`${checkout}/docs/operate/scaling.md`, 'utf8');
+  await mkdir(operator.at('overlay'));
+  await writeFile(operator.at('overlay/kustomization.yaml'), /^resources: [^`]*/mu.exec(manual)?.[0] ?? '');
   const send = (one: Manifest) =>
     kube.call('PATCH', urlOf(one), { body: JSON.stringify(one), type: 'application/apply-patch+yaml' });
   const apply = async (one: Manifest) => {
@@ -44,7 +47,7 @@ test('kube-apiserver takes the kustomization, an upgrade of it, and its pods und
       ...more,
     });
     const text = await operator.run(
-      `colonnade deploy files out ${options} >/dev/null; ${tools}/kustomize build out`,
+      `colonnade deploy files out ${options} >/dev/null; ${tools}/kustomize build overlay`,
     );
     const manifests = parseAllDocuments(text).map((document) => document.toJS());
     for (const one of manifests) await apply(one);
@@ -57,8 +60,27 @@ test('kube-apiserver takes the kustomization, an upgrade of it, and its pods und
   await operator.refused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
   const recovery = [await makeRecoveryKey(operator.at('recovery'))];
   const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
-  const manifests = await deploy('colonnade:2', { root_key }, '--recovery-key recovery --delete-plain-key');
+  const instances = { 'hook-runner': 2, 'pillar-merger': 20 };
+  const manifests = await deploy(
+    'colonnade:2',
+    { root_key, instances },
+    '--recovery-key recovery --delete-plain-key',
+  );
   assert.equal(await copies(), '');
+  const specOf = (kind: string, name: string) =>
+    manifests.find((one) => one.kind === kind && one.metadata.name === name).spec;
+  const { minReplicas, maxReplicas } = specOf('HorizontalPodAutoscaler', 'pillar-merger');
+  assert.deepEqual([minReplicas, maxReplicas], [20, 40]);
+  const { replicas, template, volumeClaimTemplates } = specOf('StatefulSet', 'hook-runner');
+  assert.deepEqual(
+    [replicas, template.spec.nodeSelector, volumeClaimTemplates[0].spec.storageClassName],
+    [2, { pool: 'colonnade' }, 'fast-ssd'],
+  );
+  const merger = specOf('Deployment', 'pillar-merger').template.spec;
+  assert.deepEqual(
+    [merger.nodeSelector.pool, merger.containers[0].resources.limits.memory],
+    ['colonnade', '2Gi'],
+  );
 
   const named = (kind: string, name: string) => ({
     apiVersion: 'v1',

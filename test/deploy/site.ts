@@ -27,6 +27,9 @@ export async function skipWithoutSite(): Promise<false | string> {
 /** The whole audit log of a host. */
 export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.log`);
 
+/** Empty on a host whose runner has not run the hook yet. */
+const hookLogOf = (host: Host) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
+
 /** Boots the hosts. Nothing is installed yet. */
 export async function startSite(hostCount = 3) {
   await using started = new AsyncDisposableStack();
@@ -65,7 +68,7 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
       backedUp.audit.split('\n').filter((line) => !audit.has(line)),
       [],
     );
-    assert.equal(await first.sh(`cat ${HOOK_LOG}`), backedUp.hooks, 'no hook runs again');
+    assert.equal(await hookLogOf(first), backedUp.hooks, 'no hook runs again');
     assert.match(await operator.run('colonnade hooks history --event pillar-changed --json'), /10-note/u);
     await untilRuns(`rm -rf log; mkdir log; ssh ${hosts.ssh.join(' ')} ${first.address} tar -c -C ${AUDIT} . | tar -x -C log
 colonnade audit verify --log log/audit.log`);
@@ -99,10 +102,10 @@ colonnade audit verify --log log/audit.log`);
         settings: { 'pillar-merger': collector.env, 'crypto-kms': collector.env },
         ...changes,
       }),
-    readContents: async (first: Host): Promise<Contents> => ({
+    readContents: async (first: Host, leader = first): Promise<Contents> => ({
       estate: await readEstate(),
       audit: await auditOf(first),
-      hooks: await first.sh(`cat ${HOOK_LOG}`),
+      hooks: await hookLogOf(leader),
     }),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };

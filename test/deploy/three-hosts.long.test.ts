@@ -10,19 +10,12 @@ import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
 import { onHosts } from '../examples/examples.ts';
 import { skipWithoutPrograms } from '../support/protectors.ts';
 import { waitFor } from '../support/wait-for.ts';
+import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
 import type { Host, Hosts } from './hosts.ts';
 import { checkout, type Operator, signAgain } from './operator.ts';
 import { protectWithTpm } from './root-key.ts';
 import { cutWhileSaltAsks } from './silent-host.ts';
-import {
-  auditOf,
-  type Contents,
-  HOOK_LOG,
-  PATIENTLY,
-  type Site,
-  skipWithoutSite,
-  startSite,
-} from './site.ts';
+import { auditOf, type Contents, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
 
 /** In this release, the process of each service is called "second SERVICE". */
 const SECOND_RELEASE = `'${process.execPath}' '${checkout}/scripts/release.ts' --folder second/colonnade
@@ -41,16 +34,22 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     return await operator.run(`${commandLine(example)} ${more}`);
   }
 
+  const placement = (kms: readonly Host[], more: object = {}) => ({
+    instances: { 'hook-runner': 2, 'crypto-kms': kms.map(({ address }) => address), ...more },
+  });
+  const first = () => placement([a, c]);
+  const scaled = () => placement([a, b], { 'pillar-merger': 4 });
+
   before(async () => {
     site = await startSite();
     ({ operator } = site);
     [a, b, c] = site.hosts.all;
-    await operator.run(SECOND_RELEASE);
+    await operator.run(`${VETO_HOOKS}\n${SECOND_RELEASE}`);
   });
   after(() => site?.[Symbol.asyncDispose]());
 
   test('one command installs it, and Salt gets a secret', async () => {
-    await site.describeAs();
+    await site.describeAs(first());
     assert.match(
       await runExample('deploy apply --dry-run'),
       new RegExp(`^${c.address}: mongodb +install$`, 'mu'),
@@ -67,6 +66,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     const report = await site.untilRuns('colonnade doctor');
     assert.match(report, /stream KMS_STATE +3 of 3 copies/u);
     assert.match(report, /^ok +sealed bridge +no unsealed request/mu);
+    assert.match(report, /^ok +hooks +the same on/mu);
     assert.match(report, /^WARN +proven backup +none yet/mu);
     assert.equal(await a.sh('systemd-analyze verify /etc/systemd/system/colonnade-*.service 2>&1'), '');
     await a.sh(
@@ -148,25 +148,37 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
     await operator.refused('colonnade deploy apply', /to change that, restore a backup/u);
     await site.describeAs({ streams: { audit_mib: 100 } });
     await operator.refused('colonnade deploy provision', /removes something.*--shrink/u);
-    await site.describeAs();
+    await site.describeAs(first());
     await operator.refused('mv secrets/masters kept; colonnade deploy apply', /would be locked out/u);
     await operator.run('mv kept secrets/masters');
   });
 
   test('the first host is lost with its disk: the others go on, and an empty host takes its place', async () => {
+    assert.equal(await findLeader([a, b]), a);
+    const assertTakeover = await prepareTakeover(site, b);
+    const search = await beginAuditSearch(site, c);
     const idsOf = async (host: Host) => new Set((await auditOf(host)).match(/"auditID":"[^"]+"/gu));
     const recorded = await idsOf(a);
     assert.ok(recorded.size > 0);
     const readRuns = async () =>
       JSON.parse(await site.untilRuns('colonnade hooks history --event pillar-changed --json')).items;
-    const [firstRun] = await readRuns();
+    const firstRun = (await readRuns()).at(-1);
     assert.ok(firstRun);
     await cutWhileSaltAsks(site, a, 'first');
     await a.destroy();
+    await assertTakeover();
+    await search.assertFinishes();
     // A write that fails during the failover may have been stored, and a second one would add a version.
     await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
 case $shown in *second*) ;; *) printf second | colonnade pillar replace password --root ;; esac`);
     await waitFor('the copy of the audit log', async () => recorded.isSubsetOf(await idsOf(b)), PATIENTLY);
+    const lost = `The host ${a.address} does not answer`;
+    const isNamed = async () => (await operator.attempt('colonnade health')).stdout.includes(lost);
+    await waitFor('health to name the host', isNamed, PATIENTLY);
+    const skipped = new RegExp(`${a.address} was skipped`, 'u');
+    assert.match(await operator.run('colonnade deploy master salt-east 2>&1'), skipped);
+    await operator.run(`colonnade backup create without-a
+[ ! -e without-a/audit-sink.tar.gz ]; tar -xzf without-a/hook-runner.tar.gz ./ran`);
 
     await a.boot();
     await c.sh('chmod 644 /etc/colonnade/crypto-kms/kms-root-key');
@@ -178,12 +190,32 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     const applied = await operator.run('colonnade deploy apply 2>&1');
     assert.doesNotMatch(applied, /restarted/u);
     await site.untilRuns('colonnade doctor');
-    await waitFor('the hook of the change that waited', () => a.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    assert.equal(await findLeader([a, b]), b);
     assert.deepEqual((await readRuns()).at(-1), firstRun);
+    await search.assertStillFound();
+    await waitFor('health to see the host again', async () => !(await isNamed()), PATIENTLY);
+  });
+
+  test('instances adds a merger and moves crypto-kms, and nothing else restarts', async () => {
+    await site.describeAs(scaled());
+    const applied = await operator.run('colonnade deploy apply 2>&1');
+    assert.deepEqual(
+      applied.match(/^\S+: (?:started|restarted|reloaded|stopped) .*/gmu)?.sort(),
+      [
+        `${a.address}: started pillar-merger-2`,
+        `${b.address}: started crypto-kms`,
+        `${c.address}: stopped crypto-kms`,
+      ].sort(),
+    );
+    assert.equal(
+      await c.sh("find /etc /var/lib/colonnade -name '*crypto-kms*' ! -path '/etc/sysusers.d/*'"),
+      '',
+    );
+    await site.untilSaltGets('second');
   });
 
   test('an upgrade replaces every service, and the API answers meanwhile', async () => {
-    await site.describeAs({ release: 'second.tar.gz' });
+    await site.describeAs({ ...scaled(), release: 'second.tar.gz' });
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
     );
@@ -200,10 +232,11 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     // A request that meets a stopping process is told to try again.
     assert.match(`${statuses.join(' ')} `, /^((503 )?200 )+$/u);
     assert.doesNotMatch(await upgrade, /restarted (nats|mongodb|redis)/u);
-    const everywhere = ['crypto-kms', 'pillar-api', 'pillar-merger'];
+    const everywhere = ['pillar-api', 'pillar-merger'];
+    const onTwo = ['audit-sink', 'crypto-kms', 'hook-runner'];
     for (const [host, more] of [
-      [a, ['audit-sink', 'hook-runner']],
-      [b, ['audit-sink']],
+      [a, [...onTwo, 'pillar-merger']],
+      [b, onTwo],
       [c, []],
     ] as const) {
       const running = await host.sh("pgrep -af '^second |[l]ib/.*cjs' | cut -d ' ' -f 2,3");
@@ -215,7 +248,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('a backup is proven, and is not restored by mistake', async () => {
-    backedUp = await site.readContents(a);
+    backedUp = await site.readContents(a, await findLeader([a, b]));
     await runExample('backup create backups/monday');
     await runExample('backup verify backups/monday');
     assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$.*^sign_in +works/msu);

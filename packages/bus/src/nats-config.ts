@@ -17,6 +17,8 @@ export type NatsConfigOptions = {
   publicKeys: Readonly<Record<BusUser, string>>;
   /** Users beside those of every installation. */
   moreUsers?: readonly NatsUser[];
+  /** A user of the system account. Without one, nobody can use that account. */
+  systemUser?: NatsUser;
   /** `sync_interval: always`: an acknowledged message survives a power cut of a single server. */
   syncAlways: boolean;
   /** Paths of the server's certificate and key. Without them everything, opened secrets included, crosses in clear. */
@@ -53,7 +55,7 @@ accounts {
 ${users}
     ]
   }
-}
+${renderSystemAccount(options.systemUser)}}
 `;
 }
 
@@ -101,6 +103,11 @@ function renderTls(tls: NatsConfigOptions['tls']): string {
   key_file: ${quote(tls.keyFile)}
 }
 `;
+}
+
+/** JetStream stores the cluster's state under the account's name, so it must keep NATS's default. */
+function renderSystemAccount(user: NatsUser | undefined): string {
+  return user === undefined ? '' : `  "$SYS" {\n    users: [\n${renderUser(user)}\n    ]\n  }\n`;
 }
 
 function renderUser({ name, publicKey, rights }: NatsUser): string {

@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { after, test } from 'node:test';
+import { promisify } from 'node:util';
 import { cliProgram } from '../../../test/support/bundles.ts';
 import { freePort } from '../../../test/support/free-port.ts';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -42,6 +43,14 @@ test('HTTPS_PROXY is obeyed and named in the error, and this host is reached dir
 test('another address is tried only if it belongs to the same installation', async () => {
   assert.equal(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: `${down},${url}` }), '');
   assert.match(await errorsOf({ COLONNADE_URL: down, COLONNADE_URLS: url }), /ECONNREFUSED/u);
+});
+
+test('login tries the other addresses, and saves the first one', async () => {
+  await using dir = await tempDir('reach');
+  const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_URL: down, COLONNADE_URLS: `${down},${url}` };
+  const login = promisify(execFile)(process.execPath, [cliProgram(), 'login', '--json'], { env });
+  login.child.stdin?.end('x');
+  assert.equal(JSON.parse((await login).stdout).url, down);
 });
 
 test('the sign-in of a profile goes to the other addresses of its installation, unless --url names one', async () => {

@@ -1,11 +1,20 @@
+import { FOLDERS } from './backup/manifest.ts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
-import { dropHost } from './hosts/drop.ts';
+import { dropHost, ranServers } from './hosts/drop.ts';
 import { install, runtimeOf, STARTED, uninstall } from './hosts/install.ts';
-import { findInstalled, type Installed } from './hosts/installed.ts';
+import { findInstalled, type Installed, surplusOf } from './hosts/installed.ts';
+import { adviseOnMissingHosts } from './hosts/missing.ts';
 import { prepareHosts, prepareImages, prepareSecrets } from './hosts/prepare.ts';
 import type { Release } from './hosts/release.ts';
 import { runOn } from './hosts/shell.ts';
-import { type Installation, type Instance, instancesOf } from './installation.ts';
+import {
+  type Installation,
+  type Instance,
+  instancesOf,
+  isSameInstance,
+  nameOf,
+  reachable,
+} from './installation.ts';
 import { asDoctor } from './key-sign-ins.ts';
 import { writeOperatorFiles } from './operator-files.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
@@ -20,6 +29,7 @@ import { initiateReplicaSet, provisionMongodb } from './servers/mongodb.ts';
 import { provisionStreams } from './servers/nats.ts';
 import { probe } from './servers/probe.ts';
 import { provisionRedis } from './servers/redis.ts';
+import { admitSpare } from './servers/spare.ts';
 import { briefLog, messageOf } from './text.ts';
 
 /** Processes with the old and the new text of such a secret cannot work together, so they all restart at once. */
@@ -31,6 +41,9 @@ const SHARED_BY: Readonly<Record<string, Part>> = {
   'redis-replica': 'redis',
   sentinel: 'sentinel',
 };
+
+/** These stop before their successors start, because two of them would split one stream of events. Others stop last. */
+const STOP_FIRST: readonly Part[] = ['exchange', ...FOLDERS];
 
 /**
  * Makes the hosts run what the description says: installs, changes or upgrades. It can be run again at any point.
@@ -53,11 +66,14 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     notWiped.push(left);
   }
   await prepareHosts(site, release);
-  if (!site.description.exchange)
-    await Promise.all(site.hosts.map((host) => uninstall(site, { part: 'exchange', host })));
+  const surplus = surplusOf(site, installed);
+  await stopSurplus(
+    site,
+    surplus.filter(({ part }) => STOP_FIRST.includes(part)),
+  );
   const together = instancesOf(site, [...new Set(replaced.flatMap((name) => SHARED_BY[name] ?? []))]);
   await Promise.all(
-    together.map(({ part, host }) =>
+    reachable(site, together).map(({ part, host }) =>
       runOn(
         site,
         host,
@@ -65,10 +81,25 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
       ),
     ),
   );
-  await startServers(site, release, installed);
+  // A proxy keeps using its own pillar-api until the others are ready.
+  const lateProxies = surplus.flatMap(({ part, host }): Instance[] =>
+    part === 'pillar-api' ? [{ part: 'proxy', host }] : [],
+  );
+  await startServers(site, release, installed, lateProxies);
   await startServices(site, release);
+  await rollOut(site, lateProxies, release);
+  await stopSurplus(
+    site,
+    surplus.filter(({ part }) => !STOP_FIRST.includes(part)),
+  );
   return [
     ...notWiped,
+    ...adviseOnMissingHosts(site),
+    ...(plan.dropped.some((host) => ranServers(host, installed))
+      ? [
+          'A Sentinel has moved. Run "colonnade deploy master ID" for each master, and give it the new colonnade.conf.',
+        ]
+      : []),
     ...(await finishRootKeys(site)),
     ...forgetAdminToken(site),
     ...(hasRootKey(site, 'old-root-key')
@@ -112,10 +143,15 @@ export async function startServers(
   site: Installation,
   release: Release,
   installed: readonly Installed[] = [],
+  postponed: readonly Instance[] = [],
 ): Promise<void> {
-  await rollOut(site, [...SERVERS, 'proxy'], release, installed, () =>
-    retry(site, 'MongoDB', () => initiateReplicaSet(site)),
+  const servers = instancesOf(site, [...SERVERS, 'proxy']).filter(
+    (one) => !postponed.some((other) => isSameInstance(one, other)),
   );
+  await rollOut(site, servers, release, installed, async () => {
+    await retry(site, 'MongoDB', () => initiateReplicaSet(site));
+    await admitSpare(site);
+  });
   if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
   await retry(site, 'Redis', () => provisionRedis(site));
 }
@@ -123,7 +159,7 @@ export async function startServers(
 /** The second half of `apply`: streams and services. */
 export async function startServices(site: Installation, release: Release): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
-  await rollOut(site, SERVICES, release);
+  await rollOut(site, instancesOf(site, SERVICES), release);
   // One sign-in for all tries, because doctor-key may have only a hundred at a time.
   let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
@@ -138,21 +174,21 @@ export async function startServices(site: Installation, release: Release): Promi
 /** Starts what is down, all at once. Then replaces what works, one process at a time, so that a majority stays. */
 async function rollOut(
   site: Installation,
-  parts: readonly Part[],
+  instances: readonly Instance[],
   release: Release,
   installed: readonly Installed[] = [],
   onceStarted?: () => Promise<void>,
 ): Promise<void> {
-  const all = instancesOf(site, parts);
+  const all = reachable(site, instances);
   // Two looks, because one slow answer must not make a working process count as down.
   const looks = await Promise.allSettled(all.map((one) => probe(site, one).catch(() => probe(site, one))));
   const down = all.filter((_, index) => looks[index]?.status === 'rejected');
   await Promise.all(
-    [...Map.groupBy(down, ({ host }) => host)].map(async ([host, instances]) => {
-      const started: Part[] = [];
-      for (const instance of instances)
-        if (await install(site, instance, release)) started.push(instance.part);
-      const others = instances.map(({ part }) => part).filter((part) => !started.includes(part));
+    [...Map.groupBy(down, ({ host }) => host)].map(async ([host, ofHost]) => {
+      const started: string[] = [];
+      for (const instance of ofHost)
+        if (await install(site, instance, release)) started.push(nameOf(instance));
+      const others = ofHost.map(nameOf).filter((name) => !started.includes(name));
       if (started.length > 0) site.say(`${host}: started ${started.join(', ')}`);
       if (others.length > 0) site.say(`${host}: unchanged, and not ready yet: ${others.join(', ')}`);
     }),
@@ -163,17 +199,24 @@ async function rollOut(
     const done = await install(site, instance, release, findInstalled(installed, instance));
     if (done === undefined) continue;
     await untilReady(site, instance);
-    site.say(`${instance.host}: ${done} ${instance.part}`);
+    site.say(`${instance.host}: ${done} ${nameOf(instance)}`);
+  }
+}
+
+async function stopSurplus(site: Installation, surplus: readonly Instance[]): Promise<void> {
+  for (const instance of surplus) {
+    await uninstall(site, instance);
+    site.say(`${instance.host}: stopped ${nameOf(instance)}`);
   }
 }
 
 /** Waits for a process. @throws ColonnadeError `unavailable` with the end of its log */
 export async function untilReady(site: Installation, instance: Instance): Promise<void> {
-  const { part, host } = instance;
-  const log = () => runOn(site, host, runtimeOf(site, host).log(part)).catch(messageOf);
+  const [name, host] = [nameOf(instance), instance.host];
+  const log = () => runOn(site, host, runtimeOf(site, host).log(name)).catch(messageOf);
   await retry(
     site,
-    `${part} on ${host}`,
+    `${name} on ${host}`,
     () => probe(site, instance),
     async () => `. Its log: ${briefLog(await log())}`,
   );

@@ -4,6 +4,7 @@ import { ColonnadeError, DOCTOR_RULE, zSignInBlock } from '@colonnade/contracts'
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { PORT_NAMES, portsOf, SERVERS, SERVICES } from './parts.ts';
+import { findPlacementError, zInstances } from './placement.ts';
 import { messageOf } from './text.ts';
 
 const EXAMPLE = '{hosts: [a.example, b.example, c.example]}';
@@ -55,6 +56,7 @@ const zFields = z.strictObject({
     .string()
     .regex(/^[a-z0-9][a-z0-9-]{0,62}$/u, 'must be the name of a namespace')
     .optional(),
+  instances: zInstances.optional(),
   release: z.string().min(1).optional(),
   image: z.string().min(1).optional(),
   images: z.partialRecord(z.enum([...SERVERS, 'proxy']), z.string()).default({}),
@@ -108,6 +110,13 @@ const zDescription = zFields
     (d) => Object.entries(d.ports).every(([name, port]) => port >= 1024 || (name === 'api' && !d.image)),
     'ports: only "api" can be below 1024, and not with "image"',
   )
+  .superRefine(({ instances = {}, hosts, ports }, context) => {
+    for (const service of SERVICES) {
+      const placement = instances[service];
+      const message = placement && findPlacementError(service, placement, hosts, portsOf(ports));
+      if (message) context.addIssue({ code: 'custom', path: ['instances', service], message });
+    }
+  })
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
 
 /** What an operator writes into colonnade.yaml. */
@@ -120,6 +129,8 @@ export function readDescription(file: string): Description {
   const faults = result.error.issues.map(({ code, path, message }) => {
     if (path.join() === 'ports' && code === 'unrecognized_keys')
       return `ports: ${message} (known: ${Object.keys(PORT_NAMES).join(', ')})`;
+    if (path.join() === 'instances' && code === 'unrecognized_keys')
+      return `instances: ${message} (known: ${SERVICES.join(', ')})`;
     if (path.length > 0) return `${path.join('.')}: ${message}`;
     return code === 'unrecognized_keys'
       ? `${message} (known: ${Object.keys(zFields.shape).join(', ')})`

@@ -6,6 +6,8 @@ import { LAST_BACKUP, LAST_PROVEN } from './backup/manifest.ts';
 import { daysUntil } from './certificates.ts';
 import { doctorKeyOf } from './config/sign-in.ts';
 import { checkClock, checkDisk, checkRights } from './hosts/checks.ts';
+import { compareHooks, examineStandbys } from './hosts/hooks.ts';
+import { findMissingHosts } from './hosts/missing.ts';
 import { runOn } from './hosts/shell.ts';
 import {
   addressesOf,
@@ -14,6 +16,8 @@ import {
   type Instance,
   instancesOf,
   isRetiring,
+  nameOf,
+  reachable,
 } from './installation.ts';
 import { asDoctor } from './key-sign-ins.ts';
 import { type Finding, look, withDuration } from './look.ts';
@@ -35,22 +39,32 @@ const MAX_FILL_PERCENT = 80;
 
 /** Checks a running installation, and changes nothing. @throws ColonnadeError `misconfigured` without its secrets */
 export async function examine(described: Installation, timeoutMs: number): Promise<Finding[]> {
-  const site = { ...described, timeoutMs };
-  const { secrets } = site;
-  if (isRetiring(site)) doctorKeyOf(secrets);
+  const { secrets } = described;
+  if (isRetiring(described)) doctorKeyOf(secrets);
   else secrets.adminToken();
+  const site = { ...described, timeoutMs, missing: await findMissingHosts(described) };
+  const runners = reachable(site, hostsOf(site, 'hook-runner'));
   const ownCertificates = () =>
     readdirSync(secrets.path(''))
       .filter((name) => name.endsWith('.crt'))
       .map((name) => secrets.get(name));
   const streams = listAllStreams(site);
   const findings = await Promise.all([
+    [...site.missing].map(([host, why]) => ({
+      check: `host ${host}`,
+      ok: false,
+      detail: `unreachable (${why}): bring it back, or see docs/operate/install.md#replace-a-lost-host`,
+    })),
     ...instancesOf(site).map((one) => examineProcess(site, one, timeoutMs)),
     examineStreams(site, streams),
     look('storage of nats', () => checkStoring(site)),
     examineAccess(site),
     examineSealing(site),
-    ...site.hosts.flatMap((host) => [
+    examineStandbys(site),
+    runners.length > 1 && !site.description.kubernetes
+      ? look('hooks', () => compareHooks(site, runners))
+      : [],
+    ...reachable(site, site.hosts).flatMap((host) => [
       look(`clock of ${host}`, () => checkClock(site, host)),
       look(`disk of ${host}`, () => checkDisk(site, host)),
       look(`rights on ${host}`, () => checkRights(site, host)),
@@ -69,8 +83,10 @@ export async function examine(described: Installation, timeoutMs: number): Promi
 
 async function examineProcess(site: Installation, one: Instance, timeoutMs: number): Promise<Finding[]> {
   const { part, host } = one;
+  const check = `${nameOf(one)} on ${host}`;
+  if (site.missing.has(host)) return [{ check, ok: false, detail: 'its host is unreachable' }];
   const startMs = performance.now();
-  const probed = await look(`${part} on ${host}`, () => probe(site, one));
+  const probed = await look(check, () => probe(site, one));
   const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
   if (!isNats(part) || !finding.ok) return [finding];
   const version = await look(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
@@ -115,7 +131,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   const masters = reader.then((doctor) => listApi<Master>(doctor, `${api}/masters`));
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
-    ...hostsOf(site, 'redis').map((host) =>
+    ...reachable(site, hostsOf(site, 'redis')).map((host) =>
       look(`Redis users on ${host}`, async () =>
         checkRedisUsers(site, await masters, await listRedisUsers(site, host)),
       ),

@@ -1,6 +1,7 @@
 import path from 'node:path';
 import { type Description, readDescription } from './description.ts';
 import { isService, PARTS, type Part, type Ports, PROGRAMS, portsOf, STATE_ROOT } from './parts.ts';
+import { mergerPortOf, spread } from './placement.ts';
 import { openSecrets, type Secrets } from './secrets.ts';
 
 /** What the calling command gives. */
@@ -29,6 +30,8 @@ export type Installation = Caller & {
   ports: Ports;
   /** What `checkHosts` has seen on each host. Empty for commands that ask no host. */
   facts: Map<string, HostFacts>;
+  /** The hosts that this command works without, each with what SSH said. `noteMissingHosts` fills it. */
+  missing: Map<string, string>;
   /** Whether there are three of each server. If not, the store is SQLite. */
   isCluster: boolean;
   /** Where clients reach the API. */
@@ -48,7 +51,19 @@ export type HostFacts = {
 };
 
 /** One process of a part. With Kubernetes, `host` is the name of a pod or a Service. */
-export type Instance = { part: Part; host: string };
+export type Instance = {
+  part: Part;
+  host: string;
+  /** Numbers the extra mergers of a host from 2. They share the account and files of the first. */
+  copy?: number;
+};
+
+/** The name of a process on its host, as in its unit or container. */
+export const nameOf = ({ part, copy }: Omit<Instance, 'host'>): string =>
+  copy === undefined ? part : `${part}-${copy}`;
+
+export const isSameInstance = (a: Instance, b: Instance): boolean =>
+  a.host === b.host && nameOf(a) === nameOf(b);
 
 /** Reads a description; writes nothing yet. @throws ColonnadeError `misconfigured` */
 export function openInstallation(file: string, caller: Caller & { createSecrets: boolean }): Installation {
@@ -66,6 +81,7 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
     hosts,
     ports,
     facts: new Map(),
+    missing: new Map(),
     isCluster: hosts.length !== 1,
     url: url.replace(/\/+$/u, ''),
   };
@@ -75,31 +91,53 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
 export const isRetiring = ({ description }: Installation): boolean =>
   description.sign_in?.retire_bootstrap_token === true;
 
-/** Parts that keep nothing themselves, and run on every host. */
+/** Parts that keep nothing themselves. By default they run on every host. */
 export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pillar-merger'].includes(part);
 
-const COPIES: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
+const DEFAULT_COUNTS: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
 
-export function hostsOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
+/** The host of each process of a part, so a host with several mergers appears several times. */
+function placementOf({ description, hosts, isCluster }: Installation, part: Part): readonly string[] {
   if (part === 'exchange' && !description.exchange) return [];
+  const given = isService(part) ? description.instances?.[part] : undefined;
+  const length = typeof given === 'number' ? given : (DEFAULT_COUNTS[part] ?? 3);
+  if (description.kubernetes !== undefined) {
+    if (part === 'proxy') return [];
+    const service = `${part}.${description.kubernetes}.svc`;
+    return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
+  }
+  if (given !== undefined) return spread(given, hosts);
   if (!isCluster) return part === 'mongodb' || part === 'sentinel' ? [] : hosts;
-  const length = COPIES[part] ?? 3;
-  if (description.kubernetes === undefined) return isStateless(part) ? hosts : hosts.slice(0, length);
-  if (part === 'proxy') return [];
-  const service = `${part}.${description.kubernetes}.svc`;
-  return isStateless(part) ? [service] : Array.from({ length }, (_, pod) => `${part}-${pod}.${service}`);
+  return isStateless(part) ? hosts : hosts.slice(0, length);
 }
+
+/** The hosts that run a part, each once. */
+export const hostsOf = (site: Installation, part: Part): readonly string[] => [
+  ...new Set(placementOf(site, part)),
+];
 
 /** The name or IP address in `url`, as a certificate has it. */
 export const publicNameOf = ({ url }: Installation): string => new URL(url).hostname.replace(/^\[|\]$/gu, '');
 
+export const portOf = ({ ports }: Installation, { part, copy }: Instance): number =>
+  copy === undefined ? ports[part] : mergerPortOf(ports, copy);
+
 /** `host:port` of each process of a part. */
 export const addressesOf = (site: Installation, part: Part): string[] =>
-  hostsOf(site, part).map((host) => `${host}:${site.ports[part]}`);
+  instancesOf(site, [part]).map((one) => `${one.host}:${portOf(site, one)}`);
 
 /** Every process of some parts, in their order. */
 export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
-  parts.flatMap((part) => hostsOf(site, part).map((host) => ({ part, host })));
+  parts.flatMap((part) =>
+    placementOf(site, part).map((host, index, all) => {
+      const copy = all.slice(0, index + 1).filter((other) => other === host).length;
+      return { part, host, ...(copy > 1 && { copy }) };
+    }),
+  );
+
+/** Leaves out the hosts that are missing, or their processes. Configuration files still name every host. */
+export const reachable = <T extends string | { host: string }>(site: Installation, all: readonly T[]): T[] =>
+  all.filter((one) => !site.missing.has(typeof one === 'string' ? one : one.host));
 
 export const partsOn = (site: Installation, host: string): Part[] =>
   PARTS.filter((part) => hostsOf(site, part).includes(host));

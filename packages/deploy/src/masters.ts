@@ -7,7 +7,8 @@ import { BRIDGE, redisUsers } from './config/redis.ts';
 import type { Credential } from './credentials.ts';
 import { replaceFiles } from './hosts/install.ts';
 import { readInstalled } from './hosts/installed.ts';
-import { addressesOf, hostsOf, type Installation, instancesOf } from './installation.ts';
+import { adviseOnMissingHosts, noteMissingHosts } from './hosts/missing.ts';
+import { addressesOf, hostsOf, type Installation, instancesOf, reachable } from './installation.ts';
 import { retry } from './retry.ts';
 import { callApi, findApi, listApi } from './servers/http.ts';
 import { provisionRedis } from './servers/redis.ts';
@@ -26,6 +27,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     throw new ColonnadeError('misconfigured', 'the id of a master has only A-Z a-z 0-9 . _ -');
   const { secrets } = site;
   const bridgeKey = bridgeKeyOf(site, id);
+  await noteMissingHosts(site);
   if (!site.description.kubernetes) await checkUsersKept(site, id);
   const isComplete = CREDENTIALS.every((file) => secrets.has(`masters/${id}/${file}`));
   // In Kubernetes, the API may not have its ingress yet.
@@ -39,8 +41,9 @@ export async function addMaster(site: Installation, id: string): Promise<string>
     site.say('Redis learns the user at the next "colonnade deploy files" and "kubectl apply"');
   } else {
     const files = { 'users.acl': `${redisUsers(site).join('\n')}\n` };
-    for (const redis of instancesOf(site, ['redis'])) await replaceFiles(site, redis, files);
+    for (const redis of reachable(site, instancesOf(site, ['redis']))) await replaceFiles(site, redis, files);
     await retry(site, 'Redis', () => provisionRedis(site));
+    for (const advice of adviseOnMissingHosts(site)) site.say(advice);
   }
   return secrets.path(`masters/${id}`);
 }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 import { natsUrl } from './config/nats.ts';
-import { addressesOf, type Installation, isRetiring } from './installation.ts';
+import { addressesOf, hostsOf, type Installation, isRetiring } from './installation.ts';
 import { SERVICES } from './parts.ts';
 import { writePrivate } from './secrets.ts';
 import { quote, toYaml } from './text.ts';
@@ -40,6 +40,9 @@ function cliEnv(site: Installation): string {
 export function scrapeFile(site: Installation): string {
   const jobs = SERVICES.map((service) => {
     const isApi = service === 'pillar-api';
+    const targets = isApi
+      ? hostsOf(site, service).map((host) => `${host}:${site.ports.proxy}`)
+      : addressesOf(site, service);
     return {
       job_name: `colonnade-${service}`,
       ...(isApi && {
@@ -47,7 +50,7 @@ export function scrapeFile(site: Installation): string {
         tls_config: { ca_file: 'colonnade-ca.crt' },
         authorization: { credentials_file: 'colonnade-token' },
       }),
-      static_configs: [{ targets: addressesOf(site, isApi ? 'proxy' : service) }],
+      static_configs: [{ targets }],
     };
   });
   return `${HEAD} docs/operate/monitoring.md says how to use it.\n${toYaml({ scrape_configs: jobs })}`;

@@ -1,4 +1,4 @@
-import { hostsOf, type Installation } from './installation.ts';
+import { type Installation, instancesOf, reachable } from './installation.ts';
 import type { Finding } from './look.ts';
 import { readMetrics } from './servers/http.ts';
 import { messageOf } from './text.ts';
@@ -11,7 +11,9 @@ const RECENT_MS = 86_400_000;
 
 /** Warns of the masters whose tokens and pillars Redis still sees. */
 export async function examineSealing(site: Installation): Promise<Finding[]> {
-  const asked = hostsOf(site, 'pillar-merger').map((host) => readMetrics(site, 'pillar-merger', host));
+  const asked = reachable(site, instancesOf(site, ['pillar-merger'])).map((merger) =>
+    readMetrics(site, merger),
+  );
   const answers = await Promise.allSettled(asked);
   const metrics = answers.flatMap((one) => (one.status === 'fulfilled' ? one.value : []));
   const failed = answers.find((one) => one.status === 'rejected');

@@ -4,15 +4,26 @@ import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
 import { compareSecrets, heldCredentials } from './compare-secrets.ts';
 import { keepKnownAddresses } from './config/host-names.ts';
+import { checkAuditRoles } from './hosts/audit-roles.ts';
+import { checkNewRunners } from './hosts/hooks.ts';
 import { wantedOf } from './hosts/install.ts';
-import { droppedHosts, findInstalled, type Installed, readInstalled } from './hosts/installed.ts';
+import {
+  droppedHosts,
+  findInstalled,
+  type Installed,
+  knownHosts,
+  readInstalled,
+  surplusOf,
+} from './hosts/installed.ts';
+import { noteMissingHosts } from './hosts/missing.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
-import { hostsOf, type Installation, instancesOf } from './installation.ts';
+import { hostsOf, type Installation, instancesOf, nameOf, reachable } from './installation.ts';
 import { ownFilesIn, tellLostOwnFiles } from './lost-own-files.ts';
 import { mastersCutOff, warnOfOldCa } from './master-trust.ts';
 import { checkMastersKept } from './masters.ts';
 import { requireNamedFiles } from './named-files.ts';
+import { SERVERS } from './parts.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { checkRetirement, retiredSecretsOf } from './retirement.ts';
 import { plainKeysOf } from './root-key/protect.ts';
@@ -31,6 +42,8 @@ export type Plan = {
   dropped: readonly string[];
   /** Masters that cannot check the certificates which Redis gets. */
   cutOff: readonly string[];
+  /** Servers that restart while one of their three is missing, so that they briefly lose their majority. */
+  interrupted: readonly string[];
 };
 
 /** @throws ColonnadeError `misconfigured` for a description of Kubernetes */
@@ -49,9 +62,13 @@ export function requireHosts(site: Installation): void {
  */
 export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
   requireHosts(site);
+  await noteMissingHosts(site);
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
+  requireNewHosts(site, installed);
   keepKnownAddresses(site, installed);
+  checkAuditRoles(site, installed);
+  await checkNewRunners(site, installed);
   await checkRetirement(site, renewed, installed);
   const held = heldCredentials(site, installed);
   requireRenewable(
@@ -78,11 +95,30 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   const replaced = [...new Set([...changed, ...renewed])];
   warnOfOldCa(site);
   const dropped = droppedHosts(site, installed);
-  return { release, installed, renewed, replaced, dropped, cutOff: mastersCutOff(site, renewed) };
+  const cutOff = mastersCutOff(site, renewed);
+  const plan = { release, installed, renewed, replaced, dropped, cutOff, interrupted: [] };
+  return { ...plan, interrupted: await interruptedServers(site, plan) };
 }
 
-/** What a person must agree to. Undefined: the plan replaces no credential, and loses no host or master. */
-export function questionOf({ replaced, dropped, cutOff }: Plan): string | undefined {
+/** Only a host that is already installed can be skipped. A new one that does not answer may be a typo. */
+function requireNewHosts({ missing }: Installation, installed: readonly Installed[]): void {
+  for (const [host, why] of missing) {
+    if (knownHosts(installed).includes(host)) continue;
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: ${host}: ${why} ("ssh ${host}" must work without a question)`,
+    );
+  }
+}
+
+async function interruptedServers(site: Installation, plan: Plan): Promise<string[]> {
+  if (!hostsOf(site, 'nats').some((host) => site.missing.has(host))) return [];
+  const restarts = (await listChanges(site, plan)).filter(({ change }) => change.startsWith('restart'));
+  return SERVERS.filter((part) => restarts.some(({ what }) => what === part));
+}
+
+/** What a person must agree to. Undefined: the plan replaces no credential, and loses no host, master or majority. */
+export function questionOf({ replaced, dropped, cutOff, interrupted }: Plan): string | undefined {
   const steps = [
     ...(replaced.length > 0
       ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
@@ -90,6 +126,9 @@ export function questionOf({ replaced, dropped, cutOff }: Plan): string | undefi
     ...(dropped.length > 0 ? [`stop ${dropped.join(', ')} and delete Colonnade there`] : []),
     ...(cutOff.length > 0
       ? [`give Redis a certificate that ${cutOff.join(', ')} cannot check without the new ca.crt`]
+      : []),
+    ...(interrupted.length > 0
+      ? [`restart ${interrupted.join(', ')} while a host is missing, which interrupts the installation`]
       : []),
   ];
   return steps.length > 0 ? steps.join(', and ') : undefined;
@@ -105,16 +144,14 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
   const site = { ...real, secrets: openSecrets(copy.dir, true) };
   renewSecrets(site.secrets, plan.renewed);
   prepareSecrets(site);
-  const processes = instancesOf(site).flatMap((instance) => {
-    const { part, host } = instance;
+  const processes = reachable(site, instancesOf(site)).flatMap((instance) => {
     const found = findInstalled(plan.installed, instance);
     const change = changeOf(wantedOf(site, instance, plan.release, found), found);
-    return change === undefined ? [] : { where: host, what: part, change };
+    return change === undefined ? [] : { where: instance.host, what: nameOf(instance), change };
   });
   const created = readdirSync(copy.dir).filter(
     (name) => !name.startsWith('.') && !real.secrets.has(name) && !plan.replaced.includes(name),
   );
-  const unwanted = plan.installed.filter(({ part, host }) => !hostsOf(site, part).includes(host));
   return [
     ...created.map((what) => ({ where: 'secrets', what, change: 'create' })),
     ...plan.replaced.map((what) => ({ where: 'secrets', what, change: 'replace on the hosts (asks first)' })),
@@ -129,8 +166,12 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
       what: plan.release.folder,
       change: 'unpack',
     })),
-    ...unwanted.map(({ part, host }) => ({ where: host, what: part, change: 'stop; its data stays' })),
     ...processes,
+    ...surplusOf(site, plan.installed).map((one) => ({
+      where: one.host,
+      what: nameOf(one),
+      change: one.part === 'crypto-kms' ? 'stop, and delete its copy of the keys' : 'stop; its data stays',
+    })),
     ...[...plainKeysOf(real), ...retiredSecretsOf(real)].map((what) => ({
       where: 'secrets',
       what,

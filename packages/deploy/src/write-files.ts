@@ -1,14 +1,14 @@
 import { existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import { OLD_BRIDGE_KEY, seedBridgeKey } from './bridge-keys.ts';
+import { seedBridgeKey } from './bridge-keys.ts';
 import { filesOf } from './config/files.ts';
 import { runtimeOf } from './hosts/install.ts';
 import { type Installation, instancesOf } from './installation.ts';
 import { requireKeptRootKey, withKeptSecrets } from './kept-secrets.ts';
 import { warnOfOldCa } from './master-trust.ts';
 import { missingNamedFiles } from './named-files.ts';
-import { CONFIG_ROOT, configDir } from './parts.ts';
+import { configDir, SERVICES } from './parts.ts';
 import { rootKeyIdOf } from './root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from './root-key/protect.ts';
 import { kubernetesFiles } from './runtimes/kubernetes.ts';
@@ -42,13 +42,12 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
   writePrivate(mark, IGNORE);
-  // An earlier run may have left credentials that the hosts no longer get. Those in use are written again.
-  const credentials = [
-    `*${configDir('crypto-kms')}/{kms-,}{old-,}root-key{,.*}`,
-    `*${configDir('pillar-merger')}/${OLD_BRIDGE_KEY}`,
-    `*${CONFIG_ROOT}/*/bootstrap-token`,
-  ];
-  for (const name of globSync(credentials, { cwd: dir })) rmSync(path.join(dir, name));
+  // An earlier run may have left services that have moved, or credentials that the hosts no longer get.
+  const services = SERVICES.flatMap((service) => [
+    `*${configDir(service)}`,
+    `*/etc/systemd/system/colonnade-${service}*.service`,
+  ]);
+  for (const name of globSync(services, { cwd: dir })) rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   warnOfOldCa(site);
   // The operator's own tools may bring such a file.
@@ -61,9 +60,9 @@ function hostFiles(site: Installation): Files {
   const below = (dir: string, files: Files) =>
     Object.entries(files).map(([name, text]) => [path.join(dir, name), text]);
   return Object.fromEntries(
-    instancesOf(site).flatMap(({ part, host }) => [
-      ...below(host + configDir(part), filesOf(site, { part, host })),
-      ...below(host, runtimeOf(site, host).files(part, '/opt/colonnade')),
+    instancesOf(site).flatMap((one) => [
+      ...below(one.host + configDir(one.part), filesOf(site, one)),
+      ...below(one.host, runtimeOf(site, one.host).files(one, '/opt/colonnade')),
     ]),
   );
 }

@@ -95,6 +95,7 @@ test('the hosts give back every file as it was, except the keys of the operator 
       'exchange-routes-ca.key',
       'mongodb-admin',
       'operator.nk',
+      'peers.nk',
       'provisioner.nk',
       'redis-admin',
       'routes-ca.key',

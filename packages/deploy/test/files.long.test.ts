@@ -5,16 +5,18 @@ import { globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { createBridgeKey, publicBridgeKey, zSignInSettings } from '@colonnade/contracts';
-import { parse } from 'yaml';
+import { parse, parseAllDocuments } from 'yaml';
 import { tempDir } from '../../../test/support/temp.ts';
 import { FOLDERS } from '../src/backup/manifest.ts';
 import { filesOf } from '../src/config/files.ts';
 import { wantedOf } from '../src/hosts/install.ts';
 import { prepareSecrets, refusesKernel } from '../src/hosts/prepare.ts';
 import { examine, openInstallation, verifyBackup, writeFiles } from '../src/index.ts';
+import { type Instance, instancesOf, nameOf } from '../src/installation.ts';
 import { bridgeKeyOf } from '../src/masters.ts';
 import { scrapeFile } from '../src/operator-files.ts';
-import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, STATE_ROOT } from '../src/parts.ts';
+import { DEFAULT_PORTS, PARTS, PORT_NAMES, SERVICES, type Service, STATE_ROOT } from '../src/parts.ts';
+import { writePrivate } from '../src/secrets.ts';
 import { digest, type Files } from '../src/text.ts';
 
 const ONE = 'hosts: [a.example]\nrelease: r.tar.gz\n';
@@ -59,6 +61,17 @@ test('a wrong description is refused with what is right', async (t) => {
     [`${ONE}sign_in: {max_token_days: 0}`]: /sign_in.max_token_days: must be a whole number/u,
     [`${ONE}sign_in: {ci: [{name: a, issuer: "https://a", claims: {ref: main}, roles: [{role: admin}]}]}`]:
       /claims: must include sub.*a job cannot be an admin/u,
+    [`${ONE}instances: {merger: 2}`]: /instances: .*"merger".*known: audit-sink, /u,
+    [`${ONE}instances: {pillar-api: 0}`]: /instances.pillar-api: must be a count from 1 to 100, or a list/u,
+    [`${ONE}instances: {pillar-api: many}`]: /instances.pillar-api: must be a count/u,
+    [`${ONE}instances: {pillar-api: []}`]: /instances.pillar-api: must be a count/u,
+    [`${THREE}instances: {crypto-kms: [d]}`]: /instances.crypto-kms: d is not in "hosts"/u,
+    [`${THREE}instances: {hook-runner: 4}`]: /a.example would run it twice/u,
+    [`${THREE}instances: {audit-sink: 3}`]: /needs exactly two/u,
+    [`${ONE}instances: {pillar-merger: 2}\nports: {api: 8183}`]:
+      /pillar-merger-2 .* 8183, which belongs to api/u,
+    'kubernetes: a\nimage: b\nurl: https://c\ninstances: {pillar-api: [a]}':
+      /must be a count with "kubernetes"/u,
     [`${ONE}settings: {api: {}}`]: /settings.*api/u,
   };
   for (const [text, message] of Object.entries(cases))
@@ -218,6 +231,105 @@ test('the manifests limit disruptions and connections, and scale the stateless s
   assert.deepEqual(kinds('nats'), ['Service', 'StatefulSet', ...guards]);
   for (const part of ['pillar-api', 'pillar-merger'])
     assert.deepEqual(kinds(part), ['Service', 'Deployment', 'HorizontalPodAutoscaler', ...guards]);
+});
+
+test('without instances, every runtime keeps the placement of earlier releases', async (t) => {
+  const placed = async (text: string) => {
+    const site = await siteOf(t, text);
+    const hostsOf = (part: Service) => instancesOf(site, [part]).map((one) => one.host.split('.')[0]);
+    return SERVICES.map((part) => hostsOf(part).join(' '));
+  };
+  for (const runtime of ['', 'image: i']) {
+    assert.deepEqual(await placed(`hosts: [a]\n${runtime}`), ['a', 'a', 'a', 'a', 'a']);
+    assert.deepEqual(await placed(`hosts: [a, b, c, d]\n${runtime}`), [
+      'a b',
+      'a b c',
+      'a b c d',
+      'a b c d',
+      'a',
+    ]);
+  }
+  assert.deepEqual(await placed('kubernetes: a\nimage: i\nurl: https://a'), [
+    'audit-sink-0 audit-sink-1',
+    'crypto-kms-0 crypto-kms-1 crypto-kms-2',
+    'pillar-api',
+    'pillar-merger',
+    'hook-runner-0',
+  ]);
+});
+
+test('instances places services under systemd and Compose, and changes no file of the others', async (t) => {
+  const hosts = 'hosts: [a, b, c, d]\nports: {pillar-merger: 9083}\n';
+  const instances = 'instances: {hook-runner: 2, pillar-merger: [b, D, d], pillar-api: 3}\n';
+  const site = await siteOf(t, hosts + instances);
+  const out = path.join(site.dir, 'out');
+  const before = { ...site, description: { ...site.description, instances: {} } };
+  writeFiles(before, out);
+  writeFiles(site, out);
+  const digestOf = (of: typeof site, one: Instance) => wantedOf(of, one, { folder: '/' }).wanted;
+  const restarted = instancesOf(before).filter((one) => digestOf(before, one) !== digestOf(site, one));
+  assert.deepEqual(
+    restarted.map((one) => `${one.host}: ${nameOf(one)}`),
+    ['d: proxy', 'a: hook-runner'],
+  );
+  const read = (name: string) => readFileSync(path.join(out, name), 'utf8');
+  assert.deepEqual(globSync('*/etc/systemd/system/*merger*', { cwd: out }).sort(), [
+    'b/etc/systemd/system/colonnade-pillar-merger.service',
+    'd/etc/systemd/system/colonnade-pillar-merger-2.service',
+    'd/etc/systemd/system/colonnade-pillar-merger.service',
+  ]);
+  assert.deepEqual(globSync('[ac]/etc/colonnade/pillar-merger', { cwd: out }), []);
+  assert.match(
+    read('d/etc/systemd/system/colonnade-pillar-merger-2.service'),
+    /^Environment=OPS_PORT=9183$/mu,
+  );
+  const start = read('d/etc/colonnade/pillar-merger/start').replace(/^exec .*/mu, 'echo $OPS_PORT');
+  const portWith = (env: NodeJS.ProcessEnv) => String(execFileSync('/bin/sh', ['-c', start], { env }));
+  assert.deepEqual([portWith({}), portWith({ OPS_PORT: '9183' })], ['9083\n', '9183\n']);
+  assert.match(read('a/etc/colonnade/hook-runner/start'), /HOOKS_FAILOVER='first'/u);
+  assert.match(read('b/etc/colonnade/hook-runner/start'), /HOOKS_FAILOVER='standby'/u);
+  assert.doesNotMatch(read('d/etc/colonnade/proxy/haproxy.cfg'), /server local/u);
+  const targets = parse(scrapeFile(site)).scrape_configs.map(
+    (job: { static_configs: [{ targets: string[] }] }) => job.static_configs[0].targets.join(' '),
+  );
+  assert.deepEqual(targets.slice(2), ['a:8443 b:8443 c:8443', 'b:9083 d:9083 d:9183', 'a:8086 b:8086']);
+
+  const compose = await written(t, `${hosts}${instances}image: i`);
+  const { services } = parse(compose('d/etc/colonnade/compose.yaml'));
+  assert.deepEqual(Object.keys(services), ['proxy', 'pillar-merger', 'pillar-merger-2']);
+  assert.deepEqual(services['pillar-merger-2'], {
+    ...services['pillar-merger'],
+    environment: { OPS_PORT: '9183' },
+  });
+});
+
+test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', async (t) => {
+  const instances = 'instances: {crypto-kms: 4, hook-runner: 2, pillar-api: 1, pillar-merger: 20}';
+  const read = await written(t, `kubernetes: a\nimage: i\nurl: https://a\n${instances}`);
+  assert.match(read('crypto-kms.yaml'), /replicas: 4$/mu);
+  assert.match(read('pillar-api.yaml'), /minReplicas: 1\s+maxReplicas: 12$/mu);
+  assert.match(read('pillar-merger.yaml'), /minReplicas: 20\s+maxReplicas: 20$/mu);
+  const secrets = parseAllDocuments(read('secrets.yaml')).map((document) => document.toJS());
+  const fileOf = (name: string, file: string) =>
+    String(Buffer.from(secrets.find(({ metadata }) => metadata.name === name).data[file], 'base64'));
+  assert.match(fileOf('crypto-kms', '3.start'), /^exec node/mu);
+  assert.match(fileOf('hook-runner', '1.start'), /HOOKS_FAILOVER='standby'/u);
+  assert.deepEqual(
+    (await siteOf(t, fileOf('operator', 'colonnade.yaml'))).description.instances,
+    parse(instances).instances,
+  );
+});
+
+test('a new hook-runner gets the shipped refresh hook beside those of the operator', async (t) => {
+  const site = await siteOf(t, ONE);
+  writePrivate(path.join(site.dir, 'hooks.d/policy-generation-finished/60-own'), '#!/bin/sh\n', 0o700);
+  const copy = String(filesOf(site, { part: 'hook-runner', host }).start).match(/^\[ -d .*/gmu) ?? [];
+  const HOOKS_DIR = path.join(site.dir, 'state');
+  const cwd = new URL('../../..', import.meta.url);
+  execFileSync('sh', ['-ec', copy.join('\n')], { cwd, env: { PATH: process.env.PATH, HOOKS_DIR } });
+  assert.deepEqual(globSync('*/50-*', { cwd: HOOKS_DIR }), [
+    'policy-generation-finished/50-salt-refresh-pillar',
+  ]);
 });
 
 test('a pod invites Prometheus only if its metrics need no token', async (t) => {

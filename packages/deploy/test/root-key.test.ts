@@ -102,7 +102,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { commands, open } = await prepare(t);
     const runtime = runtimeOf(open({ ...COMPOSE, root_key: commands }), 'a');
     const serviceIn = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
-    const real = serviceIn(runtime.files('crypto-kms', '/'));
+    const real = serviceIn(runtime.files({ part: 'crypto-kms' }, '/'));
     assert.deepEqual(serviceIn(runtime.trial('crypto-kms', '/').files), {
       ...real,
       restart: 'no',

@@ -68,7 +68,7 @@ accounts {
   SYS {
     users: [{
       nkey: ${nkey('SYS')}
-      permissions { publish: ["${CONNECTIONS_SUBJECT}", "$SYS.REQ.SERVER.*.KICK"], subscribe: ["_INBOX.pillar-api.>"] }
+      permissions { publish: ["${CONNECTIONS_SUBJECT}", "$SYS.REQ.SERVER.*.KICK", "$JS.API.SERVER.REMOVE"], subscribe: ["_INBOX.pillar-api.>"] }
     }]
   }
 }

@@ -26,7 +26,7 @@ export const DEPLOY = [
     group: 'install or upgrade Colonnade on the hosts of colonnade.yaml',
     summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
     details:
-      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Asks before it replaces a credential, drops a host, or gives Redis a certificate that a master cannot check. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
+      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Skips a host of a cluster that is down. Asks before it replaces a credential, drops a host, restarts a server while another is down, or gives Redis a certificate that a master cannot check. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
     options: {
       ...FILE,
       ...RECOVERY_KEY,
@@ -165,7 +165,7 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the hosts that "deploy" installed',
     details:
-      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, unsealed masters, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
+      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, unsealed masters, standby hook-runners and their hooks, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
     options: {
       ...FILE,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
@@ -191,7 +191,7 @@ export const DEPLOY = [
     group: 'back up an installation, prove a backup, or restore it',
     summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
     details:
-      'The API pauses while the estate and the streams are copied. Known minions go on getting pillars. The backup has no plain root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',
+      'The API pauses while the estate and the streams are copied. Known minions keep getting pillars. A cluster can be backed up with one host down. The backup has no plain root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',
     args: { dir: { help: 'a new folder' } },
     options: FILE,
     examples: [['backup create backups/monday', 'of the installation of colonnade.yaml']],

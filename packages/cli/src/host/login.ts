@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import path from 'node:path';
 import { text as readText } from 'node:stream/consumers';
-import { createApi } from '@colonnade/api-client';
+import { type Api, createApi } from '@colonnade/api-client';
 import { apiTokenId, ColonnadeError } from '@colonnade/contracts';
 import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
@@ -12,6 +12,7 @@ import { ask, askHidden, canAsk, confirm, YES_OPTION } from '../terminal/prompt.
 import {
   checkUrl,
   chooseProfile,
+  otherUrlsOf,
   type Profile,
   profileToSave,
   readPrivate,
@@ -79,11 +80,12 @@ export const PROFILES = [
       const caFile = absolute(options['ca-file']) ?? before?.ca_file;
       trustAuthority(caFile);
       trustAuthority(variable(env, 'COLONNADE_CA_FILE'));
-      const signedIn = await signIn(session, url.href, options);
+      const address = url.href.replace(/\/$/u, '');
+      const signedIn = await signIn(session, apiAt(session, address, ''), options);
       const token = signedIn?.token ?? (await tokenFrom(options['token-file']));
-      if (signedIn === undefined) await tryToken(session, url.href, token);
+      if (signedIn === undefined) await tryToken(apiAt(session, address, token));
       const profile: Profile = {
-        url: url.href.replace(/\/$/u, ''),
+        url: address,
         token,
         ca_file: caFile,
         nats_url: options['nats-url'] ?? before?.nats_url,
@@ -183,15 +185,20 @@ async function addressOf({ chosen, env }: Session, before: Profile | undefined):
   return checkUrl((await ask('Address of pillar-api: ')).trim());
 }
 
+/** The API at an address, or at another of COLONNADE_URLS unless `--url` has named this one. */
+function apiAt({ env, chosen, signal }: Session, url: string, token: string): Api {
+  const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
+  return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
+}
+
 type Way = { device: boolean; token: boolean } & Record<'port' | 'ci' | 'token-file', string | undefined>;
 
 /** @returns undefined if the user brings an API token instead */
-async function signIn(session: Session, url: string, way: Way): Promise<SignedIn | undefined> {
+async function signIn(session: Session, api: Api, way: Way): Promise<SignedIn | undefined> {
   const { device, port, ci, 'token-file': file } = way;
   const bringsToken = way.token || file !== undefined;
   if ([device, port !== undefined, ci !== undefined || bringsToken].filter(Boolean).length > 1)
     throw usageError('choose one way to sign in: --device, --port, --ci, or a token');
-  const api = createApi(url, '', { signal: session.signal, timeoutMs: TIMEOUT_MS });
   if (ci !== undefined) {
     const fetched = bringsToken ? undefined : await fetchGitHubToken(session, api);
     return await signInAsJob(api, ci, fetched ?? (await tokenFrom(file)));
@@ -205,13 +212,11 @@ async function signIn(session: Session, url: string, way: Way): Promise<SignedIn
 }
 
 /** The token is gone from this host by now, so a failure is only a warning. */
-async function endSignIn(
-  { signal, out, env }: Session,
-  { url, token = '', ca_file }: Profile,
-): Promise<void> {
+async function endSignIn(session: Session, { url, token = '', ca_file }: Profile): Promise<void> {
+  const { out, env } = session;
   if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
   trustAuthority(variable(env, 'COLONNADE_CA_FILE') ?? ca_file);
-  await createApi(url, token, { signal, timeoutMs: TIMEOUT_MS })
+  await apiAt(session, url, token)
     .call('DELETE /sign-in')
     .catch((thrown: unknown) => {
       if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -239,8 +244,7 @@ async function tokenFrom(file: string | undefined): Promise<string> {
 }
 
 /** Finds a wrong token at once. A token that may not list collections is still valid. */
-async function tryToken({ signal }: Session, url: string, token: string): Promise<void> {
-  const api = createApi(url, token, { signal, timeoutMs: TIMEOUT_MS });
+async function tryToken(api: Api): Promise<void> {
   await api.call('GET /collections', { query: { limit: '1' } }).catch((thrown: unknown) => {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'forbidden') throw thrown;
   });

@@ -164,7 +164,7 @@ export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings
 }
 
 /** The variable may be left over from another installation, which must not get this token. */
-function otherUrlsOf(env: NodeJS.ProcessEnv, used: string): string[] {
+export function otherUrlsOf(env: NodeJS.ProcessEnv, used: string): string[] {
   const urls = variable(env, 'COLONNADE_URLS')?.split(',') ?? [];
   if (!urls.includes(used)) return [];
   for (const url of urls) checkUrl(url);

@@ -1,4 +1,4 @@
-import { createApiClient } from '@colonnade/api-client';
+import { type ApiAnswer, createApiClient } from '@colonnade/api-client';
 import type { ConsumerLag, ServiceInstance, StreamFill } from '@colonnade/bus';
 import { ColonnadeError, OPTIONAL_SERVICES, RESTART_NATS, SERVICES } from '@colonnade/contracts';
 import { fromPlain } from '@colonnade/value';
@@ -76,9 +76,9 @@ const UNCHECKED = 'the store and the exchange were not checked';
 /** The faults of the store and the exchange, as pillar-api sees them. Without an address of pillar-api, only a note. */
 async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
-    const { url, token, caFile } = apiSettings(env, chosen);
+    const { url: first, otherUrls = [], token, caFile } = apiSettings(env, chosen);
     trustAuthority(caFile);
-    const answer = await createApiClient(url, token, { timeoutMs }).send('GET', '/readyz');
+    const { url, answer } = await askReadiness([first, ...otherUrls], token, timeoutMs);
     const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
       return [
@@ -93,6 +93,20 @@ async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): 
     if (thrown.code !== 'misconfigured') return [text];
     out.note(text);
     return [];
+  }
+}
+
+/** Each address gets the whole time, because a silent host would use it up. @throws ColonnadeError of the last one */
+async function askReadiness(
+  [url = '', ...others]: readonly string[],
+  token: string,
+  timeoutMs: number,
+): Promise<{ url: string; answer: ApiAnswer }> {
+  try {
+    return { url, answer: await createApiClient(url, token, { timeoutMs }).send('GET', '/readyz') };
+  } catch (thrown) {
+    if (others.length === 0) throw thrown;
+    return await askReadiness(others, token, timeoutMs);
   }
 }
 

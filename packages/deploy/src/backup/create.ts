@@ -2,15 +2,18 @@ import { mkdir, readdir } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { untilReady } from '../apply.ts';
+import { noteMissingHosts } from '../hosts/missing.ts';
 import { pause } from '../hosts/pause.ts';
 import { downloadFrom } from '../hosts/shell.ts';
-import { type Installation, instancesOf } from '../installation.ts';
+import { type Installation, instancesOf, reachable } from '../installation.ts';
 import { rootKeyIdOf } from '../root-key/keys.ts';
-import { listAllStreams, noteBackup } from '../servers/nats.ts';
+import { readMetrics } from '../servers/http.ts';
+import { listAllStreams, listRunningServices, noteBackup } from '../servers/nats.ts';
 import { messageOf } from '../text.ts';
 import { saveEstate } from './estate.ts';
+import { describeGaps, foldersToSave } from './folders.ts';
 import { reachCluster } from './kubernetes.ts';
-import { FOLDERS, foldersOf, LAST_BACKUP, type Manifest, PAUSED, writeManifest } from './manifest.ts';
+import { FOLDERS, LAST_BACKUP, type Manifest, PAUSED, writeManifest } from './manifest.ts';
 import { saveRootKeys } from './root-keys.ts';
 import type { Source } from './source.ts';
 import { saveStreams, streamsIn } from './streams.ts';
@@ -25,6 +28,7 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   await mkdir(dir, { recursive: true, mode: 0o700 });
   if ((await readdir(dir)).length > 0)
     throw new ColonnadeError('misconfigured', `${dir} is not empty: name a new folder`);
+  await noteMissingHosts(site);
   await using source = site.description.kubernetes ? await reachCluster(site) : reachHosts(site);
   const facts = { created_at: await save(site, source, dir), streams: await streamsIn(dir) };
   saveRootKeys(site, dir);
@@ -43,6 +47,13 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
 async function save(site: Installation, source: Source, dir: string): Promise<string> {
   // Nothing is paused for a backup that cannot succeed.
   await source.check();
+  const folders = foldersToSave(site, await source.findLeader?.());
+  if (!folders.some(({ part }) => part === 'audit-sink'))
+    throw new ColonnadeError(
+      'unavailable',
+      'both audit logs are on unreachable hosts, and a backup needs one',
+    );
+  for (const gap of describeGaps(site, folders)) site.say(gap);
   site.say('pausing audit-sink, hook-runner and pillar-api');
   await using _readers = await source.pause(FOLDERS);
   await using api = await source.pause(['pillar-api']);
@@ -50,26 +61,47 @@ async function save(site: Installation, source: Source, dir: string): Promise<st
   site.say('copying the estate and the streams');
   await source.saveServers(dir);
   await api.disposeAsync();
-  for (const folder of foldersOf(site)) {
+  for (const folder of folders) {
     site.say(`${folder.host}: copying the folder of ${folder.part}`);
     await source.saveFolder(folder, path.join(dir, folder.file));
   }
   return moment;
 }
 
+async function findLeader(site: Installation): Promise<string | undefined> {
+  const runners = reachable(site, instancesOf(site, ['hook-runner']));
+  if (runners.length < 2) return undefined;
+  const metrics = await Promise.all(runners.map((runner) => readMetrics(site, runner).catch(() => '')));
+  return runners[metrics.findIndex((text) => /^colonnade_hook_runner_leads\S* 1$/mu.test(text))]?.host;
+}
+
+/** A host that we cannot reach may still reach the others, or may have come back, and would write during the backup. */
+async function requireAllPaused(site: Installation): Promise<void> {
+  if (site.missing.size === 0) return;
+  const running = await listRunningServices(site);
+  const awake = PAUSED.filter((part) => running.includes(part));
+  if (awake.length === 0) return;
+  throw new ColonnadeError(
+    'unavailable',
+    `${awake.join(', ')} kept running on ${[...site.missing.keys()].join(' or ')}, so the backup is not from one moment. Make that host reachable or shut it down, and back up into a new folder`,
+  );
+}
+
 function reachHosts(site: Installation): Source {
   return {
     check: () => listAllStreams(site),
+    findLeader: () => findLeader(site),
     pause: (parts) => pause(site, parts),
     async saveServers(dir) {
       await saveEstate(site, dir);
       await saveStreams(site, dir);
+      await requireAllPaused(site);
     },
     saveFolder: ({ host, pack }, file) => downloadFrom(site, host, pack, file),
     remember: async (moment) => site.secrets.put(LAST_BACKUP, moment),
     noteBackup: (moment) => noteBackup(site, moment),
     async untilReady(parts) {
-      for (const instance of instancesOf(site, parts))
+      for (const instance of reachable(site, instancesOf(site, parts)))
         await untilReady(
           { ...site, say: () => site.say(`${instance.host}: ${instance.part} is still starting`) },
           instance,

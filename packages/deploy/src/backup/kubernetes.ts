@@ -13,7 +13,8 @@ import { checkRootKeys, deletePlainKeys, protectRootKeys } from '../root-key/pro
 import { claimOf, manifestsOf, workloadOf } from '../runtimes/kubernetes.ts';
 import { IN_POD, SCRATCH_DIR, serversPod, volumePod } from '../runtimes/pods.ts';
 import { digest, messageOf } from '../text.ts';
-import { ESTATE, type Folder, foldersOf, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
+import { type Folder, foldersToRestore } from './folders.ts';
+import { ESTATE, LAST_BACKUP, type Manifest, PAUSED } from './manifest.ts';
 import { prepareOwnFiles } from './own-files.ts';
 import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
@@ -92,7 +93,7 @@ export async function restoreInCluster(
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadServers(site, dir, manifest, verify);
-  for (const folder of foldersOf(site, manifest)) {
+  for (const folder of foldersToRestore(site, manifest)) {
     await apply([claimOf(site, folder)]);
     await using volume = await reachVolume(site, folder);
     await readOutput(volume.start(folder.unpack), createReadStream(path.join(dir, folder.file)));

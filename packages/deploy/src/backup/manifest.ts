@@ -3,7 +3,6 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { z } from 'zod';
 import { hashFile } from '../hash-file.ts';
-import { hostsOf, type Installation, stateDir } from '../installation.ts';
 import { writePrivate } from '../secrets.ts';
 import { messageOf } from '../text.ts';
 
@@ -19,26 +18,6 @@ export const FOLDERS = ['audit-sink', 'hook-runner'] as const;
 export const PAUSED = ['pillar-api', ...FOLDERS] as const;
 /** Paused services start again when the command has given no sign of life for so many seconds. */
 export const SILENCE_S = 120;
-
-export type Folder = ReturnType<typeof foldersOf>[number];
-
-/**
- * The state folders of an installation, the file of each in a backup, and the scripts that pack and unpack it.
- * @param backup the one to restore: that of one host has no second audit log
- */
-export const foldersOf = (site: Installation, backup?: Manifest) =>
-  FOLDERS.flatMap((part) =>
-    hostsOf(site, part).map((host, index) => {
-      const [state, copy] = [stateDir(site, part), `${part}-copy.tar.gz`];
-      return {
-        part,
-        host,
-        file: index > 0 && (!backup || copy in backup.files) ? copy : `${part}.tar.gz`,
-        pack: `tar -czf - -C ${state} .`,
-        unpack: `mkdir -p ${state}; tar -xzpf - --no-same-owner -C ${state}`,
-      };
-    }),
-  );
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);
 const zManifest = z.object({

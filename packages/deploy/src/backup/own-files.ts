@@ -7,6 +7,7 @@ import { type Installation, stateDir } from '../installation.ts';
 import { writeOwnFiles } from '../lost-own-files.ts';
 import { readOutput, startTar } from '../program.ts';
 import { scratch } from '../scratch.ts';
+import { HOOKS_ARCHIVE } from './folders.ts';
 
 /**
  * Completes the operator's folder from a backup, and names what no backup holds.
@@ -14,7 +15,8 @@ import { scratch } from '../scratch.ts';
  */
 export async function prepareOwnFiles(site: Installation, dir: string): Promise<void> {
   // To tar, a relative path with a colon names another host.
-  await takeHooksOf(site, path.resolve(dir, 'hook-runner.tar.gz'));
+  const archive = path.resolve(dir, HOOKS_ARCHIVE);
+  if (existsSync(archive)) await takeHooksOf(site, archive);
   if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))
     site.say(
       `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless the issuer knows Colonnade as a public client, people cannot sign in until you bring the file and apply`,

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { startServers, startServices } from '../apply.ts';
-import { STARTED, stopForGood } from '../hosts/install.ts';
+import { STARTED, stopEverything } from '../hosts/install.ts';
 import { droppedHosts, readInstalled } from '../hosts/installed.ts';
 import { checkHosts, prepareHosts, prepareImages, prepareSecrets } from '../hosts/prepare.ts';
 import { runOn } from '../hosts/shell.ts';
@@ -15,8 +15,9 @@ import { checkStaysRetired, forgetAdminToken } from '../retirement.ts';
 import { finishRootKeys, proveRootKeys } from '../root-key/hosts.ts';
 import { proveOrRetract, rememberProven } from './drill.ts';
 import { loadEstate, mastersIn } from './estate.ts';
+import { describeGaps, foldersToRestore } from './folders.ts';
 import { restoreInCluster } from './kubernetes.ts';
-import { foldersOf, type Manifest, readManifest, verifyFiles } from './manifest.ts';
+import { type Manifest, readManifest, verifyFiles } from './manifest.ts';
 import { prepareOwnFiles } from './own-files.ts';
 import type { Proof } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
@@ -52,6 +53,7 @@ export async function restoreBackup(
   await (site.description.kubernetes
     ? restoreInCluster(site, dir, manifest, options.verify)
     : restoreOnHosts(site, dir, manifest, options));
+  for (const gap of describeGaps(site, foldersToRestore(site, manifest))) site.say(gap);
   if (proof) await rememberProven(site, manifest);
   for (const news of forgetAdminToken(site)) site.say(news);
   if (isRetiring(site))
@@ -87,7 +89,7 @@ async function restoreOnHosts(
   site.say(`restoring the backup of ${manifest.created_at}`);
   await loadEstate(site, dir);
   await loadStreams(site, dir, verify);
-  for (const { host, file, unpack } of foldersOf(site, manifest))
+  for (const { host, file, unpack } of foldersToRestore(site, manifest))
     await runOn(site, host, unpack, createReadStream(path.join(dir, file)));
   await startServices(site, release);
   for (const news of await finishRootKeys(site)) site.say(news);
@@ -109,6 +111,6 @@ async function moveAside(site: Installation, host: string): Promise<void> {
   await runOn(
     site,
     host,
-    [stopForGood(site, host, PARTS), `mkdir -p ${aside}`, ...moves, `rm -rf ${STARTED}`].join('\n'),
+    [stopEverything(site, host), `mkdir -p ${aside}`, ...moves, `rm -rf ${STARTED}`].join('\n'),
   );
 }

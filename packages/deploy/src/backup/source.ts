@@ -1,10 +1,12 @@
 import type { Part } from '../parts.ts';
-import type { Folder } from './manifest.ts';
+import type { Folder } from './folders.ts';
 
 /** What a backup needs from hosts or from Kubernetes. Each function throws if it fails. */
 export type Source = AsyncDisposable & {
   /** Asks for every stream. */
   check(): Promise<unknown>;
+  /** The host of the hook-runner that leads, if that is known. */
+  findLeader?(): Promise<string | undefined>;
   /** Stops some parts until the result is disposed of, or this process dies. */
   pause(parts: readonly Part[]): Promise<AsyncDisposableStack>;
   /** Writes the estate and the streams into a folder. */

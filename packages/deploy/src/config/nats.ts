@@ -21,6 +21,11 @@ const BACKUP_RIGHTS = {
   subscribe: ['_INBOX.backup.>'],
 };
 
+/** The only user of NATS's system account. It can do nothing but take a replaced host out of the cluster. */
+export const PEERS_USER = 'peers';
+export const REMOVE_PEER = '$JS.API.SERVER.REMOVE';
+const PEERS_RIGHTS = { publish: [REMOVE_PEER], subscribe: [`_INBOX.${PEERS_USER}.>`] };
+
 /** The value of NATS_URL or EXCHANGE_URL. */
 export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
   addressesOf(site, part)
@@ -44,6 +49,9 @@ export function natsFiles(site: Installation, host: string): Files {
     storeDir: stateDir(site, 'nats'),
     publicKeys: Object.fromEntries(keys) as Record<BusUser, string>,
     moreUsers: [{ name: 'backup', publicKey: secrets.nkey('backup').publicKey, rights: BACKUP_RIGHTS }],
+    ...(site.hosts.length > 1 && {
+      systemUser: { name: PEERS_USER, publicKey: secrets.nkey(PEERS_USER).publicKey, rights: PEERS_RIGHTS },
+    }),
     syncAlways: true,
     maxFileBytes: natsSpaceMib(site) * 2 ** 20,
   });

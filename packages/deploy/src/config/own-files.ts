@@ -12,6 +12,13 @@ export const HOOKS = 'hooks.d';
 /** The file in hook-runner's state folder with the path of each hook that came from the operator's folder. */
 export const DEPLOYED_HOOKS = 'deployed-hooks';
 
+/** The only hooks that hook-runner ships enabled. */
+export const REFRESH_HOOKS = ['finished', 'failed'].map(
+  (outcome) => `policy-generation-${outcome}/50-salt-refresh-pillar`,
+);
+/** Relative to the release, which is where every runtime starts a service. */
+const SHIPPED_HOOKS = 'services/hook-runner/hooks.d';
+
 /** `mode` is as `chmod` takes it. */
 export type OwnFile = { name: string; text: string; mode: string };
 
@@ -41,9 +48,16 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
     const target = `"$HOOKS_DIR"/${quote(name)}`;
     return `echo ${target} >>${list}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
   });
+  // hook-runner adds the refresh hook only to a folder that it creates itself, and `install` would be there first.
+  const refreshes = REFRESH_HOOKS.map((name) => path.posix.dirname(name))
+    .filter((event) => hooks.some(({ name }) => name.startsWith(`${event}/`)))
+    .map(
+      (event) =>
+        `[ -d "$HOOKS_DIR"/${event} ] || { mkdir -p "$HOOKS_DIR"; cp -R ${SHIPPED_HOOKS}/${event} "$HOOKS_DIR"; }\n`,
+    );
   return {
     files: Object.fromEntries(hooks.map(({ text }, index) => [`hook-${index}`, text])),
-    script: `touch ${list}; xargs -r -d '\\n' rm -f <${list}; : >${list}\n${installs.join('')}`,
+    script: `touch ${list}; xargs -r -d '\\n' rm -f <${list}; : >${list}\n${[...refreshes, ...installs].join('')}`,
   };
 }
 

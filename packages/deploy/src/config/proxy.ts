@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import { certificate } from '../certificates.ts';
-import { type Installation, publicNameOf } from '../installation.ts';
+import { hostsOf, type Installation, publicNameOf } from '../installation.ts';
 import { configDir } from '../parts.ts';
 import type { Files } from '../text.ts';
 
@@ -8,7 +8,7 @@ const DIR = configDir('proxy');
 /** HAProxy checks names and no IP addresses, so all proxies share this name. */
 const PEER = 'colonnade-proxy';
 
-/** The files of HAProxy: TLS for the pillar-api of its host, and those of the other hosts while that one is down. */
+/** The files of HAProxy: TLS for the pillar-api of its host, and for those of the other hosts if that one is down or absent. */
 export function proxyFiles(site: Installation, host: string): Files {
   const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
     host,
@@ -17,7 +17,9 @@ export function proxyFiles(site: Installation, host: string): Files {
   ]);
   const tls = `ssl crt ${DIR}/tls.pem ssl-min-ver TLSv1.2`;
   const mutual = `${tls} verify required ca-file ${DIR}/ca.crt`;
-  const local = `server local 127.0.0.1:${site.ports['pillar-api']}`;
+  const hasApi = hostsOf(site, 'pillar-api').includes(host);
+  const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
+  // Every other host is a peer, so moving an API leaves the other proxies alone. A peer without one fails its check.
   const peers = site.hosts
     .filter((other) => other !== host)
     .map((other) => {
@@ -53,12 +55,10 @@ listen api
   retry-on conn-failure empty-response
   http-request disable-l7-retry unless METH_GET
   default-server check inter 1s fall 2 rise 1 observe layer4 error-limit 1 on-error mark-down
-  ${local}
-${peers.join('')}listen peers
+${hasApi ? local : '  option allbackups\n'}${peers.join('')}listen peers
   bind :${site.ports.proxyPeers} ${mutual}
   retries 0
-  ${local}
-`,
+${local}`,
     start: `exec haproxy -db -f ${DIR}/haproxy.cfg\n`,
   };
 }

@@ -58,6 +58,8 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...(service === 'pillar-merger' && bridgeKeyFiles(site.secrets)),
   };
   const lines = Object.entries(settings).map(([name, value]) => {
+    // The unit of an extra merger sets a port of its own.
+    if (name === 'OPS_PORT' && service === 'pillar-merger') return `export ${name}=\${${name}:-${value}}\n`;
     if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
     const file = name
       .replace(/_FILE$/u, '')
@@ -83,6 +85,7 @@ function ownSettings(site: Installation, service: Service, isFirst: boolean): Se
         HOOKS_DIR: `${state}/${HOOKS}`,
         HOOKS_STATE_DIR: `${state}/state`,
         HOOKS_HISTORY_COPY: 'true',
+        ...(hostsOf(site, service).length > 1 && { HOOKS_FAILOVER: isFirst ? 'first' : 'standby' }),
       };
     case 'crypto-kms':
       return {

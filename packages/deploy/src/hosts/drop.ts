@@ -1,15 +1,17 @@
+import { FOLDERS } from '../backup/manifest.ts';
 import { credentialsIn } from '../credentials.ts';
-import { type Installation, isRetiring, isStateless } from '../installation.ts';
-import { CONFIG_ROOT, PARTS, STATE_ROOT } from '../parts.ts';
+import { type Installation, isRetiring, isStateless, reachable } from '../installation.ts';
+import { CONFIG_ROOT, PARTS, SERVERS, STATE_ROOT } from '../parts.ts';
+import { isOfRootKey } from '../root-key/keys.ts';
 import { messageOf } from '../text.ts';
-import { stopForGood } from './install.ts';
+import { stopEverything } from './install.ts';
 import type { Installed } from './installed.ts';
 import { isOwnMark, MARK } from './prepare.ts';
 import { CODE_ROOT } from './release.ts';
 import { runOn } from './shell.ts';
 
-/** Only hosts beyond the first three can be dropped, and they run only these. */
-const ITS_PARTS = PARTS.filter(isStateless);
+/** The audit log and hook-runner's folder stay, because they may hold the only copy of something. */
+const WIPED = PARTS.filter((part) => !FOLDERS.some((kept) => kept === part));
 
 /**
  * Stops a host that the description no longer names, and deletes its secrets and code.
@@ -24,15 +26,19 @@ export async function dropHost(
     await wipe(site, host);
     return undefined;
   } catch (thrown) {
-    const renewals = sharedSecrets(installed)
+    const renewals = sharedSecrets(host, installed)
       .filter((name) => !(isRetiring(site) && name === 'admin-token'))
       .map((name) => `--renew ${name}`);
     const token = renewals.includes('--renew admin-token')
       ? ' Then delete the old admin token with "colonnade token delete".'
       : '';
-    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${token} The certificate of its proxy stays valid until it ends.`;
+    const rest = ranServers(host, installed)
+      ? 'If it ran crypto-kms, change the root key too.'
+      : 'If "instances" put other services there, renew their SERVICE.nk too, and for crypto-kms change the root key.';
+    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${token} ${rest} Its certificates stay valid until they expire.`;
   } finally {
-    for (const ending of ['crt', 'key']) site.secrets.remove(`proxy-${host}.${ending}`);
+    for (const owner of [...SERVERS, 'proxy', 'route', 'exchange-route'])
+      for (const ending of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${ending}`);
   }
 }
 
@@ -42,22 +48,31 @@ async function wipe(site: Installation, host: string): Promise<void> {
   // The same machine may be in the description under another name.
   const identify = (one: string) =>
     runOn(site, one, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
-  const [its, ...others] = await Promise.all([host, ...site.hosts].map(identify));
+  const [its, ...others] = await Promise.all([host, ...reachable(site, site.hosts)].map(identify));
   if (others.includes(its as string))
     return site.say(`${host}: stays, since the description has it under another name`);
-  const folders = ITS_PARTS.map((part) => `${STATE_ROOT}/${part}`).join(' ');
+  const folders = WIPED.map((part) => `${STATE_ROOT}/${part}`).join(' ');
   const units = '/etc/systemd/system/colonnade-*.service';
   await runOn(
     site,
     host,
-    [stopForGood(site, host, ITS_PARTS), `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'),
+    [stopEverything(site, host), `rm -rf ${units} ${folders} ${CODE_ROOT} ${CONFIG_ROOT}`].join('\n'),
   );
   site.say(`${host}: stopped, and its secrets are deleted`);
 }
 
-/** What such a host holds that opens something on the others. */
-function sharedSecrets(installed: readonly Installed[]): string[] {
-  const services = installed.filter(({ part }) => part === 'pillar-api' || part === 'pillar-merger');
-  const names = services.flatMap((one) => credentialsIn(one, one.files)).map(({ name }) => name);
-  return [...new Set(names)].filter((name) => name !== 'ca.crt');
+/** Whether the installed servers have this host in their cluster. */
+export const ranServers = (host: string, installed: readonly Installed[]): boolean =>
+  installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
+
+/** What a host holds that opens something on the others, and that `--renew` can replace. */
+function sharedSecrets(host: string, installed: readonly Installed[]): string[] {
+  const isServer = ranServers(host, installed);
+  const held = installed
+    .filter(({ part }) => isServer || isStateless(part))
+    .flatMap((one) => credentialsIn(one, one.files))
+    .flatMap(({ name, text }) => (text === undefined ? [] : name))
+    .filter((name) => !/\.(?:crt|key)$|^masters\//u.test(name) && !isOfRootKey(name));
+  // The lost host may have had the only hook-runner.
+  return [...new Set([...held, ...(isServer ? ['hook-runner.nk'] : [])])];
 }

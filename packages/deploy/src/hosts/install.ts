@@ -1,8 +1,9 @@
 import path from 'node:path';
 import { withoutRights } from '@colonnade/bus';
 import { filesOf } from '../config/files.ts';
-import { type Installation, type Instance, stateDir } from '../installation.ts';
-import { CONFIG_ROOT, configDir, type Part } from '../parts.ts';
+import { TPM_DIR } from '../config/root-key.ts';
+import { type Installation, type Instance, nameOf, stateDir } from '../installation.ts';
+import { CONFIG_ROOT, configDir, PARTS, type Part } from '../parts.ts';
 import { compose } from '../runtimes/compose.ts';
 import { type Runtime, TRIAL_DIR } from '../runtimes/runtime.ts';
 import { systemd } from '../runtimes/systemd.ts';
@@ -11,11 +12,16 @@ import type { Installed } from './installed.ts';
 import type { Release } from './release.ts';
 import { runOn } from './shell.ts';
 
-/** For each part, the digest of the files that it was last started with. */
+/** For each process, the digest of the files that it was last started with. */
 export const STARTED = `${CONFIG_ROOT}/started`;
 
 /** A NATS that cannot read its new configuration keeps the old one, and still looks ready. */
 const TEST_NATS_CONFIG = `nats-server -t -c ${configDir('nats')}/nats.conf >&2`;
+
+/** Shell patterns, so that they match the extra mergers too. */
+const STOP_ORDER = PARTS.toReversed()
+  .map((part) => `${STARTED}/${part}*`)
+  .join(' ');
 
 /** What starts the parts of a host. */
 export const runtimeOf = (site: Installation, host: string): Runtime =>
@@ -33,8 +39,9 @@ export function wantedOf(
 ) {
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
-  const [files, units] = [filesOf(site, instance), runtime.files(part, release.folder)];
-  const digestWith = (other: Files) => digest([{ ...files, ...other }, runtime.definition?.(part) ?? units]);
+  const [files, units] = [filesOf(site, instance), runtime.files(instance, release.folder)];
+  const digestWith = (other: Files) =>
+    digest([{ ...files, ...other }, runtime.definition?.(instance) ?? units]);
   // Redis gets its users while it runs.
   const wanted = digestWith(part === 'redis' ? { 'users.acl': '' } : {});
   const running = found?.files['nats.conf'] ?? '';
@@ -59,6 +66,7 @@ export async function install(
   const { part, host } = instance;
   const runtime = runtimeOf(site, host);
   const { files, units, wanted, reloads } = wantedOf(site, instance, release, found);
+  const name = nameOf(instance);
   const script = `${writeUnits(units)}
 ${runtime.load(part)}
 mkdir -p ${STARTED}
@@ -66,10 +74,10 @@ ${writeConfig(runtime, part, files)}
 for old in ${configDir(part)}/*; do case "\${old##*/}" in ${Object.keys(files).join('|')}) ;; *) rm -f "$old" ;; esac; done
 ${makeStateDir(site, runtime, part)}
 [ -e ${STARTED}/${part} ] || chown -hR ${runtime.owner(part)} ${stateDir(site, part)}
-if [ "$(cat ${STARTED}/${part} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(part)}; exit; fi
-: >${STARTED}/${part}
-${reloads ? `${TEST_NATS_CONFIG}; ${runtime.reload?.(part)}` : runtime.restart(part)}
-echo ${wanted} >${STARTED}/${part}
+if [ "$(cat ${STARTED}/${name} 2>/dev/null)" = ${wanted} ]; then ${runtime.start(name)}; exit; fi
+: >${STARTED}/${name}
+${reloads ? `${TEST_NATS_CONFIG}; ${runtime.reload?.(name)}` : runtime.restart(name)}
+echo ${wanted} >${STARTED}/${name}
 echo changed`;
   if (!(await runPrivately(site, host, script)).endsWith('changed')) return undefined;
   return reloads ? 'reloaded' : 'restarted';
@@ -103,18 +111,23 @@ ${trial.run}`;
   return runPrivately(site, host, script);
 }
 
-/** Stops a part for good, if it runs. Its data stays. */
-export async function uninstall(site: Installation, { part, host }: Instance): Promise<void> {
-  const remove = `${runtimeOf(site, host).remove(part)}; rm -r ${STARTED}/${part} ${configDir(part)}`;
-  await runOn(site, host, `if [ -e ${STARTED}/${part} ]; then ${remove}; fi`);
+/** Stops a process permanently and deletes its secrets. Its data stays, except for crypto-kms's copy of the keys. */
+export async function uninstall(site: Installation, instance: Instance): Promise<void> {
+  const { part, host, copy } = instance;
+  const name = nameOf(instance);
+  const doomed = [
+    ...(part === 'crypto-kms' ? [stateDir(site, part), TPM_DIR] : []),
+    ...(copy === undefined ? [configDir(part)] : []),
+    `${STARTED}/${name}`,
+  ];
+  await runOn(site, host, `${runtimeOf(site, host).remove(name)}\nrm -rf ${doomed.join(' ')}`);
 }
 
-/** A script that stops those of some parts that are installed, from the last to the first. */
-export const stopForGood = (site: Installation, host: string, parts: readonly Part[]): string =>
-  parts
-    .toReversed()
-    .map((part) => `[ ! -e ${STARTED}/${part} ] || ${runtimeOf(site, host).remove(part)}`)
-    .join('\n');
+/** A script that permanently stops everything that is installed on a host, the servers last. */
+export const stopEverything = (site: Installation, host: string): string =>
+  `for file in ${STOP_ORDER}; do
+  name=\${file##*/}; [ ! -e $file ] || ${runtimeOf(site, host).remove('$name')}
+done`;
 
 /** Replaces some files of a process, and restarts nothing. */
 export async function replaceFiles(

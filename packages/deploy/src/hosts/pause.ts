@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
 import { SILENCE_S } from '../backup/manifest.ts';
-import { type Installation, type Instance, instancesOf } from '../installation.ts';
+import { type Installation, type Instance, instancesOf, reachable } from '../installation.ts';
 import { CONFIG_ROOT, type Part } from '../parts.ts';
 import { runtimeOf } from './install.ts';
 import { startOn } from './shell.ts';
@@ -14,7 +14,9 @@ const BEAT_MS = 10_000;
  */
 export async function pause(site: Installation, parts: readonly Part[]): Promise<AsyncDisposableStack> {
   await using paused = new AsyncDisposableStack();
-  const tries = instancesOf(site, parts).map(async (instance) => paused.use(await pauseOne(site, instance)));
+  const tries = reachable(site, instancesOf(site, parts)).map(async (instance) =>
+    paused.use(await pauseOne(site, instance)),
+  );
   await Promise.allSettled(tries);
   await Promise.all(tries);
   return paused.move();

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { ColonnadeError } from '@colonnade/contracts';
 import { seedBridgeKey } from '../bridge-keys.ts';
 import { filesOf } from '../config/files.ts';
-import { hostsOf, type Installation, imageOf, instancesOf, partsOn } from '../installation.ts';
+import { hostsOf, type Installation, imageOf, instancesOf, partsOn, reachable } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, isService, LEAST_CLUSTER_NATS, PROGRAMS, STATE_ROOT } from '../parts.ts';
 import { hasRootKey, isNewKeyAsked, keyIdsOf, rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
@@ -17,10 +17,10 @@ const WRITE_MARK = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv 
 /** The members of a cluster remember these ports of each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
-function layoutOf(site: Installation): string {
+function layoutOf(site: Installation, servers = hostsOf(site, 'nats')): string {
   const moved = CLUSTER_PORTS.filter((name) => site.isCluster && site.ports[name] !== DEFAULT_PORTS[name]);
   const ports = moved.map((name) => `, ${name} on port ${site.ports[name]}`).join('');
-  return `${site.description.image ? 'Compose' : 'systemd'} on ${hostsOf(site, 'nats').join(', ')}${ports}`;
+  return `${site.description.image ? 'Compose' : 'systemd'} on ${servers.join(', ')}${ports}`;
 }
 
 /**
@@ -35,7 +35,9 @@ export async function checkHosts(site: Installation, mayMove = false): Promise<R
     ...(await missingPrograms(site, host)),
     ...(await conflicts(site, host, mayMove)),
   ];
-  const faults = (await Promise.all(site.hosts.map((host) => check(host).catch(messageOf)))).flat();
+  const faults = (
+    await Promise.all(reachable(site, site.hosts).map((host) => check(host).catch(messageOf)))
+  ).flat();
   if (faults.length > 0)
     throw new ColonnadeError('misconfigured', `nothing was changed: ${faults.join('; ')}`);
   return release;
@@ -52,7 +54,8 @@ export function prepareSecrets(site: Installation): void {
 
 /** Fetches the images that the hosts lack. @throws ColonnadeError `misconfigured` */
 export async function prepareImages(site: Installation): Promise<void> {
-  if (site.description.image) await Promise.all(site.hosts.map((host) => pullImages(site, host)));
+  if (site.description.image)
+    await Promise.all(reachable(site, site.hosts).map((host) => pullImages(site, host)));
 }
 
 /** Marks the hosts as this installation's, and gives them the release. */
@@ -67,7 +70,7 @@ export const markNewHosts = (site: Installation): Promise<void> =>
 
 async function writeMarks(site: Installation, script: string): Promise<void> {
   const text = `${rootKeyIdOf(site)}\n${layoutOf(site)}\n`;
-  await Promise.all(site.hosts.map((host) => runOn(site, host, script, text)));
+  await Promise.all(reachable(site, site.hosts).map((host) => runOn(site, host, script, text)));
 }
 
 async function pullImages(site: Installation, host: string): Promise<void> {
@@ -164,6 +167,24 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
       `${host} was installed with another root key: put the secrets of that installation into ${secrets.path('')}`,
     ];
   const isSameRuntime = layout.split(' ')[0] === layoutOf(site).split(' ')[0];
-  if (layout === layoutOf(site) || (mayMove && isSameRuntime)) return [];
-  return [`${host} belongs to an installation with ${layout}: to change that, restore a backup`];
+  if (layout === layoutOf(site) || (mayMove && isSameRuntime) || isReplacement(site, layout)) return [];
+  const spare = site.isCluster
+    ? '. To replace one of these hosts, put the spare at its position in "hosts" while the other two run'
+    : '';
+  return [`${host} belongs to an installation with ${layout}: to change that, restore a backup${spare}`];
+}
+
+/** Whether the description differs from this layout only in that a spare has taken the place of one server host. */
+function isReplacement(site: Installation, layout: string): boolean {
+  const servers = hostsOf(site, 'nats');
+  const before = layout.split(/ on |, /u).slice(1, 4);
+  const changed = before.filter((host, index) => host !== servers[index]);
+  return (
+    site.isCluster &&
+    before.length === 3 &&
+    layout === layoutOf(site, before) &&
+    changed.length === 1 &&
+    !changed.some((host) => site.hosts.includes(host)) &&
+    !servers.some((host) => site.missing.has(host))
+  );
 }

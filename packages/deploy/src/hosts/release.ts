@@ -5,7 +5,7 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { bundleOf, IS_BUNDLED, PACKAGE_ROOT, requirePackage } from '@colonnade/service-kit/programs';
 import { checkedHashOf } from '../checksums.ts';
-import type { Installation } from '../installation.ts';
+import { type Installation, reachable } from '../installation.ts';
 import { STATE_ROOT } from '../parts.ts';
 import { packRelease, workingFiles } from '../release-files.ts';
 import { scratch } from '../scratch.ts';
@@ -82,7 +82,7 @@ function noRelease(archive: string): ColonnadeError {
 export async function hostsWithout(site: Installation, { folder }: Release): Promise<string[]> {
   if (site.description.image !== undefined) return [];
   const answers = await Promise.all(
-    site.hosts.map((host) => runOn(site, host, `[ -d ${folder} ] || echo ${host}`)),
+    reachable(site, site.hosts).map((host) => runOn(site, host, `[ -d ${folder} ] || echo ${host}`)),
   );
   return answers.filter((host) => host !== '');
 }

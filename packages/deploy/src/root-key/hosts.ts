@@ -7,7 +7,7 @@ import { tryOut } from '../hosts/install.ts';
 import { markNewHosts } from '../hosts/prepare.ts';
 import { type Release, uploadRelease } from '../hosts/release.ts';
 import { runOn } from '../hosts/shell.ts';
-import { hostsOf, type Installation } from '../installation.ts';
+import { hostsOf, type Installation, reachable } from '../installation.ts';
 import { messageOf } from '../text.ts';
 import { keyIdsOf, openRootKey, rootKeysInUse } from './keys.ts';
 import { RECIPES } from './programs.ts';
@@ -25,7 +25,7 @@ export async function proveRootKeys(site: Installation, release: Release): Promi
   // It has the recipes.
   await uploadRelease(site, release);
   // One after the other, because the wrong PINs of three hosts would lock an HSM.
-  for (const host of hostsOf(site, 'crypto-kms')) {
+  for (const host of reachable(site, hostsOf(site, 'crypto-kms'))) {
     try {
       if (root_key.tpm && site.recoveryKey !== undefined) await giveToTpm(site, host, release);
       await proveOn(site, host, release);
@@ -71,7 +71,7 @@ printf '"%s"' "$key" | sha256sum | cut -c 1-12\n`,
  */
 export async function finishRootKeys(site: Installation): Promise<string[]> {
   if (site.description.root_key === undefined) return [];
-  const hosts = hostsOf(site, 'crypto-kms');
+  const hosts = reachable(site, hostsOf(site, 'crypto-kms'));
   const kept = tpmFilesOf(site).map((file) => `! -name ${file}`);
   const script = `[ ! -d ${TPM_DIR} ] || find ${TPM_DIR} -name 'root-key-*' ${kept.join(' ')} -delete`;
   await Promise.all(hosts.map((host) => runOn(site, host, script)));

@@ -1,5 +1,16 @@
 import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
-import { accountOf, type Installation, imageOf, partsOn, stateDir, stopsByKill } from '../installation.ts';
+import {
+  accountOf,
+  type Installation,
+  type Instance,
+  imageOf,
+  instancesOf,
+  nameOf,
+  partsOn,
+  portOf,
+  stateDir,
+  stopsByKill,
+} from '../installation.ts';
 import { CONFIG_ROOT, configDir, DEFAULT_PORTS, isService, type Part } from '../parts.ts';
 import { toYaml } from '../text.ts';
 import { type Runtime, TRIAL_DIR } from './runtime.ts';
@@ -9,6 +20,13 @@ const COMPOSE = `docker compose -f ${FILE}`;
 const TRIAL_FILE = `${TRIAL_DIR}/compose.yaml`;
 const TRIAL = `docker compose -f ${TRIAL_FILE}`;
 
+/** Finds the container by its labels, because Compose refuses a service that its file no longer has. */
+function removeContainer(name: string): string {
+  const label = '--filter label=com.docker.compose';
+  const find = `docker ps --all --quiet ${label}.project=colonnade ${label}.service=${name}`;
+  return `{ ids=$(${find}); for id in $ids; do docker stop $id; docker rm $id; done; }`;
+}
+
 /** One Compose file for a host, with the same folders and ports as under systemd. */
 export function compose(site: Installation, host: string): Runtime {
   const parts = partsOn(site, host);
@@ -17,9 +35,10 @@ export function compose(site: Installation, host: string): Runtime {
     const id = 30_000 + DEFAULT_PORTS[accountOf(site, part)];
     return `${id}:${id}`;
   };
-  const service = (part: Part, config = configDir(part)) => ({
+  const service = ({ part, copy }: Omit<Instance, 'host'>, config = configDir(part)) => ({
     image: imageOf(site, part),
     entrypoint: ['/bin/sh', '-e', `${configDir(part)}/start`],
+    ...(copy !== undefined && { environment: { OPS_PORT: String(portOf(site, { part, host, copy })) } }),
     user: owner(part),
     network_mode: 'host',
     restart: 'always',
@@ -44,19 +63,20 @@ export function compose(site: Installation, host: string): Runtime {
         : []),
     ],
   });
-  const services = Object.fromEntries(parts.map((part) => [part, service(part)]));
+  const processes = instancesOf(site).filter((one) => one.host === host);
+  const services = Object.fromEntries(processes.map((one) => [nameOf(one), service(one)]));
   return {
     files: () => ({ [FILE]: toYaml({ name: 'colonnade', services }) }),
     definition: service,
     owner,
     load: () => `${COMPOSE} config --quiet`,
-    restart: (part) => `${COMPOSE} up --detach --no-deps --force-recreate ${part}`,
-    start: (part) => `${COMPOSE} up --detach --no-deps --no-recreate ${part}`,
-    stop: (part) => `${COMPOSE} stop ${part}`,
-    remove: (part) => `${COMPOSE} rm --stop --force ${part}`,
-    log: (part) => `${COMPOSE} logs --tail 3 ${part}`,
+    restart: (name) => `${COMPOSE} up --detach --no-deps --force-recreate ${name}`,
+    start: (name) => `${COMPOSE} up --detach --no-deps --no-recreate ${name}`,
+    stop: (name) => `${COMPOSE} stop ${name}`,
+    remove: removeContainer,
+    log: (name) => `${COMPOSE} logs --tail 3 ${name}`,
     trial(part) {
-      const once = { ...service(part, `${TRIAL_DIR}/config`), restart: 'no', depends_on: [] };
+      const once = { ...service({ part }, `${TRIAL_DIR}/config`), restart: 'no', depends_on: [] };
       return {
         files: { [TRIAL_FILE]: toYaml({ name: 'colonnade-trial', services: { [part]: once } }) },
         load: `${TRIAL} config --quiet`,

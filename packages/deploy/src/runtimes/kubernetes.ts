@@ -155,8 +155,9 @@ function autoscaler(site: Installation, part: Part): Manifest {
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: part };
   // An autoscaler never scales down while one of its metrics is missing.
   const metrics = part === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
+  const minReplicas = Number((isService(part) && site.description.instances?.[part]) || 2);
   return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', part, {
-    spec: { scaleTargetRef, minReplicas: 2, maxReplicas: 12, metrics },
+    spec: { scaleTargetRef, minReplicas, maxReplicas: Math.max(12, minReplicas), metrics },
   });
 }
 

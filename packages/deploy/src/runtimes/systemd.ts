@@ -1,11 +1,19 @@
 import { HOSTS_FILE, hostNames } from '../config/host-names.ts';
 import { TPM_DIR, tpmFilesOf } from '../config/root-key.ts';
-import { accountOf, type Installation, type Instance, stateDir, stopsByKill } from '../installation.ts';
+import {
+  accountOf,
+  type Installation,
+  type Instance,
+  nameOf,
+  portOf,
+  stateDir,
+  stopsByKill,
+} from '../installation.ts';
 import { configDir, isService, type Part, SERVERS } from '../parts.ts';
 import { type Runtime, TRIAL_DIR } from './runtime.ts';
 
-const unitOf = (part: Part) => `colonnade-${part}.service`;
-const fileOf = (part: Part) => `/etc/systemd/system/${unitOf(part)}`;
+const unitOf = (name: string) => `colonnade-${name}.service`;
+const fileOf = (name: string) => `/etc/systemd/system/${unitOf(name)}`;
 
 const TRIAL_UNIT = 'colonnade-trial.service';
 /** Added to the unit of a part. If two lines have the same name, the later line counts. */
@@ -28,18 +36,22 @@ export function systemd(site: Installation, host: string): Runtime {
   const user = (part: Part) => `colonnade-${accountOf(site, part)}`;
   const account = (part: Part) => `u ${user(part)} - Colonnade ${stateDir(site, part)}`;
   return {
-    files: (part, code) => ({
-      [fileOf(part)]: unit(site, { part, host }, user(part), isService(part) ? code : '/'),
-      [`/etc/sysusers.d/${user(part)}.conf`]: `${account(part)}\n`,
-    }),
+    files(process, code) {
+      const { part } = process;
+      return {
+        [fileOf(nameOf(process))]: unit(site, { ...process, host }, user(part), isService(part) ? code : '/'),
+        [`/etc/sysusers.d/${user(part)}.conf`]: `${account(part)}\n`,
+      };
+    },
     owner: (part) => `${user(part)}:${user(part)}`,
     load: (part) => `systemd-sysusers ${user(part)}.conf`,
-    restart: (part) => `systemctl enable --quiet ${unitOf(part)}; systemctl restart ${unitOf(part)}`,
-    reload: (part) => `systemctl kill --signal HUP ${unitOf(part)}`,
-    start: (part) => `systemctl start ${unitOf(part)}`,
-    stop: (part) => `systemctl stop ${unitOf(part)}`,
-    remove: (part) => `systemctl disable --quiet --now ${unitOf(part)}`,
-    log: (part) => `journalctl --no-pager -o cat -n 3 -t colonnade-${part}`,
+    restart: (name) => `systemctl enable --quiet ${unitOf(name)}; systemctl restart ${unitOf(name)}`,
+    reload: (name) => `systemctl kill --signal HUP ${unitOf(name)}`,
+    start: (name) => `systemctl start ${unitOf(name)}`,
+    stop: (name) => `systemctl stop ${unitOf(name)}`,
+    remove: (name) =>
+      `if [ -e ${fileOf(name)} ]; then systemctl disable --quiet --now ${unitOf(name)}; rm ${fileOf(name)}; fi`,
+    log: (name) => `journalctl --no-pager -o cat -n 3 -t colonnade-${name}`,
     trial: (part, code) => ({
       files: {
         [`/run/systemd/system/${TRIAL_UNIT}`]:
@@ -59,7 +71,9 @@ function devicesOf(site: Installation, part: Part): string {
   return ['DevicePolicy=closed', 'DeviceAllow=/dev/tpmrm0 rw', ...loads].join('\n');
 }
 
-function unit(site: Installation, { part, host }: Instance, user: string, workdir: string): string {
+function unit(site: Installation, instance: Instance, user: string, workdir: string): string {
+  const { part, host, copy } = instance;
+  const port = copy === undefined ? '' : `Environment=OPS_PORT=${portOf(site, instance)}\n`;
   const state = stateDir(site, part);
   const kill = stopsByKill(site, part) ? 'KillSignal=SIGKILL\nSuccessExitStatus=SIGKILL\n' : '';
   const capabilities =
@@ -71,7 +85,7 @@ function unit(site: Installation, { part, host }: Instance, user: string, workdi
       ? `BindReadOnlyPaths=${configDir(part)}/${HOSTS_FILE}:/etc/hosts\n`
       : '';
   return `[Unit]
-Description=Colonnade: ${part}
+Description=Colonnade: ${nameOf(instance)}
 Wants=network-online.target
 After=${['network-online.target', ...(isService(part) ? SERVERS.map(unitOf) : [])].join(' ')}
 RequiresMountsFor=${state}
@@ -81,12 +95,12 @@ StartLimitIntervalSec=0
 [Service]
 User=${user}
 WorkingDirectory=${workdir}
-ExecStart=/bin/sh -e ${configDir(part)}/start
+${port}ExecStart=/bin/sh -e ${configDir(part)}/start
 Restart=always
 RestartSec=2
 KillMode=mixed
 ${kill}TimeoutStopSec=40
-SyslogIdentifier=colonnade-${part}
+SyslogIdentifier=colonnade-${nameOf(instance)}
 UMask=0077
 LimitNOFILE=65536
 # A core dump or swap would hold decrypted secrets.

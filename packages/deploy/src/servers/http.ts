@@ -4,8 +4,15 @@ import https, { type RequestOptions } from 'node:https';
 import { text } from 'node:stream/consumers';
 import { getCACertificates } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
-import { addressesOf, type Installation, isRetiring } from '../installation.ts';
-import type { Service } from '../parts.ts';
+import {
+  addressesOf,
+  type Installation,
+  type Instance,
+  isRetiring,
+  nameOf,
+  portOf,
+  reachable,
+} from '../installation.ts';
 import { messageOf } from '../text.ts';
 
 const LIMIT_MS = 15_000;
@@ -33,15 +40,16 @@ async function send(site: Installation, url: string, options: RequestOptions = {
 }
 
 /** @throws Error with the service's reasons, unless it is ready */
-export async function probeService(site: Installation, service: Service, host: string): Promise<string> {
+export async function probeService(site: Installation, instance: Instance): Promise<string> {
   const { secrets } = site;
+  const { part, host } = instance;
   const { status, body } =
-    service === 'pillar-api' && !site.description.kubernetes
+    part === 'pillar-api' && !site.description.kubernetes
       ? await send(site, `https://${host}:${site.ports.proxyPeers}/readyz`, {
           cert: secrets.get(`proxy-${host}.crt`),
           key: secrets.get(`proxy-${host}.key`),
         })
-      : await send(site, `http://${host}:${site.ports[service]}/readyz`);
+      : await send(site, `http://${host}:${portOf(site, instance)}/readyz`);
   if (status === 200) return 'ready';
   throw new Error(
     body.startsWith('<') ? 'does not answer its proxy' : `not ready: ${body.trim().slice(0, 300)}`,
@@ -49,10 +57,11 @@ export async function probeService(site: Installation, service: Service, host: s
 }
 
 /** The text that Prometheus gets from a service with an own port for it. @throws ColonnadeError `unavailable` */
-export async function readMetrics(site: Installation, service: Service, host: string): Promise<string> {
-  const { status, body } = await send(site, `http://${host}:${site.ports[service]}/metrics`);
+export async function readMetrics(site: Installation, instance: Instance): Promise<string> {
+  const { host } = instance;
+  const { status, body } = await send(site, `http://${host}:${portOf(site, instance)}/metrics`);
   if (status === 200) return body;
-  throw new ColonnadeError('unavailable', `the metrics of ${service} on ${host} answer ${status}`);
+  throw new ColonnadeError('unavailable', `the metrics of ${nameOf(instance)} on ${host} answer ${status}`);
 }
 
 /** @throws Error unless the proxy answers, whatever the state of pillar-api */
@@ -61,12 +70,19 @@ export async function probeProxy(site: Installation, host: string): Promise<stri
   return 'answers';
 }
 
-/** The address of the API at the first host that answers, so that nothing here needs a load balancer. */
+/** The address of the API at the host that answers first, so that nothing here needs a load balancer. */
 export async function findApi(site: Installation): Promise<string> {
-  for (const host of site.hosts) {
-    if (await probeProxy(site, host).catch(() => false)) return `https://${host}:${site.ports.proxy}`;
-  }
-  return site.url;
+  const done = new AbortController();
+  const signal = AbortSignal.any([done.signal, AbortSignal.timeout(site.timeoutMs ?? LIMIT_MS)]);
+  const tries = reachable(site, site.hosts).map(async (host) => {
+    const url = `https://${host}:${site.ports.proxy}`;
+    return { url, ...(await send(site, `${url}/healthz`, { signal })) };
+  });
+  const working = tries.map(async (one) => ((await one).status === 200 ? one : Promise.reject()));
+  // A proxy without an API still explains more than `url`, which may be the lost host.
+  const found = await Promise.any(working).catch(() => Promise.any(tries).catch(() => site));
+  done.abort();
+  return found.url;
 }
 
 function tokenOf(site: Installation): string | null {

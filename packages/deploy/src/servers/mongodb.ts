@@ -1,7 +1,7 @@
 import { apiRole, type EstatePlace, mergerRole, parsePlace } from '@colonnade/estate-store';
 import { type Db, MongoClient } from 'mongodb';
 import { DATABASE, mongodbUrl } from '../config/mongodb.ts';
-import { addressesOf, hostsOf, type Installation } from '../installation.ts';
+import { addressesOf, hostsOf, type Installation, reachable } from '../installation.ts';
 
 const directUrl = (site: Installation, host: string) =>
   `mongodb://${host}:${site.ports.mongodb}/?directConnection=true`;
@@ -41,13 +41,41 @@ export async function probeMongodb(site: Installation, host: string): Promise<st
 
 /** Founds the replica set, unless any member knows one. @throws Error if a member does not answer */
 export async function initiateReplicaSet(site: Installation): Promise<void> {
-  const hosts = hostsOf(site, 'mongodb');
+  const hosts = reachable(site, hostsOf(site, 'mongodb'));
   const answers = await Promise.all(hosts.map((host) => hello(site, host)));
   if (hosts[0] === undefined || answers.some(({ setName }) => setName)) return;
   await using client = connect(site, directUrl(site, hosts[0]), true);
   const members = addressesOf(site, 'mongodb').map((host, _id) => ({ _id, host }));
   const settings = { electionTimeoutMillis: 4000, heartbeatIntervalMillis: 1000 };
   await client.db('admin').command({ replSetInitiate: { _id: DATABASE, members, settings } });
+}
+
+/** Finds a host that is still a member of the replica set, although a spare has its place in the description. */
+export async function findReplacedMember(
+  site: Installation,
+): Promise<{ lost: string; spare: string } | undefined> {
+  const hosts = hostsOf(site, 'mongodb');
+  const answers = await Promise.all(reachable(site, hosts).map((host) => hello(site, host)));
+  for (const answer of answers) {
+    const members = ((answer.hosts ?? []) as string[]).map((member) => member.replace(/:\d+$/u, ''));
+    const lost = members.find((host) => !hosts.includes(host));
+    const spare = hosts.find((host) => !members.includes(host));
+    if (lost !== undefined && spare !== undefined) return { lost, spare };
+  }
+  return undefined;
+}
+
+/** Gives each member the address that the description has at its position. The new one copies the data by itself. */
+export async function readdressMembers(site: Installation): Promise<void> {
+  await using client = connect(site, mongodbUrl(site), true);
+  const admin = client.db('admin');
+  const { config } = await admin.command({ replSetGetConfig: 1 });
+  const addresses = addressesOf(site, 'mongodb');
+  const members = config.members.map((one: { _id: number }) => ({ ...one, host: addresses[one._id] }));
+  await admin.command({
+    replSetReconfig: { ...config, version: config.version + 1, members },
+    maxTimeMS: 30_000,
+  });
 }
 
 /** Creates or updates the users: two services with their least rights, and `admin` for backups. */

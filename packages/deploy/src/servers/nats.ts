@@ -3,13 +3,20 @@ import { ColonnadeError, quantity, RESTART_NATS } from '@colonnade/contracts';
 import { jetstreamManager, type StreamInfo } from '@nats-io/jetstream';
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { LAST_BACKUP } from '../backup/manifest.ts';
-import { natsUrl } from '../config/nats.ts';
-import { addressesOf, hostsOf, type Installation, instancesOf } from '../installation.ts';
+import { PEERS_USER, REMOVE_PEER } from '../config/nats.ts';
+import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
 import { LEAST_CLUSTER_NATS, type NatsPart, SERVICES } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
 
 /** A logger for the bus of a command, which reports faults itself. */
 export const QUIET = { info() {}, warn() {}, error() {} };
+
+/** Never empty, because the client would then connect to this machine. */
+function serversOf(site: Installation, part: NatsPart): string[] {
+  const hosts = hostsOf(site, part);
+  const left = reachable(site, hosts);
+  return (left.length > 0 ? left : hosts).map((host) => `tls://${host}:${site.ports[part]}`);
+}
 
 /** Does some work as a NATS user, at one host or at any. The user `exchange` owns the inboxes on the exchange. */
 export async function withNats<T>(
@@ -24,7 +31,7 @@ export async function withNats<T>(
       ? exchangeUser(site.secrets.get('exchange-key'), 'EXCHANGE').getSeed()
       : Buffer.from(site.secrets.nkey(user).seed);
   const nats = await connect({
-    servers: host === undefined ? addressesOf(site, part) : `${host}:${site.ports[part]}`,
+    servers: host === undefined ? serversOf(site, part) : `${host}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(nkey),
     inboxPrefix: `_INBOX.${user}`,
     tls: { ca: site.secrets.get('ca.crt') },
@@ -68,6 +75,46 @@ export async function probeNats(site: Installation, part: NatsPart, host: string
   return `${streams.length} streams`;
 }
 
+/** The error of JetStream for a server that is not a member. */
+const NOT_A_MEMBER = 10_044;
+
+/**
+ * Takes a lost server out of its cluster, which then copies its streams to the spare.
+ * @throws Error if the spare has not joined the cluster yet
+ */
+export async function removePeer(
+  site: Installation,
+  part: NatsPart,
+  lost: string,
+  spare: string,
+): Promise<void> {
+  const [seed, user] =
+    part === 'nats'
+      ? [Buffer.from(site.secrets.nkey(PEERS_USER).seed), PEERS_USER]
+      : [exchangeUser(site.secrets.get('exchange-key'), 'SYS').getSeed(), 'pillar-api'];
+  await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), spare);
+  // Only the spare is sure to have this user's current rights.
+  const nats = await connect({
+    servers: `${spare}:${site.ports[part]}`,
+    authenticator: nkeyAuthenticator(seed),
+    inboxPrefix: `_INBOX.${user}`,
+    tls: { ca: site.secrets.get('ca.crt') },
+    timeout: 5000,
+    reconnect: false,
+  });
+  const answer = await nats
+    .request(REMOVE_PEER, JSON.stringify({ peer: lost }), { timeout: 10_000 })
+    .finally(() => nats.close());
+  const { error } = answer.json<{ error?: { err_code: number; description: string } }>();
+  if (error && error.err_code !== NOT_A_MEMBER) throw new Error(error.description);
+}
+
+/** The names of the services that answer over NATS right now. */
+export async function listRunningServices(site: Installation): Promise<string[]> {
+  await using inspector = await connectInspector(loginOf(site, 'operator'));
+  return (await inspector.services(1000)).map(({ name }) => name);
+}
+
 /** @throws Error if this server is too old for a cluster */
 export async function checkNatsVersion(site: Installation, part: NatsPart, host: string): Promise<string> {
   const read = async ({ info }: NatsConnection) => info?.version ?? '';
@@ -107,7 +154,7 @@ export async function noteBackup(site: Installation, moment: string): Promise<vo
 function loginOf(site: Installation, user: 'operator' | 'provisioner') {
   const { secrets } = site;
   return {
-    servers: natsUrl(site),
+    servers: serversOf(site, 'nats').join(','),
     nkeySeed: secrets.nkey(user).seed,
     name: 'deploy',
     caFile: secrets.path('ca.crt'),

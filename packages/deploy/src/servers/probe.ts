@@ -13,7 +13,8 @@ const PROBES = {
 };
 
 /** Asks a process whether it does its share of the work. @returns its state @throws Error that says what is wrong */
-export function probe(site: Installation, { part, host }: Instance): Promise<string> {
+export function probe(site: Installation, instance: Instance): Promise<string> {
+  const { part, host } = instance;
   if (isNats(part)) return probeNats(site, part, host);
-  return isService(part) ? probeService(site, part, host) : PROBES[part](site, host);
+  return isService(part) ? probeService(site, instance) : PROBES[part](site, host);
 }

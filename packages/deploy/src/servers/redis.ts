@@ -1,6 +1,6 @@
 import { Redis } from 'ioredis';
 import { BRIDGE, redisUsers } from '../config/redis.ts';
-import { hostsOf, type Installation } from '../installation.ts';
+import { hostsOf, type Installation, reachable } from '../installation.ts';
 
 const LOGINS = {
   redis: ['colonnade-admin', 'redis-admin'],
@@ -53,7 +53,7 @@ export async function listRedisUsers(site: Installation, host: string): Promise<
 /** Gives every running Redis exactly the users of users.acl. ACL LOAD would close the connections of all clients. */
 export async function provisionRedis(site: Installation): Promise<void> {
   const users = redisUsers(site).map((line) => line.split(' ').slice(1));
-  for (const host of hostsOf(site, 'redis')) {
+  for (const host of reachable(site, hostsOf(site, 'redis'))) {
     using redis = await connect(site, 'redis', host);
     for (const words of users) await redis.call('ACL', 'SETUSER', ...words);
     const gone = (await listRedisUsers(site, host)).filter((name) => !users.some(([user]) => user === name));

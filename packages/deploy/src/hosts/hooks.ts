@@ -1,0 +1,82 @@
+// Every hook-runner must have the same hooks, or a veto could vanish when a standby takes over.
+import path from 'node:path';
+import { ColonnadeError } from '@colonnade/contracts';
+import { HOOKS, hooksIn, type OwnFile, REFRESH_HOOKS, readTexts } from '../config/own-files.ts';
+import { hostsOf, type Installation, reachable, stateDir } from '../installation.ts';
+import type { Finding } from '../look.ts';
+import { sha256 } from '../text.ts';
+import type { Installed } from './installed.ts';
+import { runOn } from './shell.ts';
+
+/** The SHA-256 of each enabled hook, by its path in the hooks folder. */
+type Hooks = ReadonlyMap<string, string>;
+
+const DISABLED = /(?:[._]disabled?|~|\.bak|\.orig)$/iu;
+
+/** The text of the refresh hook depends on the release that first ran on a host, so only its presence counts. */
+function hooksOf(executables: readonly { name: string; hash: string }[]): Hooks {
+  const enabled = executables.filter(({ name }) => !DISABLED.test(name));
+  return new Map(enabled.map(({ name, hash }) => [name, REFRESH_HOOKS.includes(name) ? '' : hash]));
+}
+
+async function readHooks(site: Installation, host: string): Promise<Hooks> {
+  const script = `cd ${stateDir(site, 'hook-runner')}/${HOOKS} 2>/dev/null || exit 0
+find -L . -type f -perm -100 ! -name '.*' -exec sha256sum --zero {} +`;
+  const lines = [...(await runOn(site, host, script)).matchAll(/(\w{64}) {2}\.\/([^\0]+)/gu)];
+  return hooksOf(lines.map(([, hash = '', name = '']) => ({ name, hash })));
+}
+
+const differences = (a: Hooks, b: Hooks) =>
+  [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name)).sort();
+
+/** The hooks of a new runner that gets these files. */
+function enabledOf(files: readonly OwnFile[]): Hooks {
+  const shipped = REFRESH_HOOKS.filter((name) => !files.some((file) => file.name === name));
+  return hooksOf([
+    ...shipped.map((name) => ({ name, hash: '' })),
+    ...files.filter(({ mode }) => mode === '700').map(({ name, text }) => ({ name, hash: sha256(text) })),
+  ]);
+}
+
+/**
+ * Checks that a new runner can take over from the existing ones.
+ * @throws ColonnadeError `misconfigured` if it would lack hooks that were changed by hand, or could lead beside another
+ */
+export async function checkNewRunners(site: Installation, installed: readonly Installed[]): Promise<void> {
+  const runners = installed.filter(({ part }) => part === 'hook-runner');
+  const wanted = hostsOf(site, 'hook-runner');
+  const added = reachable(site, wanted).filter((host) => !runners.some((one) => one.host === host));
+  if (added.length === 0) return;
+  const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
+  for (const { host, files } of runners) {
+    if (added[0] === wanted[0] && wanted.includes(host) && !files.start?.includes('HOOKS_FAILOVER='))
+      throw refuse(`${host} runs the only hook-runner so far, so list it first in instances.hook-runner`);
+    const found = await readHooks(site, host);
+    const own = enabledOf(readTexts(path.join(site.dir, HOOKS)));
+    const byHand = differences(enabledOf([...hooksIn(files).values()]), found).filter(
+      (name) => found.get(name) !== own.get(name),
+    );
+    if (byHand.length > 0)
+      throw refuse(
+        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${added.join(', ')} would behave differently: ${byHand.join(', ')}. Make the same changes in ${HOOKS} beside colonnade.yaml, or undo them`,
+      );
+  }
+}
+
+/** @throws Error if the runners on these hosts have different hooks */
+export async function compareHooks(site: Installation, hosts: readonly string[]): Promise<string> {
+  const [first = new Map(), ...others] = await Promise.all(hosts.map((host) => readHooks(site, host)));
+  const names = new Set(others.flatMap((other) => differences(first, other)));
+  if (names.size === 0) return `the same on ${hosts.join(', ')}`;
+  throw new Error(
+    `these differ between ${hosts.join(', ')}: ${[...names].join(', ')}. Keep hooks in ${HOOKS} beside colonnade.yaml, apply, and delete the others from the hosts`,
+  );
+}
+
+/** Warns of a cluster whose hooks depend on one host. */
+export function examineStandbys(site: Installation): Finding[] {
+  const [only, standby] = hostsOf(site, 'hook-runner');
+  if (!site.isCluster || standby !== undefined) return [];
+  const detail = `none, so hooks, refreshes and served generations stop if ${only} fails: add "instances: {hook-runner: 2}" to colonnade.yaml`;
+  return [{ check: 'standby hook-runner', ok: true, warning: true, detail }];
+}

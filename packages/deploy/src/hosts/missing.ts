@@ -1,0 +1,58 @@
+// Lets a command work without a host that is down, and without waiting for it at every step.
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { hostsOf, type Installation } from '../installation.ts';
+import { messageOf } from '../text.ts';
+import { runOn } from './shell.ts';
+
+const PROXY_WAIT_MS = 2000;
+/** What ssh prints if nothing answers. A host that refuses our key is not missing, and must not be skipped. */
+const NO_ANSWER =
+  /timed out|Connection refused|No route to host|Network is unreachable|Host is down|Could not resolve/u;
+
+/** The hosts on which neither the proxy nor SSH answers, each with what SSH said. */
+export async function findMissingHosts(site: Installation): Promise<Map<string, string>> {
+  const answers = await Promise.all(
+    site.hosts.map(async (host) => [host, await whyMissing(site, host)] as const),
+  );
+  return new Map(answers.flatMap(([host, why]) => (why === undefined ? [] : [[host, why]])));
+}
+
+/** Fills `site.missing`, unless the servers have lost their majority. Then the command fails at its first step. */
+export async function noteMissingHosts(site: Installation): Promise<void> {
+  if (!site.isCluster) return;
+  const missing = await findMissingHosts(site);
+  if (hostsOf(site, 'nats').filter((host) => missing.has(host)).length > 1) return;
+  for (const [host, why] of missing) {
+    site.missing.set(host, why);
+    site.say(`warning: ${host} is unreachable (${why})`);
+  }
+}
+
+/** What the operator must do after a command that skipped some hosts. */
+export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
+  [...missing.keys()].map(
+    (host) => `${host} was skipped. Run "colonnade deploy apply" as soon as it is back or replaced.`,
+  );
+
+async function whyMissing(site: Installation, host: string): Promise<string | undefined> {
+  if (await hasProxy(site, host)) return undefined;
+  // ssh takes the first value of an option, so the operator's own still counts.
+  const ssh = [...site.description.ssh, '-o', 'ConnectTimeout=10'];
+  const impatient = { ...site, description: { ...site.description, ssh } };
+  const said = await runOn(impatient, host, 'true').catch(messageOf);
+  site.signal.throwIfAborted();
+  return NO_ANSWER.test(said) ? said.slice(host.length + 2).replace(/ \("ssh .*/u, '') : undefined;
+}
+
+async function hasProxy({ ports }: Installation, host: string): Promise<boolean> {
+  const socket = connect(ports.proxy, host);
+  try {
+    await once(socket, 'connect', { signal: AbortSignal.timeout(PROXY_WAIT_MS) });
+    return true;
+  } catch {
+    return false;
+  } finally {
+    socket.destroy();
+  }
+}

@@ -1,0 +1,124 @@
+// What must survive the loss of the host that has the leading hook-runner and the first audit log.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import https from 'node:https';
+import { json } from 'node:stream/consumers';
+import { waitFor } from '../support/wait-for.ts';
+import type { Host } from './hosts.ts';
+import { compileInSalt } from './operator.ts';
+import { HOOK_LOG, PATIENTLY, type Site } from './site.ts';
+
+/** One hook vetoes the deletion of the minion `kept`, and another refuses policies that contain "refused". */
+export const VETO_HOOKS = `mkdir hooks.d/node-pre-deletion hooks.d/policy-generation-node-ready
+printf '#!/bin/sh\\n[ "$RUDDER_NODE_ID" != kept ]\\n' >hooks.d/node-pre-deletion/10-veto
+printf '#!/bin/sh\\n! grep -q refused "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"\\n' >hooks.d/policy-generation-node-ready/10-check
+chmod +x hooks.d/*/10-*`;
+
+type Page<Item> = { items: Item[]; next_cursor: string | null };
+type Minions = { minion_id: string }[];
+type Generation = { id: string; refresh?: string; updated: Minions; failed: Minions };
+
+/** The host whose hook-runner leads. */
+export function findLeader(runners: readonly Host[]): Promise<Host> {
+  const leads = async (host: Host) => {
+    const metrics = await (await fetch(`http://${host.address}:8086/metrics`)).text();
+    return /^colonnade_hook_runner_leads\S* 1$/mu.test(metrics) ? host : [];
+  };
+  return waitFor('a leader', async () => (await Promise.all(runners.map(leads))).flat()[0], PATIENTLY);
+}
+
+/** Reads the API at one host, more cheaply than the CLI. */
+async function readerOf({ operator }: Site, host: Host) {
+  const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
+  const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
+  const headers = { authorization: `Bearer ${token.trim()}` };
+  return <Body>(path: string) =>
+    waitFor(
+      path,
+      async () => {
+        const [answer] = await once(
+          https.get(`https://${host.address}:8443${path}`, { ca, headers }),
+          'response',
+        );
+        const body = await json(answer);
+        assert.equal(answer.statusCode, 200, JSON.stringify(body));
+        return body as Body;
+      },
+      PATIENTLY,
+    );
+}
+
+/** Starts an audit search. @returns what finishes it later, and asserts that it has no gaps or repeats */
+export async function beginAuditSearch(site: Site, survivor: Host) {
+  const get = await readerOf(site, survivor);
+  const pageAfter = (cursor: string | null) =>
+    get<Page<{ audit_id: string }>>(
+      `/audit?kind=change&limit=2${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ''}`,
+    );
+  async function idsFrom({ items, next_cursor }: Page<{ audit_id: string }>): Promise<string[]> {
+    const ids = items.map(({ audit_id }) => audit_id);
+    return next_cursor === null ? ids : [...ids, ...(await idsFrom(await pageAfter(next_cursor)))];
+  }
+  const first = await pageAfter(null);
+  assert.ok(first.next_cursor);
+  const all = await idsFrom(first);
+  return {
+    assertFinishes: async () => assert.deepEqual(await idsFrom(first), all),
+    async assertStillFound() {
+      const found = await idsFrom(await pageAfter(null));
+      assert.deepEqual(
+        found.filter((id) => all.includes(id)),
+        all,
+      );
+    },
+  };
+}
+
+/** Gives a served minion an accepted pillar and then a refused one. @returns what checks the standby after the loss */
+export async function prepareTakeover(site: Site, standby: Host): Promise<() => Promise<void>> {
+  const { operator } = site;
+  const get = await readerOf(site, standby);
+  const at = (minion: string) => `--master salt-north --minion ${minion}`;
+  async function generationsAfter(id = ''): Promise<Generation[]> {
+    const { items } = await get<Page<{ id: string }>>('/generations');
+    return await Promise.all(
+      items.filter((one) => one.id > id).map((one) => get<Generation>(`/generations/${one.id}`)),
+    );
+  }
+  const has = (minions: Minions, id: string) => minions.some(({ minion_id }) => minion_id === id);
+  const untilGeneration = (what: string, isIt: (one: Generation) => boolean, after?: string) =>
+    waitFor(what, async () => (await generationsAfter(after)).find(isIt), PATIENTLY);
+  const served = async () => (await compileInSalt(operator, 'salt-north', 'served')).motd;
+
+  await operator.run(`colonnade deploy master salt-north; colonnade master set salt-north --serve generation
+colonnade minion set salt-east kept
+for minion in changed doomed served; do colonnade minion set salt-north $minion; done
+colonnade pillar create motd ${at('served')} --value accepted`);
+  await waitFor('the accepted pillar', async () => (await served()) === 'accepted', PATIENTLY);
+  await operator.run(`colonnade pillar set motd ${at('served')} --value refused`);
+  const last = await untilGeneration('the refusal', ({ failed }) => has(failed, 'served'));
+
+  return async () => {
+    await findLeader([standby]);
+    const pillar = await waitFor('a served pillar', served, PATIENTLY);
+    assert.equal(pillar, 'accepted');
+    await operator.refused('colonnade minion delete salt-east kept --yes', /10-veto refused/u);
+    await operator.run(`colonnade minion delete salt-north doomed --yes
+colonnade pillar create motd ${at('changed')} --value new`);
+    await waitFor('a hook on the standby', () => standby.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    const isRefresh = ({ updated, refresh }: Generation) => has(updated, 'changed') && refresh === 'notified';
+    await untilGeneration('the refresh', isRefresh, last.id);
+    const updated = (await generationsAfter(last.id)).flatMap((one) => one.updated);
+    assert.deepEqual(
+      updated.map(({ minion_id }) => minion_id),
+      ['changed'],
+    );
+    assert.equal(await served(), 'accepted');
+
+    await operator.run(`for minion in changed served; do
+  colonnade pillar delete motd ${at('$minion')} --yes; colonnade minion delete salt-north $minion --yes
+done
+colonnade master delete salt-north --yes; rm -r secrets/masters/salt-north`);
+  };
+}

@@ -1,0 +1,96 @@
+// An installation without a standby loses its first host, and a spare takes its place. Each test continues the one before.
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { waitFor } from '../support/wait-for.ts';
+import type { Host } from './hosts.ts';
+import type { Operator } from './operator.ts';
+import { auditOf, HOOK_LOG, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
+
+describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_600_000 }, () => {
+  let site: Site;
+  let operator: Operator;
+  let [a, b, c, d] = [] as unknown as [Host, Host, Host, Host];
+  const describeOn = (hosts: readonly Host[], more: object = {}) =>
+    site.describeAs({ hosts: hosts.map(({ address }) => address), url: undefined, exchange: true, ...more });
+
+  before(async () => {
+    site = await startSite(4);
+    ({ operator } = site);
+    [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
+    await describeOn([a, b, c], { instances: { 'pillar-api': 2, 'pillar-merger': 4 } });
+    await operator.run(`colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
+printf first | colonnade pillar create password --root --secret`);
+  });
+  after(() => site?.[Symbol.asyncDispose]());
+
+  test('a host without an API serves it through the others, and doctor recommends a standby', async () => {
+    await operator.run(`colonnade pillar list --url https://${c.address}:8443`);
+    const report = await site.untilRuns('colonnade doctor');
+    assert.match(report, new RegExp(`^ok +pillar-merger-2 on ${a.address} +ready`, 'mu'));
+    assert.match(report, /^WARN +standby hook-runner .*hook-runner: 2/mu);
+  });
+
+  test('apply refuses to swap the audit logs, or to add a runner that would lack a hook', async () => {
+    const dryRun = 'colonnade deploy apply --dry-run';
+    await describeOn([a, b, c], { instances: { 'audit-sink': [b.address, a.address] } });
+    await operator.refused(dryRun, /cannot swap roles/u);
+    await describeOn([a, b, c], { instances: { 'hook-runner': [b.address, a.address] } });
+    await operator.refused(dryRun, /list it first in instances\.hook-runner/u);
+    await describeOn([a, b, c], { instances: { 'hook-runner': 2 } });
+    const veto = '/var/lib/colonnade/hook-runner/hooks.d/node-pre-deletion/10-veto';
+    await a.sh(`cp /bin/false ${veto}`);
+    await operator.refused(dryRun, /by hand on .*: node-pre-deletion\/10-veto\. /u);
+    await a.sh(`rm ${veto}`);
+    assert.match(await operator.run(dryRun), new RegExp(`^${b.address}: hook-runner +install$`, 'mu'));
+  });
+
+  test('the commands work while the first host is silent', async () => {
+    await a.cutLink();
+    await site.untilSaltGets('first');
+    await describeOn([a, b, c], { instances: { 'pillar-api': [a.address, c.address] } });
+    const applied = await operator.run('colonnade deploy apply 2>&1');
+    assert.match(applied, new RegExp(`${b.address}: stopped pillar-api.*${a.address} was skipped`, 'su'));
+    await operator.run('colonnade deploy master salt-west; colonnade login <secrets/admin-token');
+    const status = await operator.attempt('colonnade status');
+    assert.match(status.stderr, /hook-runner does not answer/u);
+    assert.doesNotMatch(status.stderr, /not checked/u);
+    const { stdout } = await operator.attempt('colonnade doctor');
+    assert.match(stdout, new RegExp(`^FAULT host ${a.address} +unreachable`, 'mu'));
+    assert.match(stdout, new RegExp(`^ok +Redis users on ${b.address}`, 'mu'));
+    const told = await operator.run('colonnade backup create degraded 2>&1');
+    assert.match(told, /lacks the first audit log.*lacks hook-runner's folder/su);
+    assert.match(await operator.run('colonnade backup drill degraded'), /^decrypted +2$/mu);
+  });
+
+  test('apply asks before it restarts a server that the majority needs', async () => {
+    await describeOn([a, b, c], { streams: { audit_mib: 5000 } });
+    await operator.refused('colonnade deploy apply', /restart nats while a host is missing.*add --yes/u);
+  });
+
+  test('the spare takes its place, and another host can then fail', async () => {
+    await a.destroy();
+    await describeOn([b, c, d]);
+    await operator.refused('colonnade deploy apply --yes', /put the spare at its position/u);
+    await describeOn([d, b, c]);
+    const applied = await operator.run('colonnade deploy apply --yes 2>&1');
+    assert.match(applied, /--renew nats-routes .*A Sentinel has moved/su);
+    await operator.run('colonnade deploy master salt-east');
+    assert.match(await site.untilRuns('colonnade doctor'), /stream AUDIT +3 of 3 copies/u);
+    await operator.run('colonnade pillar create afterwards --root --value 1');
+    await waitFor('a hook on the spare', () => d.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+    await b.destroy();
+    await site.untilRuns('printf second | colonnade pillar replace password --root');
+    await site.untilSaltGets('second');
+  });
+
+  test('the backup without the first host restores onto one host, with the earlier audit records', async () => {
+    await Promise.all([c.destroy(), d.destroy(), b.boot()]);
+    await describeOn([b]);
+    await operator.run('colonnade backup restore degraded; . ./cli.env; colonnade deploy master salt-east');
+    await site.untilSaltGets('first');
+    await b.sh('grep -q password /var/lib/colonnade/audit-sink/earlier/audit.log');
+    await operator.run('colonnade pillar create restored --root --value 1');
+    await waitFor('its audit record', async () => (await auditOf(b)).includes('restored'), PATIENTLY);
+    await waitFor('its hook', () => b.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+  });
+});
