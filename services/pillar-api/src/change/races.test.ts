@@ -61,6 +61,7 @@ async function openEstate(...changes: Change[]) {
   const unused = {
     kms: { listAuthorities: async () => [] },
     lifecycle: {},
+    checkSyntax: async () => {},
     onWritten() {},
     onUnsettled() {},
   };
