@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { AUDIT_STREAM, type AuditEvent } from '@colonnade/contracts';
 import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
+import { soakTest } from '../../../test/support/generated-cases.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   eventOf,
@@ -81,7 +82,7 @@ describe('a webhook that stays dead', () => {
     assert.equal((await readIds(sink.logPath)).filter((id) => id.startsWith('event-')).length, 1000);
   });
 
-  test('is skipped also while it holds a request and says nothing', async () => {
+  soakTest('is skipped also while it holds a request and says nothing', async () => {
     const { sink, webhook, start } = await prepare({});
     await webhook.start();
     let asked = 0;
