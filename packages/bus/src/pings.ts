@@ -10,5 +10,5 @@ export const PINGS = { everyMs: 2000, unanswered: 3 } as const;
 /** The lines of a nats-server's configuration that make it ping its clients and routes. */
 export const SERVER_PINGS = `ping_interval: "${PINGS.everyMs / 1000}s"\nping_max: ${PINGS.unanswered}\n`;
 
-/** The same for the exchange. Its clients may be silent for 15 seconds, because their handlers may block them. */
-export const EXCHANGE_PINGS = 'ping_interval: "5s"\nping_max: 3\n';
+/** The same for the exchange. A handler may block its client for the 30 seconds that it has to acknowledge an event. */
+export const EXCHANGE_PINGS = 'ping_interval: "10s"\nping_max: 3\n';
