@@ -64,7 +64,9 @@ async function askEitherLog(bus: Asker, search: Search, cursor: AuditCursor, cal
   const { promise: isTime, resolve: askOther } = Promise.withResolvers<void>();
   const timer = setTimeout(askOther, patienceMs(call));
   preferred.catch(() => askOther());
-  const other = isTime.then(() => askLog(bus, search, { ...cursor, log: OTHER[cursor.log] }, call));
+  // On identical hosts, the files of both logs can have the same id, so a place must not reach the other log.
+  const inOther = { ...cursor, place: undefined, log: OTHER[cursor.log] };
+  const other = isTime.then(() => askLog(bus, search, inOther, call));
   try {
     return await Promise.any([preferred, other]);
   } catch {
