@@ -96,15 +96,14 @@ function shareSurvey(bus: Pick<Bus, 'survey'>): Bus['survey'] {
 
 async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonly Reached[]) {
   const { services, streams, consumers, vitals, notes } = survey;
-  const silent = [...SERVICES.difference(OPTIONAL_SERVICES)].filter(
-    (service) => !services.some(({ name }) => name === service),
-  );
+  const pinged = services.map(({ name }) => name);
+  const silent = [...SERVICES.difference(OPTIONAL_SERVICES)].filter((service) => !pinged.includes(service));
   const hooks = consumers
     .filter(({ stream }) => stream === SERVICE_EVENTS_STREAM)
     .map(({ name, handledSeq }) => ({ reader: name, handledUntil: () => handledSeq }));
   const ofServices = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
   return [
-    ...judgeServices(silent, vitals, notes.placement),
+    ...judgeServices(silent, vitals, notes.placement, pinged),
     ...judgeSaltBox(vitals),
     ...judgeMerges(vitals),
     ...judgeProvisioned(streams, consumers),

@@ -8,8 +8,12 @@ const B = on('b', 'audit-sink', 'pillar-api');
 const C = on('c', 'pillar-merger', 'pillar-merger');
 const PLACEMENT = [...A, ...B, ...C];
 
-function judge(running: Parameters<typeof judgeServices>[1], silent: string[] = []): string {
-  return judgeServices(silent, running, PLACEMENT)
+function judge(
+  running: Parameters<typeof judgeServices>[1],
+  silent: string[] = [],
+  pinged: string[] = [],
+): string {
+  return judgeServices(silent, running, PLACEMENT, pinged)
     .map(({ problem }) => `${problem?.urgency}: ${problem?.title}. ${problem?.detail}`)
     .join('\n');
 }
@@ -31,6 +35,12 @@ test('a lost host is urgent only if something has stopped with it', () => {
 
 test('one of two mergers on a host is noticed', () => {
   assert.match(judge(PLACEMENT.slice(0, -1)), /^soon: A process is missing on c: pillar-merger\./u);
+});
+
+test('a process that answers the ping is not missing, even if its vitals are late', () => {
+  const oneMerger = PLACEMENT.slice(0, -1);
+  assert.equal(judge(oneMerger, [], ['pillar-merger', 'pillar-merger']), '');
+  assert.match(judge(oneMerger, [], ['pillar-merger']), /missing on c/u);
 });
 
 test('processes that report other host names are not taken for missing', () => {

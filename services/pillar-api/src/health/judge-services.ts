@@ -19,13 +19,16 @@ const STOPS: Readonly<Record<string, string>> = {
  * The services and hosts that do not answer, and what has stopped because of them.
  * @param silent the services of which no process answers
  * @param placement the processes that `colonnade deploy` has installed, if it did
+ * @param pinged the service of each process that answered a ping, which takes less time than reading its vitals
  */
 export function judgeServices(
   silent: readonly string[],
   running: readonly Process[],
   placement: Placement,
+  pinged: readonly string[],
 ): Finding[] {
-  const hosts = Map.groupBy(findMissing(running, placement), ({ host }) => host);
+  const absent = findMissing(running, placement).filter(({ service }) => !isLate(service, running, pinged));
+  const hosts = Map.groupBy(absent, ({ host }) => host);
   return [
     ...Array.from(hosts, ([host, missing]) =>
       judgeHost(host, missing, { silent, running, placement }),
@@ -50,6 +53,12 @@ function findMissing(running: readonly Process[], placement: Placement): Placeme
     if (index >= 0) unmatched.splice(index, 1);
     return index < 0 && !unsure.has(service);
   });
+}
+
+/** Whether a process of the service is running, but did not send its vitals in time. A standby answers no ping. */
+function isLate(service: string, running: readonly Process[], pinged: readonly string[]): boolean {
+  const reported = running.filter((one) => one.service === service && one.hook_runner?.role !== 'standby');
+  return pinged.filter((name) => name === service).length > reported.length;
 }
 
 function judgeHost(
