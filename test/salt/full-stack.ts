@@ -96,7 +96,7 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
     }
     if (cases.includes('others')) {
       test('two sealed hosts of one master get the pillar', () => checkTwoSealedHosts(scene));
-      test("the last release's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
+      test("release 0.2's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
       test('an orchestration registers no minion', () => checkOrchestration(scene, listMinions));
       test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
       test('the module is still there after Salt has synced its modules and cleared its caches', () =>

@@ -40,7 +40,7 @@ old pillar set db --collection prod --field port --value 5433 --propose --reason
 old proposal list --json | jq -r '.items[0].id' > proposal
 as_lead old proposal approve "$(cat proposal)" --yes`;
 
-/** Reads every kind of stored record, secrets included. */
+/** Reads the secrets, the CA, the schema and the protection that `FILL` stored. */
 const readAll = (cli: string) => `for field in password admin tls; do
   ${cli} pillar reveal app --collection web --field $field
 done
