@@ -5,6 +5,7 @@ import { appendFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, orderedText, toPlain } from '@colonnade/value';
+import { isSoakTest, soakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltVersion, startSalt } from '../support/salt.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { reasonToSkip } from './full-stack.ts';
@@ -172,7 +173,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     await world?.[Symbol.asyncDispose]();
   });
 
-  test('what cannot move as it is stops the import, with what to do', async () => {
+  soakTest('what cannot move as it is stops the import, with what to do', async () => {
     const file = fileOf('pillars', 'dmz.sls');
     const original = await readFile(file, 'utf8');
     await writeFile(
@@ -250,7 +251,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.doesNotMatch(await stored('/explain?master=m1&minion_id=db-1'), SECRETS);
   });
 
-  test('a second export keeps the names of its shared secrets', async () => {
+  soakTest('a second export keeps the names of its shared secrets', async () => {
     const { summary, shared, text } = await run(
       'export',
       'cached=True',
@@ -266,11 +267,13 @@ describe(`a pillar tree moves from Salt ${version}`, {
     const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
     const { pid } = await write.pillar(own, 'nginx', { sample_rate: 1n });
     const { code, problems, summary } = await run('compare', 'cached=True');
-    await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }] });
-    const switched = await run('compare', 'cached=True');
+    if (isSoakTest) {
+      await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }] });
+      const switched = await run('compare', 'cached=True');
+      assert.match(switched.summary, /Minions get Colonnade's values already/u, switched.text);
+    }
     await write.remove(pid);
     assert.match(summary, /Do not switch yet/u);
-    assert.match(switched.summary, /Minions get Colonnade's values already/u, switched.text);
     assert.deepEqual([code, problems], [1, ['web-1: nginx differs']]);
   });
 
