@@ -14,7 +14,7 @@ import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
 /** One master for each test of `trees/test_trees.py` that writes its own tree. */
-const WRITTEN_TREES = 11;
+const WRITTEN_TREES = 13;
 
 test('exported trees are right for new minions, and fit what release 0.2 exported', {
   skip: await reasonToSkip(),

@@ -1,5 +1,6 @@
 """From rendered pillars to collections and rules; no Salt is needed."""
 
+import base64
 import json
 import pathlib
 import random
@@ -216,6 +217,20 @@ class Secrets(unittest.TestCase):
             {"a": f"-p{OF_OTHER}", "b": "?p=Zk3p%2FQ9x", "c": "WmszcC9ROXg=", "d": OF_OTHER.encode(), "e": 1}
         )
         self.assertEqual([key for _, key in pillar.fields], ["a", "b", "c", "d"])
+
+    def test_a_secret_is_found_inside_a_longer_text_in_base64(self):
+        logins = {user: base64.b64encode(f"{user}:{OF_OTHER}!".encode()).decode() for user in ("a", "ab", "abc")}
+        self.assertEqual(len(marked(logins).fields), 3)
+
+    def test_a_secret_that_resembles_a_host_name_is_found_too(self):
+        token = "abcdef.0123456789abcdef"
+        self.assertIn(("x", "join"), marked({"tokens": {"kubeadm": token}, "join": f"join {token}"}).fields)
+        secrecy = Secrecy(Estate(), ["licence"], [], [("licence", text_of("ab12.cd34.ef56"))])
+        self.assertEqual(secrecy.why(("x",), "--with ab12.cd34.ef56"), "contains a secret")
+
+    def test_a_name_next_to_a_password_does_not_make_keys_secret(self):
+        self.assertFalse(marked({"credentials": {"user": "backup01"}, "hosts": {"backup01": 1}}).is_whole)
+        self.assertTrue(marked({"password": "backup01", "hosts": {"backup01": 1}}).is_whole)
 
     def test_a_secret_in_a_key_seals_the_whole_pillar_or_stops(self):
         value = {"rules": [{f"if {OF_OTHER}": None}]}

@@ -172,6 +172,26 @@ login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
         self.assertEqual(list(stored["sls.01-app", "app"]["outline"]["pin"]), ["!sealed"])
         self.assertEqual(stored["web1", "luks"]["value"], "mine")
 
+    def test_no_rule_gives_secrets_that_only_render_for_known_minions(self):
+        host = "{% import_yaml 'hosts/' ~ grains.id ~ '.yaml' as host %}"
+        files = {
+            "top.sls": "base: {'*': [motd, db, vpn]}",
+            "motd.sls": host + "motd: hello",
+            "db.sls": host + "db: {password: of-{{ grains.area }}}",
+            "vpn.sls": "vpn: {psk: for-all}",
+            **{f"hosts/{minion}.yaml": "a: 1" for minion in ("web1", "web2")},
+        }
+        master = Master(SETTINGS, files, {"web1": NORTH, "web2": NORTH})
+        advice = "for a made-up minion, so you must add new minions to"
+        self.assertIn(f"these files hold secrets and fail {advice}: sls.db (db)", self.moved(master)["warnings"])
+        self.assertEqual(master.add("web3", SOUTH).keys(), {"motd", "vpn"})
+
+        top = "base: {'*': [motd, db, vpn {% if grains.area == 'north' %}, north {% endif %}]}"
+        master.write({"top.sls": host + top, "north.sls": "north: {token: only-here}"})
+        warnings = self.moved(master, replace_secrets=True)["warnings"]
+        self.assertIn(f"these files hold secrets and the top file fails {advice}: sls.north (north)", warnings)
+        self.assertEqual(master.add("web4", SOUTH).keys(), {"motd", "vpn"})
+
     def test_roles_that_the_top_file_lists_for_each_host_are_collections(self):
         top = """
 {% import_yaml 'hosts/' ~ grains.id ~ '.sls' as host %}
@@ -274,6 +294,12 @@ base:
         self.assertNotIn("minions: 0", str(report["collections"]))
         self.assertIn("grains that minions have, so for others check: label", str(report["warnings"]))
 
+    def test_what_cannot_move_stops_the_import(self):
+        files = {"top.sls": "base: {'*': [a]}", "a.sls": "rate: .inf\nnonce: {{ salt['random.rand_int'](1, 10**15) }}"}
+        master = Master(SETTINGS, files, {"web1": NORTH})
+        self.assertRegex(master.export()["problems"][0], r"a\.sls: rate is infinite.*keep=rate")
+        self.assertRegex(master.export(keep="rate")["problems"][0], "^nonce changes with each rendering")
+
     def test_the_export_does_not_guess_the_environment_of_a_minion(self):
         files = {f"{env}/top.sls": f"{env}: {{'*': [app]}}" for env in ("base", "dev")}
         files.update({"base/app.sls": "release: stable", "dev/app.sls": "release: testing"})
@@ -313,6 +339,10 @@ cron: {job: run Of-{{ grains.id }}-Secret7, licence: --with Lic-4f8a-Nn21, note:
         report = self.moved(master, keep="db", secrets="cron:note", secret_files="private.*")
         self.assertNotRegex(str([report, stored := master.stored()]), secrets)
         self.assertEqual(stored["sls.01-app", "pool"]["outline"]["size"], 5)
+        master.write({"mixed.sls": "{% if grains.id | length == 4 %}Hq7nD4sYc1Jf6XeA: 1{% endif %}"})
+        report = master.export(apply=False)
+        self.assertRegex(report["problems"][0], "the name contains a secret")
+        self.assertNotIn("hq7nd4s", str(report).lower())
 
     def test_calls_are_named_and_never_get_a_real_id_with_other_grains(self):
         module = """

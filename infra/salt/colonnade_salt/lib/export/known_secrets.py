@@ -1,6 +1,7 @@
 """Finds the secrets that the export knows inside other strings, so that no copy is stored readable or printed."""
 
 import base64
+import json
 import re
 import urllib.parse
 from collections.abc import Iterator
@@ -12,13 +13,16 @@ from .secret_guess import embedded_secrets, names_secret
 # Shorter strings turn up by chance. Eight characters are enough if they are more than a word.
 _SHORTEST, _SHORTEST_WORD = 8, 12
 _WORDS = re.compile(r"[A-Za-z][a-z_ -]*")
+_NUMBERED_NAME = re.compile(r"[A-Za-z][a-z_-]*[0-9]{1,3}")
 # One or two words, a host name, a path, a URL or an address.
 _ORDINARY = re.compile(r"[a-z_]+(-[a-z_]+)?|(?=.*[./:])[a-z0-9_.@:/-]+")
+# Such a run of letters and digits makes it a token, as in `abcdef.0123456789abcdef`.
+_TOKEN = re.compile(r"\b(?=[a-z]*[0-9])(?=[0-9]*[a-z])[a-z0-9]{16,}")
 
 
 def is_ordinary(text: str) -> bool:
     """Whether unrelated settings are likely to contain the same string."""
-    return bool(_ORDINARY.fullmatch(text)) and not any(embedded_secrets(text))
+    return bool(_ORDINARY.fullmatch(text)) and not _TOKEN.search(text) and not any(embedded_secrets(text))
 
 
 class KnownSecrets:
@@ -41,9 +45,9 @@ class KnownSecrets:
             return
         # A password such as `elasticsearch` must not turn every key with that word into a secret.
         counts_in_keys = not is_words or (is_certain and not text.isalpha())
-        raw = text.encode(errors="replace")
-        encoded = urllib.parse.quote(raw, safe=""), base64.b64encode(raw).decode().rstrip("=")
-        for form in {text, write_step(write_key(text)), *encoded}:
+        # Neither must a name such as `backup01` that only stands next to a password.
+        counts_in_keys = counts_in_keys and (is_certain or not _NUMBERED_NAME.fullmatch(text))
+        for form in {text, write_step(write_key(text)), *_encodings(text)}:
             forms = self._by_start.setdefault(form[:_SHORTEST], {})
             forms[form] = forms.get(form, False) or counts_in_keys
 
@@ -68,3 +72,12 @@ class KnownSecrets:
         for at in range(len(text) - _SHORTEST + 1):
             if forms := self._by_start.get(text[at : at + _SHORTEST]):
                 yield from (pair for pair in forms.items() if text.startswith(pair[0], at))
+
+
+def _encodings(text: str) -> Iterator[str]:
+    raw = text.encode(errors="replace")
+    yield from (urllib.parse.quote(raw), urllib.parse.quote(raw, safe=""), urllib.parse.quote_plus(raw))
+    yield json.dumps(text)[1:-1]
+    # Inside a longer text, such as `user:password`, its Base64 depends on its offset. Neighbors change both ends.
+    for offset, start in enumerate((0, 2, 3)):
+        yield base64.b64encode(bytes(offset) + raw).decode()[start : (offset + len(raw)) * 4 // 3]

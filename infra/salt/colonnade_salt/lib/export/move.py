@@ -29,6 +29,7 @@ from .sources import Sources
 from .stored import scope_of
 from .targets import keep_targets
 from .values import keys_of, matches_any, text_of
+from .withholding import withhold_secrets
 
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
@@ -85,7 +86,11 @@ def export_estate(opts, token_file, **arguments):
         return _secrecy_of(estate, choices).known.masked(_failed("Nothing was imported.", problems))
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed)
-    plan, records, pillars, doubts = _plan(opts, options, estate, layers, earlier, secrecy, choices)
+    plan, records, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
+    # No report follows, because ids repeat a name in a spelling that the mask would miss.
+    if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
+        problem = f"{_some(names)}: the name contains a secret: rename it, or leave it in its file with keep="
+        return secrecy.known.masked(_failed("Nothing was imported.", [problem]))
     if doubts is None:
         whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
         doubts = find_doubts(layers, top_proof, plan, sent_grains(options), whole | set(estate.encrypted))
@@ -176,7 +181,7 @@ def _find_unsteady(layers):
     return [f"{name} changes with each rendering: leave it in its file with keep={name}" for name in sorted(names)]
 
 
-def _plan(opts, options, estate, layers, earlier, secrecy, choices):
+def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
     """The plan, its records, its pillars by the lines of their records, and the doubts if it keeps targets."""
     # No reference can stand in a secret, and only a plan shows what is secret.
     unreferred = {()} if earlier.of_targets else set()
@@ -194,7 +199,8 @@ def _plan(opts, options, estate, layers, earlier, secrecy, choices):
                 joins_lists = plan.strategies.get(pillar.name) == "deep_unique"
                 pillar.mark(secrecy, joins_lists, choices.restructure)
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
-        if clashes <= unreferred:
+        is_outdated = withhold_secrets(layers, top_proof, plan, pillars.values(), earlier)
+        if clashes <= unreferred and not is_outdated:
             return plan, records, pillars, doubts
         unreferred |= clashes
 

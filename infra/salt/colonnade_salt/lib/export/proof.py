@@ -372,6 +372,11 @@ class Prover:
         return {"dimensions": ruled, "cells": [(choices, list(pairs)) for choices, pairs in cells.items()]}
 
 
+def fails_for_strangers(proof: dict) -> bool:
+    """Whether the file needs an id or a grain like those of today's minions, so nobody knows what others would get."""
+    return set(proof.get("ids") or ()).isdisjoint(STRANGERS) or bool(proof["only_known"])
+
+
 def _resembling(minion, number):
     """A made-up id of the same form, so that it takes the branches that look at parts of the id."""
     host, dot, domain = minion.partition(".")

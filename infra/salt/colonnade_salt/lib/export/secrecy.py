@@ -38,8 +38,10 @@ class Secrecy:
         sealed = set(sealed)
         for path, scalar in fields:
             keys, why = keys_of(path), self._why(path, scalar)
-            if self.why_whole(read_key(path[0])) or why or (keys in sealed and not self.is_plain(path)):
-                self.known.add(keys[-1], readable(scalar), is_certain=why in (_ENCRYPTED, _NAMED))
+            is_whole = bool(self.why_whole(read_key(path[0])))
+            if is_whole or why or (keys in sealed and not self.is_plain(path)):
+                is_certain = why in (_ENCRYPTED, _NAMED) or (is_whole and len(keys) == 1)
+                self.known.add(keys[-1], readable(scalar), is_certain)
         self._secret_paths = {keys_of(path) for path, scalar in fields if self.why(path, scalar)}
 
     def why_whole(self, name: str) -> str | None:

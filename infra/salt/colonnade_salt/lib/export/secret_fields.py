@@ -35,8 +35,6 @@ class Pillar:
         may_open = restructure and self.stored.is_whole_secret and is_plain(self._outline)
         is_exempt = secrecy.is_plain(self._root)
         has_secret_key = any(map(secrecy.known.is_in_key, all_keys(self._outline)))
-        if secrecy.known.is_in_key(self.name):
-            self.problems.append("its name contains a secret: rename it, or leave it in its file with keep=")
         if why := secrecy.why_whole(self.name):
             self._mark_whole(why)
         elif has_secret_key and not is_exempt:

@@ -4,6 +4,7 @@ import json
 import re
 
 from .plan import is_proved, names_of
+from .proof import fails_for_strangers
 from .values import merge_all, slug, text_of
 
 
@@ -41,7 +42,7 @@ def keep_targets(plan, estate, layers, earlier):
 
 
 def _varies(plan, layer, name):
-    if not is_proved(layer):
+    if not is_proved(layer) or fails_for_strangers(layer.proof):
         return True
     shares, gaps, _ = plan.shares_of(layer, name)
     return bool(gaps or layer.is_templated or layer.proof["causes"].get(name) or any(one.conditions for one in shares))
