@@ -1,7 +1,7 @@
 export { mergeValues, traceMerge } from './deep-merge.ts';
 export { PILLARENV_POLICIES, type PillarenvPolicy } from './entitlement.ts';
 export { type LayeredKey, layeredKeys, strategyOf } from './layers.ts';
-export { grainPathsOf, grainsOf, pickGrains } from './outlines/grains.ts';
+export { grainPathsIn, grainPathsOf, grainsOf, pickGrains } from './outlines/grains.ts';
 export { holdsSecrets, isHidden, isOutlined, neededKeys } from './outlines/needed.ts';
 export {
   createResolver,

@@ -1,6 +1,6 @@
-import { readOutline } from '@colonnade/contracts';
 import {
   type EstateView,
+  grainPathsIn,
   grainPathsOf,
   grainsOf,
   layeredKeys,
@@ -8,7 +8,7 @@ import {
   neededKeys,
   pickGrains,
 } from '@colonnade/merge';
-import type { Value, ValueObject } from '@colonnade/value';
+import type { ValueObject } from '@colonnade/value';
 
 /** The grains that a minion's pillar refers to. Undefined: it refers to none, and its inventory is not read. */
 export function readGrains(
@@ -28,11 +28,6 @@ function mayReferToGrains(merged: Merged): boolean {
   return false;
 }
 
-/** A damaged outline fails only the merges in which it counts. */
-function refers({ isSecret, value }: { isSecret: boolean; value: Value }): boolean {
-  try {
-    return isSecret && (readOutline(value)?.grains.length ?? 0) > 0;
-  } catch {
-    return false;
-  }
+function refers(pillar: Parameters<typeof grainPathsIn>[0]): boolean {
+  return grainPathsIn(pillar).length > 0;
 }

@@ -1,15 +1,27 @@
-import { readOutline } from '@colonnade/contracts';
+import { ColonnadeError, readOutline } from '@colonnade/contracts';
+import type { PillarRecord } from '@colonnade/estate-store';
 import { isMapping, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { findField, outlineOf, setField } from '@colonnade/value/outline';
 import type { LayeredKey } from '../layers.ts';
 
+const NONE: readonly never[] = [];
+
+/** The paths of the grains that a pillar refers to. A damaged outline has none: it fails the merges in which it counts. */
+export function grainPathsIn({
+  isSecret,
+  value,
+}: Pick<PillarRecord, 'isSecret' | 'value'>): readonly (readonly string[])[] {
+  try {
+    return (isSecret && readOutline(value)?.grains) || NONE;
+  } catch (thrown) {
+    if (thrown instanceof ColonnadeError) return NONE;
+    throw thrown;
+  }
+}
+
 /** The paths of the grains that these names refer to. A merge without any needs no inventory. */
-export function grainPathsOf(keys: Iterable<LayeredKey>): (readonly string[])[] {
-  const paths: (readonly string[])[] = [];
-  for (const { layers } of keys)
-    for (const { isSecret, value } of layers)
-      if (isSecret) for (const path of readOutline(value)?.grains ?? []) paths.push(path);
-  return paths;
+export function grainPathsOf(keys: readonly LayeredKey[]): (readonly string[])[] {
+  return keys.flatMap(({ layers }) => layers.flatMap(grainPathsIn));
 }
 
 /** The grains of a stored inventory, as an outline. A master sends them as `properties.grains`. */

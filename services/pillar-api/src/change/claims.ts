@@ -2,7 +2,7 @@
 import { minionEnv } from '@colonnade/contracts';
 import { type Basis, CLAIM_ALL, type Clock, LINK, type Mutation } from '@colonnade/estate-store';
 import type { Dependencies } from '../effects/dependencies.ts';
-import { targetsOf } from '../effects/graph.ts';
+import { GRAINS, targetsOf } from '../effects/graph.ts';
 import { namesOf, reachesMinions } from '../effects/mutated.ts';
 import type { PillarChange } from '../estate/change.ts';
 import type { Verdicts } from './doors.ts';
@@ -24,6 +24,8 @@ type Owner = string | undefined;
 const MEMBERS = 'members';
 /** A value changes that a schema applies to. */
 const SCHEMA_VALUE = 'schema-value';
+/** A grain changes that a pillar refers to. Only inventories depend on it, so they hold up no other change. */
+const GRAIN_VALUE = 'grain-value';
 /** A schema is set, or a reference that leads into one. No pillar has an empty name. */
 const SCHEMA_LINK = LINK;
 /** A change of more minions is treated like a change of all. */
@@ -65,6 +67,16 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
   if (setsSchema || pillars.some(({ after }) => after !== undefined && targetsOf(after)?.length !== 0))
     claims.push(...checked.map(ofLink), ...(hasSchemas ? [SCHEMA_LINK] : []));
   return { clock, dependsOn, claims };
+}
+
+/**
+ * Whether an inventory changes a pillar depends on the inventory before it, on references, and on memberships.
+ * @param sent the scopes of the minions that send one
+ * @param changed those whose pillars change
+ */
+export function basisOfGrains(clock: Clock, sent: readonly string[], changed: readonly string[]): Basis {
+  const dependsOn = [ofLink(GRAINS), ...dependOn([GRAIN_VALUE, MEMBERS], sent)];
+  return { clock, dependsOn, claims: changed.flatMap((owner) => claim(GRAIN_VALUE, owner)) };
 }
 
 /** Whether a commit of the first change would make the store refuse the second. */

@@ -41,11 +41,11 @@ export async function evaluateRecords(parts: EvaluateParts, change: Change): Pro
   }
   // These two doors only write again what is already stored.
   if (door !== 'automatic' && door !== 'rotation') await parts.checkSyntax(asked);
-  const events = isNew ? deriveEvents(completed, pillars, minions) : [];
-  const { mutations, events: refreshes } = await completeGrains(parts, completed.mutations);
+  const derived = isNew ? deriveEvents(completed, pillars, minions) : [];
+  const grains = await completeGrains(parts, completed.mutations);
   // A minion whose memberships change too has a later event, which names the new ones.
-  events.unshift(...refreshes);
-  return { ...completed, mutations, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
+  const events = [...grains.events, ...derived];
+  return { ...completed, ...grains, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
 }
 
 /** Adds what the change does to minions, and its faults. @throws ColonnadeError as `findEffects` */
@@ -64,7 +64,7 @@ export async function evaluateMinions(
 
   const { effects, faults, ...compared } = await compareMinions(parts, { ...change, mutations }, verdicts);
   const pillars = change.bulk === undefined ? outcome.pillars : undefined;
-  const basis = basisOf({ ...compared, mutations, pillars, verdicts });
+  const basis = basisOf({ ...compared, mutations, pillars, verdicts }) ?? outcome.basis;
   const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
   // The limit on recipes cannot be forced.
   const limit = DOORS[door].certificates;

@@ -1,36 +1,79 @@
-import { decodeTree, zInventoryFacts } from '@colonnade/contracts';
-import type { Mutation } from '@colonnade/estate-store';
-import { findEffects } from '../effects/effects.ts';
+import { decodeTree, minionEnv, zInventoryFacts } from '@colonnade/contracts';
+import type { EstateStore, MinionRecord, Mutation, OutboxDraft } from '@colonnade/estate-store';
+import {
+  AUTO_ENV,
+  createCollectionTree,
+  grainPathsIn,
+  grainsOf,
+  pickGrains,
+  resolveScopes,
+} from '@colonnade/merge';
+import { valuesEqual } from '@colonnade/value';
 import { GRAINS } from '../effects/graph.ts';
 import { inPieces } from '../effects/pieces.ts';
 import { hasOutlines } from '../effects/reference-cache.ts';
-import type { Write } from '../estate/change.ts';
+import type { Outcome } from '../estate/change.ts';
 import { minionEvent } from '../estate/estate-events.ts';
 import { keyOf } from '../minions/reach.ts';
 import type { EffectParts } from './checks/effects.ts';
+import { basisOfGrains } from './claims.ts';
+
+type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections'>;
 
 /**
- * Finds the inventories that change a pillar through its references to grains. Protections hold them, and their
+ * Finds the inventories that change a grain which a pillar of their minion refers to. Protections hold them, and their
  * minions get a `minion.updated`, which makes hooks and subscribers refresh them.
- * @throws ColonnadeError as `findEffects`
  */
 export async function completeGrains(
-  { store, references }: EffectParts,
+  parts: EffectParts & { store: Store },
   mutations: readonly Mutation[],
-): Promise<Required<Write>> {
-  const sent = mutations.filter((one) => one.kind === 'inventory.put');
-  if (sent.length === 0 || !(await hasOutlines(store)) || !(await references()).referrers.has(GRAINS))
+): Promise<Pick<Outcome, 'mutations' | 'events' | 'basis'>> {
+  const { store, references } = parts;
+  const sent = new Map(
+    mutations.flatMap((one) => (one.kind === 'inventory.put' ? [[keyOf(one.record), one.record]] : [])),
+  );
+  if (sent.size === 0 || !(await hasOutlines(store)) || !(await references()).referrers.has(GRAINS))
     return { mutations, events: [] };
-  const affected = new Set<string>();
-  await findEffects(store, references, sent, { onAffected: (minion) => affected.add(keyOf(minion)) });
-
-  const facts = new Map(sent.map(({ record }) => [keyOf(record), record.facts]));
-  const events = [];
-  for await (const keys of inPieces(affected))
-    for (const [key, minion] of await store.pickMinions(keys))
-      if (minion)
-        events.push(minionEvent('minion.updated', minion, decodeTree(zInventoryFacts, facts.get(key))));
+  const clock = await parts.clock.read();
+  const readPaths = createPathReader(store);
+  const changed = new Map<string, MinionRecord>();
+  const events: OutboxDraft[] = [];
+  for await (const keys of inPieces(sent.keys())) {
+    const stored = await store.pickInventories(keys);
+    for (const [key, minion] of await store.pickMinions(keys)) {
+      const [before, after] = [grainsOf(stored.get(key)), grainsOf(sent.get(key))];
+      if (minion === undefined || valuesEqual(before, after)) continue;
+      const paths = await readPaths(minion);
+      if (valuesEqual(pickGrains(before, paths), pickGrains(after, paths))) continue;
+      changed.set(key, minion);
+      events.push(minionEvent('minion.updated', minion, decodeTree(zInventoryFacts, sent.get(key)?.facts)));
+    }
+  }
   const mark = (one: Mutation): Mutation =>
-    one.kind === 'inventory.put' && affected.has(keyOf(one.record)) ? { ...one, isHarmless: false } : one;
-  return { mutations: mutations.map(mark), events };
+    one.kind === 'inventory.put' && changed.has(keyOf(one.record)) ? { ...one, isHarmless: false } : one;
+  const scopesOf = (some: Iterable<{ master: string; id: string }>) =>
+    Array.from(some, ({ master, id }) => minionEnv(id, master));
+  const basis = basisOfGrains(clock, scopesOf(sent.values()), scopesOf(changed.values()));
+  return { mutations: mutations.map(mark), events, basis };
+}
+
+/**
+ * Gives a function that finds the grains which a minion's scopes refer to. Overridden references count too, because the
+ * minion gets them when it asks for a single scope.
+ */
+function createPathReader(store: Store) {
+  const byScope = new Map<string, (readonly string[])[]>();
+  let tree: ReturnType<typeof createCollectionTree> | undefined;
+  return async (minion: MinionRecord) => {
+    tree ??= createCollectionTree(await store.listCollections());
+    const collections = minion.collections.filter((id) => tree?.get(id));
+    const envs = (await store.getMaster(minion.master))?.envs ?? [];
+    const scopes = [...resolveScopes(AUTO_ENV, { ...minion, collections }, tree).scopes, ...envs];
+    for (const scope of new Set(scopes).difference(byScope))
+      byScope.set(
+        scope,
+        (await store.pickPillars({ pillarenv: [scope], isSecret: true })).flatMap(grainPathsIn),
+      );
+    return scopes.flatMap((scope) => byScope.get(scope) ?? []);
+  };
 }

@@ -5,7 +5,7 @@ import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/est
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
-import { actorNamed, type Change, type Door } from '../estate/change.ts';
+import { actorNamed, type Change, type Door, type Outcome } from '../estate/change.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { createSchemas } from '../schemas/schemas.ts';
 import { createEstate } from './submit.ts';
@@ -194,4 +194,44 @@ test('many valid changes that all conflict take turns, and all are written', asy
   );
   await estate.submit(create('base', 'app', refTo('db:host')));
   await Promise.all(changes.map((change) => estate.submit(change)));
+});
+
+function tell(id: string, grains: object, expect?: 'absent'): Change {
+  const record = { master: 'm', id, facts: fromPlain({ properties: { grains } }) };
+  return through('inventory', { kind: 'inventory.put', expect, record });
+}
+
+const SITE = [tell('a', { site: 'fra' }, 'absent'), create('base', 'lb', refTo('colonnade:grains:site'))];
+const refreshes = ({ mutations, events }: Outcome) => ({
+  isHarmless: mutations.every((one) => one.kind === 'inventory.put' && one.isHarmless),
+  events: events.map(({ type }) => type),
+});
+const [CHANGED, UNCHANGED] = [
+  { isHarmless: false, events: ['minion.updated'] },
+  { isHarmless: true, events: [] },
+];
+
+test('a grain counts as changed if any scope that the minion can ask for refers to it', async () => {
+  await using estate = await openEstate(
+    tell('b', { site: 'fra' }, 'absent'),
+    ...SITE,
+    create('web', 'lb', 'fixed'),
+    create('b', 'rack', refTo('colonnade:grains:site')),
+    putMinion('automatic', 'a', ['web']),
+  );
+  // The collection overrides the reference, but not for `pillarenv=base`.
+  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'ams' }))), CHANGED);
+  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'fra', cpus: 4 }))), UNCHANGED);
+  await estate.submit(remove('base/lb'));
+  assert.deepEqual(refreshes(await estate.preview(tell('a', { site: 'ams' }))), UNCHANGED);
+  assert.deepEqual(refreshes(await estate.preview(tell('b', {}))), CHANGED);
+});
+
+test('an inventory that repeats a grain is checked again if another has just changed it', async () => {
+  await using estate = await openEstate(tell('b', { site: 'fra' }, 'absent'), ...SITE);
+  const repeated = tell('a', { site: 'fra' });
+  const checked = await estate.preview(repeated);
+  assert.deepEqual(refreshes(checked), UNCHANGED);
+  await estate.submit(tell('a', { site: 'ams' }));
+  await assert.rejects(estate.submit({ ...repeated, proposal: {} }, checked), { reason: 'raced' });
 });

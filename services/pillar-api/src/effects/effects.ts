@@ -40,8 +40,6 @@ type Options = {
   /** Gets the names that the faults in the result depend on. */
   onDependencies?(dependencies: Dependencies): void;
   signal?: AbortSignal | undefined;
-  /** Gets each minion whose pillar changes or breaks. */
-  onAffected?: (minion: Minion) => void;
 };
 
 /** MongoDB keeps the moment of a view for a minute. */
@@ -179,8 +177,6 @@ async function compareAll(
       const hasOwn = own.some((side) => side.has(scope));
       const layers = hasOwn ? both(own, (side) => side.get(scope) ?? NO_SCOPE) : undefined;
       const outcomes = comparer.compare(groups, layers, grains.get(keyOf(minion)));
-      if (outcomes.some(({ rows, broken, more }) => more || rows.length + broken.length > 0))
-        options.onAffected?.(minion);
       tally.add({ minion: keyOf(minion) }, outcomes);
       judge.add(minion, outcomes);
       if (firstBroken && tally.affected() > MINIONS_NAMED) return tally.result();
