@@ -136,6 +136,17 @@ describe('an editor cannot give a secret a new place', () => {
     ok(await undo(second));
   });
 
+  test('by renaming a pillar without its recipe, and then restoring the recipe', async () => {
+    const outline = { text: { '!generate': { type: 'password', per: 'minion' } } };
+    const first = await addPillar('banners', 'host_key', { outline });
+    ok(await edit(first, { text: 'none' }));
+    ok(await undo(first));
+    ok(await edit(first, { text: 'none' }));
+    ok(await send('POST', `/pillars/${first.pid}/rename`, { name: 'greeting' }, editor));
+    assertDenied(await undo(first), /to move a secret field to text/u);
+    ok(await undo(first, world.admin));
+  });
+
   test('through a chain of references, but may refer to a field next to that chain', async () => {
     const outline = { pw: { '!secret-ref': 'shared/main' }, own: { '!secret': 'mine' } };
     await addPillar('banners', 'app_sql', { outline });

@@ -5,6 +5,7 @@ import { canonicalText, isMapping, type Value } from '@colonnade/value';
 import {
   type Found,
   findStep,
+  generatedNameOf,
   isMarker,
   markersIn,
   memberOf,
@@ -55,7 +56,7 @@ export async function requirePlaces(
   const findEarlier = createMatcher(isMoved || isUnhidden ? undefined : before, after);
   for (const found of markers.filter((one) => !isSameMarker(findEarlier(one), one))) {
     if (isSecretReference(found)) await requireTargets(parts, principal, found);
-    // A restored recipe was allowed at this place before.
+    // `requireFields` has checked where a restored recipe comes from.
     else if (found.tag === '!generate' && (isMoved || !isRestored)) requireRecipe(principal, found);
   }
 }
@@ -68,23 +69,32 @@ async function requireFields(
   last: PillarDraft | undefined,
   isRestored: boolean,
 ): Promise<void> {
-  const idsIn = (value: Value | undefined) => new Set(sealedIn(value ?? null).map(({ id }) => id));
+  // Only a restore can bring a recipe's id, and with it the values of the minions, to another place.
+  const idsIn = (value: Value = null) =>
+    new Set([...sealedIn(value).map(({ id }) => id), ...(isRestored ? generatedNamesIn(value) : [])]);
   let fields = markersIn(outlineIn(after)).flatMap((found) =>
     [...idsIn(found.marker)].map((id) => ({ ...found, id })),
   );
   for (let version = last; version !== undefined && fields.length > 0; ) {
     const [held, findEarlier] = [idsIn(outlineIn(version)), createMatcher(version, after)];
     const isElsewhere = pillarAad(version) !== pillarAad(after);
-    const moved = fields.find(
+    const moved = fields.filter(
       (one) => held.has(one.id) && (isElsewhere || !idsIn(findEarlier(one)).has(one.id)),
     );
-    if (moved !== undefined)
-      await requireReveal(principal, version, `to move a secret field to ${showPath(moved.path)}`);
+    if (moved[0] !== undefined)
+      await requireReveal(principal, version, `to move a secret field to ${showPath(moved[0].path)}`);
+    for (const one of moved) if (isElsewhere && one.tag === '!generate') requireRecipe(principal, one);
     fields = fields.filter(({ id }) => !held.has(id));
     version = isRestored
       ? await store.getVersionBefore(after.pid, (version as PillarRecord).tick)
       : undefined;
   }
+}
+
+function generatedNamesIn(outline: Value): string[] {
+  return markersIn(outline).flatMap(({ tag, marker }) =>
+    tag === '!generate' ? (generatedNameOf(marker) ?? []) : [],
+  );
 }
 
 /** Gives a function that finds what `before` has at the place of a marker of `after`. */
