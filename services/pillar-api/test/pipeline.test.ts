@@ -228,6 +228,15 @@ describe('narrow roles', () => {
     ok(await send('DELETE', `/pillars/${pid}`));
   });
 
+  test('a narrow role cannot force a merge to fail through a proposal', async () => {
+    const target = await addPillar('db', 'app_port', { value: 80 }, narrow);
+    const body = { ...inCollection('db'), name: 'app_link', outline: { '!ref': 'app_port' } };
+    const { id } = ok(await send('POST', '/pillars?force=true&propose=true', body, narrow, {}));
+    ok(await send('DELETE', `/pillars/${target.pid}`, undefined, narrow));
+    const applied = await send('POST', `/proposals/${id}/apply`, undefined, narrow, {});
+    assert.equal(plain(applied).reason, 'breaks_references');
+  });
+
   test('moving a minion to another master needs the right on its collections', async () => {
     await addMinion('db-2', ['db']);
     const ofMinions = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);

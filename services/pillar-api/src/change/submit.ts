@@ -114,7 +114,9 @@ export function createEstate(given: Parts): Estate {
     // Memberships by rule stay out of a proposal, because its apply finds them again.
     const offer = (): Offered => {
       const events = eventsOf(change, outcome);
-      return { content: { mutations: outcome.mutations, events, door, isForced: actor.force }, more: 0 };
+      // The apply does not know the author's rights, so it may force only what the author could.
+      const isForced = actor.force && outcome.skipped.includes('references');
+      return { content: { mutations: outcome.mutations, events, door, isForced }, more: 0 };
     };
     return gate({ actor, offer: bulk?.offer ?? offer, commit: write });
   }
