@@ -254,6 +254,12 @@ describe('narrow roles', () => {
     assert.match(String(plain(await create('c', 99)).detail), /east\/many-1 would have 101 recipes/u);
   });
 
+  test('an import takes more recipes, because an export from an earlier release may have them', async () => {
+    await addCollection('earlier');
+    const record = { kind: 'pillar', ...inCollection('earlier'), name: 'keys', outline: recipes(101) };
+    assert.equal((await sendLines('/import', [record])).detail, undefined);
+  });
+
   test('values whose recipe is gone stay, an admin can delete them, and they do not block a rename', async () => {
     for (const count of [70, 140, 210]) {
       const { pid } = await addPillar('db', 'app_keys', { outline: recipes(70) }, narrow);

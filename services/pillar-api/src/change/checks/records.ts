@@ -8,6 +8,7 @@ import type { Door, PillarChange } from '../../estate/change.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { checkDefinition } from '../../policies/check-definition.ts';
 import type { Schemas } from '../../schemas/schemas.ts';
+import { DOORS } from '../doors.ts';
 import type { MinionChange } from '../memberships.ts';
 import { checkGrainReferences } from './grains.ts';
 import { type PlaceParts, requirePlaces } from './places.ts';
@@ -29,7 +30,7 @@ export async function checkPillar(
   await requirePlaces(parts, principal, change);
   checkMergeOptions(after);
   checkGrainReferences(after);
-  checkOwnRecipes(change);
+  if (DOORS[door].certificates === 'refuse') checkOwnRecipes(change);
   if (mayDefinePolicy(door, change))
     await checkDefinition({ store: estate, schemas: parts.schemas, principal }, after);
 }
