@@ -72,6 +72,10 @@ export async function findRecipeFaults(
 /** The minions that gain recipes. `count` is the number that they would have, or 0 if it does not grow. */
 async function* findGains(view: EstateView, change: EstateChange) {
   const { removed, added } = change.pillars;
+  const [had, has] = both([removed, added], (pillars) =>
+    pillars.flatMap(recipesIn).map(textOf).sort().join(),
+  );
+  if (had === has && !change.movesScopes && change.minions[1].size === 0) return;
   const shared = sharedScopesOf(change.fleets);
   const changed = new Set(added.filter((one) => recipesIn(one).length > 0).map(({ pillarenv }) => pillarenv));
   const stored: PillarRecord[] = [];
