@@ -25,7 +25,7 @@ export { TASK_STATES } from './records/records.ts';
 export type * from './records/traces.ts';
 export { type Basis, CLAIM_ALL, LINK } from './rules/claims.ts';
 export { joinMemberships, namedCollections } from './rules/memberships.ts';
-export type { Page } from './rules/page.ts';
+export { type Page, splitMinionKey } from './rules/page.ts';
 export { type Clearance, checkProtectedRules, findHits, HeldError, type Pass } from './rules/protection.ts';
 export { checkNextState, isEndState, isLiveTask } from './rules/task.ts';
 export { openSqliteSource } from './sqlite/archive.ts';

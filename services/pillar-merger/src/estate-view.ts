@@ -1,15 +1,16 @@
 import { minionEnv } from '@colonnade/contracts';
-import type {
-  ChangeKey,
-  Clock,
-  CollectionRecord,
-  EstateQuery,
-  EstateSnapshot,
-  InventoryRecord,
-  MasterRecord,
-  MinionRecord,
-  PillarRecord,
-  TaskRecord,
+import {
+  type ChangeKey,
+  type Clock,
+  type CollectionRecord,
+  type EstateQuery,
+  type EstateSnapshot,
+  type InventoryRecord,
+  type MasterRecord,
+  type MinionRecord,
+  type PillarRecord,
+  splitMinionKey,
+  type TaskRecord,
 } from '@colonnade/estate-store';
 import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
@@ -129,16 +130,10 @@ export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): E
     scopes: names('scope:'),
     collections: keys.includes(COLLECTIONS_KEY),
     masters: names('master:'),
-    minions: names('minion:').map(splitMinion),
+    minions: names('minion:').map(splitMinionKey),
     tasks: names('task:'),
     ...(inventories.length > 0 && { inventories }),
   };
-}
-
-/** A master id holds no slash, so the first one ends it. */
-function splitMinion(name: string): { master: string; id: string } {
-  const at = name.indexOf('/');
-  return { master: name.slice(0, at), id: name.slice(at + 1) };
 }
 
 /** The pieces of an answer. What was asked for and is not there is a piece too: that it is not there. */

@@ -25,7 +25,13 @@ export function minionCursor({ master, id }: { master: string; id: string }): st
 /** @throws ColonnadeError bad_request */
 export function readMinionCursor(after: string | undefined): { master: string; id: string } {
   const text = after ?? '/';
-  const slash = text.indexOf('/');
-  if (slash < 0) throw new ColonnadeError('bad_request', 'not a cursor of this list', { field: 'after' });
-  return { master: text.slice(0, slash), id: text.slice(slash + 1) };
+  if (!text.includes('/'))
+    throw new ColonnadeError('bad_request', 'not a cursor of this list', { field: 'after' });
+  return splitMinionKey(text);
+}
+
+/** Splits `master/id`, which names a minion in cursors and in change keys. */
+export function splitMinionKey(key: string): { master: string; id: string } {
+  const slash = key.indexOf('/');
+  return { master: key.slice(0, slash), id: key.slice(slash + 1) };
 }

@@ -5,6 +5,7 @@ import {
   type MinionRecord,
   type Mutation,
   namedCollections,
+  splitMinionKey,
 } from '@colonnade/estate-store';
 import { compareCodePoints } from '@colonnade/value';
 import { minionKeyOf, mutateFleet, mutateMinions } from '../effects/mutated.ts';
@@ -104,8 +105,8 @@ async function readCandidates(store: Store, mutations: readonly Mutation[], isEv
     return { stored, inventories };
   }
   for (const key of new Set(stored.keys()).difference(inventories)) {
-    const slash = key.indexOf('/');
-    inventories.set(key, await store.getInventory(key.slice(0, slash), key.slice(slash + 1)));
+    const { master, id } = splitMinionKey(key);
+    inventories.set(key, await store.getInventory(master, id));
   }
   return { stored, inventories };
 }

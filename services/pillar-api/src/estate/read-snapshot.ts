@@ -5,11 +5,11 @@ type Store = Pick<EstateStore, 'snapshot'>;
 const NOTHING: EstateQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
 
 /** A snapshot that holds only what the query names. */
-export function readSnapshot(store: Store, query: Partial<EstateQuery>): Promise<EstateSnapshot> {
+export function pickSnapshot(store: Store, query: Partial<EstateQuery>): Promise<EstateSnapshot> {
   return store.snapshot({ ...NOTHING, ...query });
 }
 
 /** The present clock, and the keys of what has changed since an earlier one. */
 export function readChanges(store: Store, since?: Clock): Promise<EstateSnapshot> {
-  return readSnapshot(store, { since });
+  return pickSnapshot(store, { since });
 }

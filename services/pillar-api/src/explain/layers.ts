@@ -1,7 +1,7 @@
 import { ColonnadeError, type Explained, LIMITS } from '@colonnade/contracts';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { canonicalBytes } from '@colonnade/value';
-import { readSnapshot } from '../estate/read-snapshot.ts';
+import { pickSnapshot } from '../estate/read-snapshot.ts';
 import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 
 type Origin = Explained['keys'][number]['winner'];
@@ -53,7 +53,7 @@ export async function describeLayers(
 
 /** One read has all pillars that have not changed since. Only the others are read one by one. */
 export async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
-  const now = await readSnapshot(store, { scopes });
+  const now = await pickSnapshot(store, { scopes });
   const pillars = new Map([...now.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));
   return async (pid: string): Promise<(PillarRecord & { purged?: boolean }) | undefined> => {
     const pillar = pillars.get(pid);

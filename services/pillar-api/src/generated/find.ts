@@ -9,7 +9,7 @@ import {
   resolveScopes,
 } from '@colonnade/merge';
 import { everyRow } from '../estate/estate.ts';
-import { readSnapshot } from '../estate/read-snapshot.ts';
+import { pickSnapshot } from '../estate/read-snapshot.ts';
 import type { MinionKey } from '../minions/reach.ts';
 import { isGenerated, ownSlot, type Slot, sharedSlot, sourcesIn } from './slots.ts';
 
@@ -48,7 +48,7 @@ export async function* findSlotsOf(
 ): AsyncGenerator<Slot[]> {
   const find = await openFinder(store);
   for (let at = 0; at < minions.length; at += LIMITS.batchPillars) {
-    const found = await readSnapshot(store, { minions: minions.slice(at, at + LIMITS.batchPillars) });
+    const found = await pickSnapshot(store, { minions: minions.slice(at, at + LIMITS.batchPillars) });
     const registered = [...found.minions.values()].filter((minion) => minion !== undefined);
     yield await find(registered, asked);
   }
@@ -71,7 +71,7 @@ export async function readOwnPillars(
   { master, id }: MinionKey,
 ): Promise<readonly PillarRecord[]> {
   const scope = minionEnv(id, master);
-  return (await readSnapshot(store, { scopes: [scope] })).scopes.get(scope) ?? [];
+  return (await pickSnapshot(store, { scopes: [scope] })).scopes.get(scope) ?? [];
 }
 
 /**
@@ -93,7 +93,7 @@ async function openFinder(store: Store) {
   return async (minions: readonly MinionRecord[], asked?: readonly string[]): Promise<Slot[]> => {
     const all = minions.map((minion) => ({ minion, views: viewsOf(minion) }));
     const unread = [...new Set(all.flatMap(({ views }) => views.flat()))].filter((one) => !scopes.has(one));
-    const read = await readSnapshot(store, { scopes: unread });
+    const read = await pickSnapshot(store, { scopes: unread });
     for (const scope of unread) scopes.set(scope, scopeOf(read.scopes.get(scope) ?? []));
     return all.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);

@@ -1,5 +1,5 @@
 import { clipText, minionEnv, parseEnv, quantity } from '@colonnade/contracts';
-import type { ChangeKey, Clock, EstateStore } from '@colonnade/estate-store';
+import { type ChangeKey, type Clock, type EstateStore, splitMinionKey } from '@colonnade/estate-store';
 import { describeBroken } from '../effects/describe.ts';
 import { findAllBroken } from '../effects/effects.ts';
 import { hasOutlines, type ReferenceCache } from '../effects/reference-cache.ts';
@@ -38,8 +38,9 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
 
 /** The scope of a changed pillar or minion. Other keys stay as they are, and none of them is a minion's scope. */
 function scopeOf(key: ChangeKey): string {
-  const [, master, id] = /^minion:([^/]+)\/(.+)$/su.exec(key) ?? [];
-  return master !== undefined && id !== undefined ? minionEnv(id, master) : key.replace(/^scope:/u, '');
+  if (!key.startsWith('minion:')) return key.replace(/^scope:/u, '');
+  const { master, id } = splitMinionKey(key.slice('minion:'.length));
+  return minionEnv(id, master);
 }
 
 async function judge(store: EstateStore, references: ReferenceCache): Promise<Finding[]> {

@@ -15,7 +15,7 @@ import { createResolver, factsOf, faultError, holdsSecrets } from '@colonnade/me
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Estate } from '../estate/estate.ts';
-import { readSnapshot } from '../estate/read-snapshot.ts';
+import { pickSnapshot } from '../estate/read-snapshot.ts';
 import type { Kms } from '../kms/kms.ts';
 import { toWire } from '../kms/kms-check.ts';
 
@@ -34,7 +34,7 @@ export async function readOwnPillars(
   call: Call,
 ): Promise<z.output<typeof zOwnPillars>> {
   const pillarenvs = scopes.map(({ pillarenv }) => pillarenv);
-  const snapshot = await readSnapshot(deps.estate.store, {
+  const snapshot = await pickSnapshot(deps.estate.store, {
     scopes: pillarenvs,
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });

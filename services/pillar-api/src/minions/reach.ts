@@ -5,10 +5,11 @@ import {
   type MasterRecord,
   type MinionRecord,
   type PillarRecord,
+  splitMinionKey,
   type TaskTargets,
 } from '@colonnade/estate-store';
 import { BASE_ENV } from '@colonnade/merge';
-import { readSnapshot } from '../estate/read-snapshot.ts';
+import { pickSnapshot } from '../estate/read-snapshot.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listMasters' | 'listMinions' | 'listCollections' | 'snapshot'>;
 type Page = { after: string | undefined; limit: number };
@@ -57,7 +58,7 @@ async function readRoot(store: Store, pillarenv: string): Promise<Read> {
 /** The minions that are named and there, and the members of these collections and of all below them. */
 async function readTargets(store: Store, { minions, collections }: TaskTargets): Promise<Read> {
   const within = await withAllBelow(store, collections);
-  const { minions: found } = await readSnapshot(store, { minions });
+  const { minions: found } = await pickSnapshot(store, { minions });
   const named = [...found.values()].filter((minion) => minion !== undefined);
   return async (page) => {
     const members = await store.listMinions({ collections: [...within] }, page);
@@ -99,8 +100,7 @@ export function keyOf({ master, id }: MinionKey): string {
 
 function isAfter(after: string | undefined): (minion: MinionRecord) => boolean {
   if (after === undefined) return () => true;
-  const slash = after.indexOf('/');
-  const at = { master: after.slice(0, slash), id: after.slice(slash + 1) };
+  const at = splitMinionKey(after);
   return (minion) => byStoreOrder(minion, at) > 0;
 }
 
