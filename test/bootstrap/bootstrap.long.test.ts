@@ -5,7 +5,7 @@ import { copyFile, mkdir, readdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, it } from 'node:test';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
-import { soakTest } from '../support/generated-cases.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');

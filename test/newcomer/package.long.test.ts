@@ -13,7 +13,7 @@ import { packageFiles } from '../../packages/deploy/src/release-files.ts';
 import { bundleOf, PROGRAMS, type ProgramName } from '../../packages/service-kit/src/programs.ts';
 import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 import { makeAuthority } from '../support/certificates.ts';
-import { soakTest } from '../support/generated-cases.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { tempDir } from '../support/temp.ts';
 import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';

@@ -5,8 +5,9 @@ import { appendFile, cp, mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fromPlain, orderedText, toPlain } from '@colonnade/value';
-import { isSoakTest, soakTest } from '../support/generated-cases.ts';
+import { isSoakTest } from '../support/generated-cases.ts';
 import { type Salt, type SaltVersion, startSalt } from '../support/salt.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { reasonToSkip } from './full-stack.ts';
 

@@ -1,15 +1,9 @@
 import process from 'node:process';
-import { type TestFn, test } from 'node:test';
 
 const file = process.argv[1] ?? '';
 
 /** Whether this is the soak run, or a file named `*.soak.test.ts` that runs by itself. */
 export const isSoakTest = process.env.COLONNADE_TEST_SOAK === '1' || file.endsWith('.soak.test.ts');
-
-/** Adds a variation of a claim that another test proves on the real thing. The soak run takes each file that has one. */
-export function soakTest(name: string, run: TestFn): void {
-  if (isSoakTest) void test(name, run);
-}
 
 /** The share of all cases that other runs take. */
 const SAMPLE = 1 / 20;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import path from 'node:path';
 import { test } from 'node:test';
 import { PATIENT, prepareHosts } from '../../services/hook-runner/test/hosts.ts';
-import { soakTest } from '../support/generated-cases.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { installRelease, RELEASES } from './release.ts';
 

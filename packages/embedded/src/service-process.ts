@@ -14,7 +14,7 @@ export type ServiceProcess = RunningServer & { readonly name: ServiceName; reado
 export type ServiceOptions = {
   name: ServiceName;
   /** The program, where it is that of another version. */
-  main?: string;
+  main?: string | undefined;
   /** The whole environment, beside PATH and where Node.js keeps compiled code. */
   env: Readonly<Record<string, string>>;
   /** Which variable holds the port, so that a restart comes back at the same address. */

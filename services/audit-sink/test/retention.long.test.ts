@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { AUDIT_STREAM, type AuditEvent } from '@colonnade/contracts';
 import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhook.ts';
-import { soakTest } from '../../../test/support/generated-cases.ts';
+import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   eventOf,

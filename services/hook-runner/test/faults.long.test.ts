@@ -3,7 +3,7 @@ import { readFile, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { describe, test } from 'node:test';
 import { type ServiceProcess, startService } from '@colonnade/embedded';
-import { soakTest } from '../../../test/support/generated-cases.ts';
+import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { openRunStore } from '../src/store/run-store.ts';
 import { isRunning } from './hooks-support.ts';

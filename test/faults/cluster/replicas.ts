@@ -30,7 +30,7 @@ export const programIn = (root: string, name: ProgramName): string =>
 
 /** Starts two processes of each service, and waits until they are ready. `owner` stops them. */
 export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposableStack) {
-  const { dir, secrets, program = programOf } = options;
+  const { dir, secrets, program } = options;
   await mkdir(path.join(dir, 'logs'));
   const auditLog = path.join(dir, 'audit', 'audit.log');
   const replicas = new Map<string, ServiceProcess>();
@@ -38,7 +38,7 @@ export async function startReplicas(options: ReplicaOptions, owner: AsyncDisposa
     for (const id of [`${name}-1`, `${name}-2`]) {
       const service = await startService({
         name,
-        main: program(name),
+        main: program?.(name),
         portVariable: name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT',
         logFile: path.join(dir, 'logs', `${id}.log`),
         env: {
