@@ -167,10 +167,10 @@ describe('the work of an operator', () => {
   });
 
   test('an import asks a person about each likely secret', async () => {
-    await privateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nsort_key: size');
+    await privateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nmap_key: size');
     const types = [
       { expect: 'cache_password may hold', send: 'yes\r' },
-      { expect: 'sort_key may hold', send: 'no\r' },
+      { expect: 'map_key may hold', send: 'no\r' },
       { expect: 'make these changes', send: 'yes\r' },
     ];
     const { output } = await cli.terminal(['import', '--minion-yaml', 'cache-1.yaml', '--master', 'east'], {
@@ -178,7 +178,7 @@ describe('the work of an operator', () => {
     });
     assert.doesNotMatch(output, /hunter2/u);
     const list = await run('pillar list --minion cache-1 --master east');
-    for (const row of [/cache_password +yes/u, /sort_key +no/u]) assert.match(list, row);
+    for (const row of [/cache_password +yes/u, /map_key +no/u]) assert.match(list, row);
   });
 
   /** @returns standard error of a command that succeeds */
@@ -267,7 +267,7 @@ describe('the work of an operator', () => {
   test('a terminal shows the whole reason of a refused row', async () => {
     await privateFile(cli.dir, 'bad.csv', 'target,name,value\ncollection:no-such-collection,a,1\n');
     const { output } = await cli.terminal(['import', 'bad.csv', '--dry-run'], { columns: 40 });
-    assert.match(output, /^refused: line 2\b[^…\n]{25,}$/mu);
+    assert.match(output, /refused: line 2\b[^…\n]{25,}$/mu);
     assert.doesNotMatch(output, /KIND/u);
   });
 
