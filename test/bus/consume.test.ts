@@ -200,6 +200,24 @@ describe('a durable consumer', () => {
     assert.deepEqual(batches[0], ['x1', 'x2', 'x3']);
   });
 
+  test('spaces its batches', async () => {
+    const sinceMs = performance.now();
+    await publish('s1');
+    const spacingMs = 300;
+    let handledMs = 0;
+    const handle: ConsumeOptions['handle'] = (batch, signal) => {
+      handledMs = performance.now();
+      return allDone(batch, signal);
+    };
+    await reading(
+      auditWebhookConsumer,
+      handle,
+      (seen) => waitFor('the batch', () => seen.length > 0).then(() => {}),
+      { pull: () => ({ ...PULL, spacingMs }) },
+    );
+    assert.ok(handledMs - sinceMs >= spacingMs - 10);
+  });
+
   test('what was being fetched at the end is given to the next reader at once', async () => {
     await neverRedeliver(bus, auditWebhookConsumer);
     await publish('p1', 'p2', 'p3');

@@ -34,6 +34,8 @@ export type PullOptions = {
   waitMs: number;
   /** From then on: how long to wait for a full batch. 0: what is there at once. */
   fillMs: number;
+  /** The batch also fills until this long after the pull began. So a lone message comes at once, and a flood in few batches. */
+  spacingMs?: number;
 };
 
 /** The reader's side of a durable consumer: one pull at a time; what it took is held until it is answered. */
@@ -156,6 +158,7 @@ function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, 
 
 /** First what is there; else a first message within the wait; then more until the batch is full or its time is over. */
 async function pullBatch(requests: Requests, options: PullOptions, signal: AbortSignal): Promise<Delivery[]> {
+  const spacedMs = performance.now() + (options.spacingMs ?? 0);
   const taken = requests.takeLate();
   if (signal.aborted) return taken;
   const bytesLeft = () => options.maxBytes - taken.reduce((sum, { payload }) => sum + payload.length, 0);
@@ -176,8 +179,9 @@ async function pullBatch(requests: Requests, options: PullOptions, signal: Abort
   const wasIdle = taken.length === 0;
   await waitUntil(performance.now() + options.waitMs, () => (taken.length === 0 ? 1 : 0));
   if (taken.length === 0) return taken;
-  const filledMs = performance.now() + options.fillMs;
-  if (wasIdle && room() > 0 && options.fillMs > 2 * PUBLISHER_MS) await delay(PUBLISHER_MS);
+  const fillMs = Math.max(options.fillMs, spacedMs - performance.now());
+  const filledMs = performance.now() + fillMs;
+  if (wasIdle && room() > 0 && fillMs > 2 * PUBLISHER_MS) await delay(PUBLISHER_MS);
   await waitUntil(filledMs, room);
   return taken;
 }

@@ -7,7 +7,7 @@ import { publishGenerationEnd } from './generation/publish-ends.ts';
 import { RETRY_MS } from './generation/retry-delays.ts';
 import { LOOK_EVERY_MS, type Scheduler } from './generation/scheduler.ts';
 import { type LeadParts, leadOnce } from './lead/lead.ts';
-import { checkSubject, planExternalRun, planRun } from './plan-run.ts';
+import { checkSubject, hooksOfSubject, planExternalRun, planRun } from './plan-run.ts';
 import { pruneHistory } from './prune-history.ts';
 import { sendRefreshes } from './refresh-queue.ts';
 import { eventRetryInMs, retryEvents } from './retry-events.ts';
@@ -17,7 +17,7 @@ import type { Touch } from './store/touches.ts';
 import { type EventSource, takeEvents, takeTouches } from './take-events.ts';
 import type { Telemetry } from './telemetry.ts';
 
-const LONGEST_FILL_MS = 200;
+const LONGEST_SPACING_MS = 200;
 
 /** The job of every process. One round waits for the lead, and keeps it until it is lost. The lease has its jobs in `lead/`. */
 export function leadJob(parts: LeadParts): Job {
@@ -46,7 +46,7 @@ export type LeaderParts = {
 export function leaderJobs(parts: LeaderParts) {
   const { config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: hooks } = parts;
   const { generations, retries } = store;
-  const touchFillMs = Math.min(config.generationDebounceMs / 5, LONGEST_FILL_MS);
+  const touchSpacingMs = Math.min(config.generationDebounceMs / 5, LONGEST_SPACING_MS);
   /** A consumer of NATS is one long round. It retries its batches by itself. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
@@ -61,6 +61,7 @@ export function leaderJobs(parts: LeaderParts) {
       consumer: hooksConsumer,
       check: checkSubject,
       plan: planRun,
+      hooksOf: hooksOfSubject,
       noteGone: (minion) =>
         noteTouched([{ kind: 'minion', ...minion, cause: 'removal of deleted minions' }], { gone: true }),
     }),
@@ -79,7 +80,7 @@ export function leaderJobs(parts: LeaderParts) {
       logFailure: telemetry.retriesFailed,
     },
     noteTouches: consumerJob((signal) =>
-      takeTouches(bus, checkSubject, noteTouched, telemetry, signal, touchFillMs),
+      takeTouches(bus, checkSubject, noteTouched, telemetry, signal, touchSpacingMs),
     ),
     generate: {
       everyMs: LOOK_EVERY_MS,

@@ -5,6 +5,7 @@ import {
   eventMsgId,
   readStoredEvent,
   serviceOfSource,
+  subjectOf,
   subjectOfEvent,
 } from '@colonnade/contracts';
 import { canonicalText, jsonOfParts, orderedText, partsOfJson, type Value } from '@colonnade/value';
@@ -51,6 +52,13 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
   }
   const own = OWN_HOOKS[type.split('.', 1)[0] ?? ''];
   return own === undefined ? undefined : { id, event: own, subject, parameters: ownParameters(event) };
+}
+
+const PILLAR_SUBJECTS = subjectOf('events', 'pillar.');
+
+/** Most events are about pillars. Their subject alone tells their hooks, and `planRun` has nothing else to do for them. */
+export function hooksOfSubject(subject: string): HookEventName | undefined {
+  return subject.startsWith(PILLAR_SUBJECTS) ? OWN_HOOKS.pillar : undefined;
 }
 
 /**

@@ -2,9 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bus, Delivery, Verdict } from '@colonnade/bus';
-import { cloudEventType, type EventType, hooksConsumer, type Touched } from '@colonnade/contracts';
+import {
+  cloudEventType,
+  type EventType,
+  eventSubject,
+  hooksConsumer,
+  type Touched,
+} from '@colonnade/contracts';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
-import { planRun } from './plan-run.ts';
+import { hooksOfSubject, planRun } from './plan-run.ts';
 import type { Runner } from './runner.ts';
 import type { MinionName } from './store/touches.ts';
 import { takeEvents, takeTouches } from './take-events.ts';
@@ -20,7 +26,7 @@ function deliveryOf([type, data]: Sent, i: number): Delivery {
     ...about,
   };
   const payload = JSON.stringify({ ...event, datacontenttype: 'application/json', incarnation: 'i', data });
-  const sentAs = { subject: 'x', tries: 1, storedAtNs: 0n };
+  const sentAs = { subject: eventSubject(type), tries: 1, storedAtNs: 0n };
   return { ...sentAs, seq: i + 1, payload: Buffer.from(payload) };
 }
 type Sent = readonly [EventType, object];
@@ -94,7 +100,8 @@ test('a minion is gone when the hooks of its deletion have ended, or when it has
 });
 
 test('events without hooks list their folder once and run nothing, and a deleted minion is still gone', async () => {
-  const pillar: Sent = ['pillar.updated', {}];
+  // It has no data, so it would be poison if it were read.
+  const pillar: Sent = ['pillar.updated', undefined as never];
   const { bus, kinds } = busWith([pillar, ['minion.deleted', east('gone')], pillar]);
   const [listed, gone]: [string[], MinionName[]] = [[], []];
   const runner: Runner = {
@@ -103,7 +110,8 @@ test('events without hooks list their folder once and run nothing, and a deleted
     copied: () => assert.fail(),
     run: () => assert.fail(),
   };
-  const source = { consumer: hooksConsumer, plan: planRun, noteGone: (one: MinionName) => gone.push(one) };
+  const noteGone = (one: MinionName) => gone.push(one);
+  const source = { consumer: hooksConsumer, plan: planRun, hooksOf: hooksOfSubject, noteGone };
   await takeEvents(bus, source, runner, 2, telemetry, { taking: never, hooks: never });
   assert.deepEqual(await kinds(), ['done', 'done', 'done']);
   assert.deepEqual([listed, gone], [['pillar-changed', 'node-post-deletion'], [east('gone')]]);

@@ -25,6 +25,8 @@ export type EventSource = {
   check?: (event: CloudEvent, subject: string) => void;
   /** While this is false, events are acknowledged unread, in large batches. */
   hasHooks?: () => Promise<boolean>;
+  /** The only thing that a message on this subject can ask for. While that has no hooks, it is acknowledged unread. */
+  hooksOf?: (subject: string) => HookEventName | undefined;
   /** Called for a deleted minion when the hooks of its deletion have ended. */
   noteGone?: (minion: MinionName) => void;
   /** Called at each delivery of an event whose hooks failed. The event is then acknowledged. */
@@ -44,15 +46,15 @@ type Taken = {
 
 const LATER: Verdict = { kind: 'later', delayMs: 500 };
 const WAIT_MS = 5000;
-const IDLE_FILL_MS = 50;
+const IDLE_SPACING_MS = 50;
 /** After a batch of at least `FLOOD` events without hooks. */
-const FLOOD_FILL_MS = 200;
+const FLOOD_SPACING_MS = 200;
 const FLOOD = 8;
 
 /**
  * Takes events from the stream and runs their hooks, until the signal. Events about one subject keep their order, and
- * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored and copied. After a batch without
- * hooks, the next one waits briefly to fill.
+ * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored and copied. Events
+ * that closely follow a batch without hooks are collected briefly.
  */
 export function takeEvents(
   bus: Pick<Bus, 'consume'>,
@@ -63,7 +65,7 @@ export function takeEvents(
   stop: { taking: AbortSignal; hooks: AbortSignal },
 ): Promise<void> {
   let [isIdle, lastCount] = [false, 0];
-  const idleFillMs = () => (lastCount >= FLOOD ? FLOOD_FILL_MS : IDLE_FILL_MS);
+  const idleSpacingMs = () => (lastCount >= FLOOD ? FLOOD_SPACING_MS : IDLE_SPACING_MS);
   return bus.consume(
     from.consumer,
     {
@@ -71,7 +73,8 @@ export function takeEvents(
         maxMessages: isIdle ? from.consumer.maxAckPending : 2 * concurrency,
         maxBytes: 2 * concurrency * LIMITS.natsPayloadBytes,
         waitMs: WAIT_MS,
-        fillMs: isIdle ? idleFillMs() : 0,
+        fillMs: 0,
+        spacingMs: isIdle ? idleSpacingMs() : 0,
       }),
       confirm: false,
       handle: async (batch) => {
@@ -81,18 +84,16 @@ export function takeEvents(
           telemetry.taken('no hooks', batch.length);
           return batch.map(() => DONE);
         }
-        const taken = batch.map((delivery) => readDelivery(delivery, from.check));
         const verdicts = batch.map((): Verdict => DONE);
-        const queues = await planBatch(taken, verdicts, from, runner, telemetry);
+        const { taken, queues } = await planBatch(batch, verdicts, from, runner, telemetry);
         isIdle = queues.length === 0;
         await forEachAtOnce(queues, concurrency, (queue) =>
           runQueue(queue, verdicts, from, runner, telemetry, stop.hooks),
         );
         if (!isIdle) await runner.copied();
-        return taken.map((one, i) => {
-          const verdict = verdicts[i] as Verdict;
-          return verdict.kind === 'done' ? (noteGone(one, from) ?? verdict) : verdict;
-        });
+        return verdicts.map((verdict, index) =>
+          verdict.kind === 'done' ? (noteGone(taken.get(index)?.event, from) ?? verdict) : verdict,
+        );
       },
       onFailure: telemetry.failed,
     },
@@ -112,39 +113,49 @@ function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
   }
 }
 
-/** @returns the events that have something to run, in a queue for each subject. Each folder of hooks is listed once. */
+/**
+ * Each folder of hooks is listed once.
+ * @returns the messages that had to be read, and those that have something to run, in a queue for each subject
+ */
 async function planBatch(
-  batch: readonly Taken[],
+  batch: readonly Delivery[],
   verdicts: Verdict[],
   from: EventSource,
   runner: Runner,
   telemetry: Telemetry,
-): Promise<Task[][]> {
+): Promise<{ taken: Map<number, Taken>; queues: Task[][] }> {
   const hasHooks = new Map<HookEventName, boolean>();
+  const passesWithoutHooks = async (event: HookEventName): Promise<boolean> => {
+    if (!hasHooks.has(event)) hasHooks.set(event, await runner.hasHooks(event));
+    if (hasHooks.get(event)) return false;
+    telemetry.hadNoHooks(event);
+    telemetry.taken('no hooks');
+    return true;
+  };
+  const taken = new Map<number, Taken>();
   const bySubject = new Map<string, Task[]>();
-  for (const [index, one] of batch.entries()) {
+  for (const [index, delivery] of batch.entries()) {
+    const only = from.hooksOf?.(delivery.subject);
+    if (only !== undefined && (await passesWithoutHooks(only))) continue;
+    const one = readDelivery(delivery, from.check);
+    taken.set(index, one);
     const planned = plan(one, from, telemetry, (verdict) => {
       verdicts[index] = verdict;
     });
     if (planned === undefined) continue;
-    if (!hasHooks.has(planned.event)) hasHooks.set(planned.event, await runner.hasHooks(planned.event));
     // An unusable inventory is written to a file even without hooks.
-    if (!hasHooks.get(planned.event) && planned.inventory === undefined) {
-      telemetry.hadNoHooks(planned.event);
-      telemetry.taken('no hooks');
-      continue;
-    }
+    if (planned.inventory === undefined && (await passesWithoutHooks(planned.event))) continue;
     const queue = bySubject.get(planned.subject) ?? [];
-    bySubject.set(planned.subject, [...queue, { index, planned, delivery: one.delivery }]);
+    bySubject.set(planned.subject, [...queue, { index, planned, delivery }]);
   }
-  return [...bySubject.values()];
+  return { taken, queues: [...bySubject.values()] };
 }
 
 /**
  * The hooks of a deletion need the minion's folder, which the next generation removes. So they run before this note.
  * @returns undefined: it is noted, or there is nothing to note
  */
-function noteGone({ event }: Taken, { noteGone: note }: EventSource): Verdict | undefined {
+function noteGone(event: CloudEvent | undefined, { noteGone: note }: EventSource): Verdict | undefined {
   const gone = event === undefined ? undefined : goneBy(event);
   if (gone === undefined || note === undefined) return undefined;
   try {
@@ -207,7 +218,7 @@ async function runQueue(
  * Notes the minions that events touch, until the signal. It does not wait for the events' hooks, which may be slow.
  * Noting twice does no harm, so an event is acknowledged once it is noted. A batch is noted at once, because an import
  * touches thousands.
- * @param fillMs how long a batch waits for further events, since each batch costs a sync
+ * @param spacingMs the least time between two batches that are not full, since each one costs a sync
  */
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
@@ -215,7 +226,7 @@ export function takeTouches(
   note: (touched: readonly Touch[]) => void,
   telemetry: Pick<Telemetry, 'failed'>,
   signal: AbortSignal,
-  fillMs = 0,
+  spacingMs = 0,
 ): Promise<void> {
   const noteAll = async (batch: readonly Taken[]): Promise<Verdict> => {
     try {
@@ -232,7 +243,8 @@ export function takeTouches(
     maxMessages: touchesConsumer.maxAckPending,
     maxBytes: 8 * LIMITS.natsPayloadBytes,
     waitMs: WAIT_MS,
-    fillMs,
+    fillMs: 0,
+    spacingMs,
   };
   return bus.consume(
     touchesConsumer,
