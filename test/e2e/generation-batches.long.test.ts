@@ -11,7 +11,7 @@ const MASTER = 'east';
 /** More than are compiled with one request, so that several batches are under way at once. */
 const MINIONS = Array.from({ length: 200 }, (_, i) => `m-${i}`);
 /** hook-runner is killed when the minion at this place has its new policies: in a batch, between two, or at the end. */
-const PLACES = isSoakTest ? [0, 100] : [40, 199];
+const PLACES = isSoakTest ? [0, 100, 199] : [40];
 const LONG = { limitMs: 120_000, everyMs: 200 };
 
 describe('policies that come into force in batches', () => {

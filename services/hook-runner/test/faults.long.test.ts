@@ -75,64 +75,67 @@ describe('a runner that is killed', () => {
     );
   });
 
-  test('at any moment, again and again: no hook runs twice for an event, none is left out in silence', async () => {
-    await using prepared = await prepareRunner();
-    for (const hook of ['10', '20', '30']) {
-      await prepared.hook('pillar-changed', hook, `echo "$COLONNADE_EVENT_CLOCK ${hook}" >> $OUT`);
-    }
-    await using service = await startProcess(prepared);
-    const clocks: string[] = [];
-    for (let round = 0; round < 3; round++) {
-      const enough = (await prepared.out()).length + 3 + 5 * round;
-      for (let i = 0; i < 10; i++) {
-        const subject = `/pillars/p${i % 3}`;
-        clocks.push((await prepared.publish('pillar.updated', subject, { pid: 'p' })).clock);
+  soakTest(
+    'at any moment, again and again: no hook runs twice for an event, none is left out in silence',
+    async () => {
+      await using prepared = await prepareRunner();
+      for (const hook of ['10', '20', '30']) {
+        await prepared.hook('pillar-changed', hook, `echo "$COLONNADE_EVENT_CLOCK ${hook}" >> $OUT`);
       }
-      await waitFor('some hooks', async () => (await prepared.out()).length >= enough, { everyMs: 1 });
-      await service.kill('SIGKILL');
-      await service.restart();
-    }
-    const ended = () => {
-      const runs = historyOf(prepared);
-      const count = runs.filter(({ status }) => status !== undefined).length;
-      return count === clocks.length ? runs : undefined;
-    };
-    await waitFor(
-      'every event',
-      async () => {
-        const text = await (await fetch(`${service.url}/metrics`)).text();
-        return (
-          /hook_runner_leads\{[^}]*\} 1/u.test(text) &&
-          (await prepared.out()).length >= 3 * clocks.length - 12
-        );
-      },
-      { limitMs: 60_000 },
-    );
-    await service[Symbol.asyncDispose]();
-    await using last = await startProcess(prepared, 'last');
-    assert.ok(last.url);
-    await allAcknowledged(prepared);
-    await last[Symbol.asyncDispose]();
-    const runs = await waitFor('the history', ended);
-    const lines = await prepared.out();
-    assert.equal(new Set(lines).size, lines.length, 'a hook has run twice');
-    const ran = new Set(lines);
-    for (const { results, status } of runs) {
-      assert.equal(results.length, 3);
-      const unknown = results.filter((one) => one.status === 'unknown').length;
-      assert.equal(status, unknown === 0 ? 'ok' : 'warning');
-    }
-    const unknown = runs
-      .flatMap(({ results }) => results)
-      .filter(({ status }) => status === 'unknown').length;
-    assert.ok(ran.size >= 3 * clocks.length - unknown, `${ran.size} ran, ${unknown} unknown`);
-    // Each kill leaves at most as many behind as run at once.
-    assert.ok(unknown <= 3 * 4, `${unknown} unknown`);
-  });
+      await using service = await startProcess(prepared);
+      const clocks: string[] = [];
+      for (let round = 0; round < 3; round++) {
+        const enough = (await prepared.out()).length + 3 + 5 * round;
+        for (let i = 0; i < 10; i++) {
+          const subject = `/pillars/p${i % 3}`;
+          clocks.push((await prepared.publish('pillar.updated', subject, { pid: 'p' })).clock);
+        }
+        await waitFor('some hooks', async () => (await prepared.out()).length >= enough, { everyMs: 1 });
+        await service.kill('SIGKILL');
+        await service.restart();
+      }
+      const ended = () => {
+        const runs = historyOf(prepared);
+        const count = runs.filter(({ status }) => status !== undefined).length;
+        return count === clocks.length ? runs : undefined;
+      };
+      await waitFor(
+        'every event',
+        async () => {
+          const text = await (await fetch(`${service.url}/metrics`)).text();
+          return (
+            /hook_runner_leads\{[^}]*\} 1/u.test(text) &&
+            (await prepared.out()).length >= 3 * clocks.length - 12
+          );
+        },
+        { limitMs: 60_000 },
+      );
+      await service[Symbol.asyncDispose]();
+      await using last = await startProcess(prepared, 'last');
+      assert.ok(last.url);
+      await allAcknowledged(prepared);
+      await last[Symbol.asyncDispose]();
+      const runs = await waitFor('the history', ended);
+      const lines = await prepared.out();
+      assert.equal(new Set(lines).size, lines.length, 'a hook has run twice');
+      const ran = new Set(lines);
+      for (const { results, status } of runs) {
+        assert.equal(results.length, 3);
+        const unknown = results.filter((one) => one.status === 'unknown').length;
+        assert.equal(status, unknown === 0 ? 'ok' : 'warning');
+      }
+      const unknown = runs
+        .flatMap(({ results }) => results)
+        .filter(({ status }) => status === 'unknown').length;
+      assert.ok(ran.size >= 3 * clocks.length - unknown, `${ran.size} ran, ${unknown} unknown`);
+      // Each kill leaves at most as many behind as run at once.
+      assert.ok(unknown <= 3 * 4, `${unknown} unknown`);
+    },
+  );
 });
 
 describe('two runners on one folder', () => {
-  test('one runs hooks, and the other takes over when it is killed', async () => {
+  soakTest('one runs hooks, and the other takes over when it is killed', async () => {
     await using prepared = await prepareRunner();
     await prepared.hook(
       'pillar-changed',
@@ -169,8 +172,8 @@ describe('two runners on one folder', () => {
     ['whose whole folder was moved away', (state) => rename(state, `${state}.old`)],
   ];
   for (const [what, spoil] of spoilt) {
-    // The last case only combines the other two.
-    const add = what.includes('whole') ? soakTest : test;
+    // The same check notices all three.
+    const add = what.includes('lock') ? test : soakTest;
     void add(`a leader ${what} steps down, and one of the two goes on`, async () => {
       await using prepared = await prepareRunner();
       await prepared.hook('pillar-changed', '10', 'echo "$COLONNADE_EVENT_SUBJECT" >> $OUT');
