@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { cp } from 'node:fs/promises';
 import { test } from 'node:test';
+import { serialize } from 'node:v8';
+import { deflateRawSync } from 'node:zlib';
 import {
   HOOK_HISTORY_PREFIX,
   HOOK_HISTORY_STREAM,
@@ -54,6 +57,7 @@ test('runners started from a copied configuration or state folder do not lead, a
   const standingBy = () => hosts.logged('standing by for a runner with another state folder').length;
   await waitFor('three to stand by', () => standingBy() >= 3, PATIENT);
   await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby', bare: 'standby' });
+  await waitFor("the clone's old policies to go", async () => !(await hosts.onDisk('clone', 'served-0')));
   await withoutCopy[Symbol.asyncDispose]();
   await first[Symbol.asyncDispose]();
   await hosts.start(hosts.envOf('a'));
@@ -79,9 +83,13 @@ test('a full copy loses its oldest history, never an accepted policy', async () 
   await hosts.hook('key-changed', '10', 'head -c 60000 /dev/zero | tr "\\0" x; echo ran >> $OUT');
   for (let i = 1; i <= 20; i++) await hosts.publish('key.activated', `/keys/${i}`, { kid: 'k' });
   await waitFor('the hooks', async () => (await hosts.out()).length === 20, PATIENT);
-  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
-  await waitFor('the policy on a new standby', async () => (await hosts.onDisk('b', 'served-0')) === large);
-  assert.ok((await hosts.history()).length < 20);
   const bus = await hosts.bus.as('hook-runner');
+  const outside = serialize(['../outside', deflateRawSync('{}\n{}')]);
+  await bus.putEntry(`${HOOK_HISTORY_PREFIX}.accepted.99`, outside, {});
+  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  assert.equal(await hosts.onDisk('b', 'served-0'), large);
+  assert.ok(!existsSync(`${hosts.dir}/b/outside`), 'a row has led out of the policy folders');
+  assert.ok((await hosts.history()).length < 20);
   assert.ok((await bus.readStreamEnds(HOOK_HISTORY_STREAM)).bytes < 0.95 * 2 ** 20);
 });

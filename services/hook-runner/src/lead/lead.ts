@@ -18,13 +18,13 @@ import { endGroup, processBirth } from '../run/process.ts';
 import { openRunStore, type RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type HeldLease, LAST_GRACE_MS } from './lease.ts';
-import { isAnotherReading, standBy } from './stand-by.ts';
+import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
+import { standBy } from './stand-by.ts';
 import { sharePolicies, takeOver } from './take-over.ts';
 
 /** A busy kernel takes a moment to end a killed process, and cannot end one that waits for a dead disk. */
 const DYING_MS = 5000;
 const DYING_LOOK_MS = 5;
-const READER_LOOK_MS = 250;
 
 /** `lost` aborts when another process may lead, or the lock or the store was moved. `isHeld` checks that now. */
 export type Lead = Pick<Hold, 'lost' | 'isHeld'> & { store: RunStore };
@@ -82,10 +82,11 @@ export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<v
 
 /** Without the stream there is no lease. A runner can only see that another one is at work already. */
 async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortSignal): Promise<void> {
+  const readers = watchReaders(bus);
   for (let isTold = false; !signal.aborted; isTold = true) {
-    if (!(await isAnotherReading(bus).catch(() => false))) return;
+    if ((await readers.look().catch(() => 'none')) === 'none') return;
     if (!isTold) telemetry.follows('unknown');
-    await pause(READER_LOOK_MS, signal);
+    await pause(LOOK_EVERY_MS, signal);
   }
 }
 

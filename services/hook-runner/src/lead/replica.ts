@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
+import { zMasterId, zMinionId } from '@colonnade/contracts';
 import { forEachAtOnce } from '../generation/for-each.ts';
 import { unpackPolicy } from '../generation/packed-policy.ts';
 import { policyFolders, removeFolders } from '../generation/policy-folders.ts';
@@ -25,6 +26,8 @@ export type Replica = {
   advance(hasPolicies: boolean): Promise<boolean>;
   /** Whether it has been up to date lately. */
   isCurrent(): boolean;
+  /** The next `advance` starts afresh. */
+  forget(): void;
 };
 
 export function createReplica(bus: Bus, store: RunStore, stateDir: string): Replica {
@@ -34,9 +37,12 @@ export function createReplica(bus: Bus, store: RunStore, stateDir: string): Repl
   return {
     position: () => state?.afterSeq ?? 0,
     isCurrent,
+    forget() {
+      state = undefined;
+    },
     async advance(hasPolicies) {
       if (state?.hasPolicies !== hasPolicies || (state.currentMs !== undefined && !isCurrent())) {
-        await empty(store, stateDir, hasPolicies);
+        await empty(store, stateDir, hasPolicies || state?.hasPolicies === true);
         state = { hasPolicies, afterSeq: 0, currentMs: undefined };
       }
       const askedMs = performance.now();
@@ -54,10 +60,14 @@ export function createReplica(bus: Bus, store: RunStore, stateDir: string): Repl
   };
 }
 
-/** Old policies may hold values that have been sealed since. They stay only where the stream has none to replace them. */
-async function empty(store: RunStore, stateDir: string, hasPolicies: boolean): Promise<void> {
+/**
+ * Old policies must not be served again, and may hold values that have been sealed since. They stay only in a folder that
+ * has lost its database: there they may be the newest, and without standbys nothing else has them.
+ */
+async function empty(store: RunStore, stateDir: string, isShared: boolean): Promise<void> {
+  const isSuperseded = isShared || store.lineage.read().folder !== '';
   store.lineage.startReplica();
-  const folders = [refreshFolder(stateDir), ...(hasPolicies ? [path.join(stateDir, 'share')] : [])];
+  const folders = [refreshFolder(stateDir), ...(isSuperseded ? [path.join(stateDir, 'share')] : [])];
   for (const folder of folders) await rm(folder, { recursive: true, force: true });
 }
 
@@ -65,9 +75,11 @@ function writePolicies(
   stateDir: string,
   changed: ReadonlyMap<string, Uint8Array | undefined>,
 ): Promise<void> {
-  return forEachAtOnce([...changed], FOLDERS_AT_ONCE, ([name, packed]) => {
+  return forEachAtOnce([...changed], FOLDERS_AT_ONCE, async ([name, packed]) => {
     const { master, id } = minionNamed(name);
+    // The name comes from the stream, and must not lead out of `share`.
+    if (!zMasterId.safeParse(master).success || !zMinionId.safeParse(id).success) return;
     const folders = policyFolders(stateDir, master, id);
-    return packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders);
+    await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders));
   });
 }

@@ -1,16 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Bus } from '@colonnade/bus';
-import { hooksConsumer, touchesConsumer } from '@colonnade/contracts';
 import { untilAborted } from '@colonnade/service-kit';
 import { type NextRound, startJob } from '@colonnade/service-kit/jobs';
 import type { HookRunnerConfig } from '../config.ts';
 import type { RunStore } from '../store/run-store.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { claimLease, type HeldLease, readLease, type SeenLease, TAKEOVER_MS } from './lease.ts';
+import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { createReplica, type Replica } from './replica.ts';
 
-const LOOK_EVERY_MS = 500;
 /** A longer gap between two looks is a stall of this process, during which the leader may have been stalled too. */
 const LONGEST_GAP_MS = 4000;
 /** After an outage of NATS, the last leader gets this many looks to resume. */
@@ -64,16 +63,11 @@ export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise
   return claim;
 }
 
-/** Whether some runner takes events now. That shows the ones that hold no lease: earlier releases, and those without the copy. */
-export async function isAnotherReading(bus: Bus): Promise<boolean> {
-  const pulls = await Promise.all([hooksConsumer, touchesConsumer].map(bus.countPulls));
-  return pulls.some((count) => count > 0);
-}
-
 function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
   const { config, bus, store, telemetry, lock } = parts;
   const replica = createReplica(bus, store, config.stateDir);
   const watch = createWatch(lock);
+  const readers = watchReaders(bus);
   const isStandby = config.failover === 'standby';
   let told: string | undefined;
   const wait = (leader: string) => {
@@ -83,6 +77,8 @@ function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
   return async () => {
     const calmLooks = watch.beginLook();
     const seen = watch.note(await readLease(bus));
+    // Without a lease, the stream is new, and its sequences have started again.
+    if (seen === undefined) replica.forget();
     const { folder, hasLedAlone } = store.lineage.read();
     const isOwn = !watch.isAlive() && (seen?.folder === folder || (hasLedAlone && !isStandby));
     if (seen !== undefined && !isOwn && (await replica.advance(seen.has_policies))) {
@@ -99,12 +95,12 @@ function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
     const isExpired = watch.silentMs() >= TAKEOVER_MS - CALM_LOOKS * LOOK_EVERY_MS;
     if (!mayLead || !(isFree || isExpired)) {
       watch.endLook(0);
+      readers.forget();
       return wait(seen?.host ?? 'unknown');
     }
-    if (await isAnotherReading(bus)) {
-      watch.noteReader();
-      return wait('unknown');
-    }
+    const others = await readers.look();
+    if (others === 'now') watch.noteReader();
+    if (others !== 'none') return wait('unknown');
     if (isFree || (calmLooks >= CALM_LOOKS && watch.silentMs() >= TAKEOVER_MS))
       return await claim(parts, seen, isOwn ? undefined : replica);
     return watch.endLook(calmLooks + 1);
