@@ -44,10 +44,12 @@ export async function commit(
 
 /** @throws the store's errors, with their fields named as in HTTP bodies */
 export async function writeBatch(store: EstateStore, draft: Omit<WriteBatch, 'atMs'>): Promise<Written> {
-  const batch = stamped(draft);
   try {
-    const result = await inSpan('store write', { kind: 'client' }, () => store.write(batch));
-    return { ...result, atMs: batch.atMs };
+    return await inSpan('store write', { kind: 'client' }, async () => {
+      // Stamped here, so that its events continue the trace below this span.
+      const batch = stamped(draft);
+      return { ...(await store.write(batch)), atMs: batch.atMs };
+    });
   } catch (thrown) {
     throw thrown instanceof HeldError ? thrown : asHttpError(thrown);
   }
