@@ -76,7 +76,7 @@ export async function beginAuditSearch(site: Site, survivor: Host) {
 }
 
 /** Gives a served minion an accepted pillar and then a refused one. @returns what checks the standby after the loss */
-export async function prepareTakeover(site: Site, standby: Host): Promise<() => Promise<void>> {
+export async function prepareTakeover(site: Site, standby: Host) {
   const { operator } = site;
   const get = await readerOf(site, standby);
   const at = (minion: string) => `--master salt-north --minion ${minion}`;
@@ -99,16 +99,32 @@ colonnade pillar create motd ${at('served')} --value accepted`);
   await operator.run(`colonnade pillar set motd ${at('served')} --value refused`);
   const last = await untilGeneration('the refusal', ({ failed }) => has(failed, 'served'));
 
-  return async () => {
-    await findLeader([standby]);
-    const pillar = await waitFor('a served pillar', served, PATIENTLY);
-    assert.equal(pillar, 'accepted');
-    await operator.refused('colonnade minion delete salt-east kept --yes', /10-veto refused/u);
-    await operator.run(`colonnade minion delete salt-north doomed --yes
-colonnade pillar create motd ${at('changed')} --value new`);
-    await waitFor('a hook on the standby', () => standby.sh(`cat ${HOOK_LOG}`), PATIENTLY);
+  /** Call it at the moment of the loss. @returns how many milliseconds each duty took to resume */
+  async function untilResumed() {
+    const lostAtMs = Date.now();
+    const timeOf = (step: Promise<unknown>) => step.then(() => Date.now() - lostAtMs);
+    const leads = findLeader([standby]);
+    // A write that fails during the failover may have been stored.
+    const changed = site.untilRuns(
+      `colonnade pillar get motd ${at('changed')} || colonnade pillar create motd ${at('changed')} --value new`,
+    );
+    const canStart = Promise.all([leads, changed]);
     const isRefresh = ({ updated, refresh }: Generation) => has(updated, 'changed') && refresh === 'notified';
-    await untilGeneration('the refresh', isRefresh, last.id);
+    const [lead, writes, generations, hooks, refreshes] = await Promise.all(
+      [
+        leads,
+        changed,
+        leads.then(async () => assert.equal(await waitFor('a served pillar', served, PATIENTLY), 'accepted')),
+        canStart.then(() => waitFor('a hook on the standby', () => standby.sh(`cat ${HOOK_LOG}`), PATIENTLY)),
+        canStart.then(() => untilGeneration('the refresh', isRefresh, last.id)),
+      ].map(timeOf),
+    );
+    return { writes, lead, hooks, refreshes, 'served generations': generations };
+  }
+
+  async function assertNothingLost(): Promise<void> {
+    await operator.refused('colonnade minion delete salt-east kept --yes', /10-veto refused/u);
+    await operator.run('colonnade minion delete salt-north doomed --yes');
     const updated = (await generationsAfter(last.id)).flatMap((one) => one.updated);
     assert.deepEqual(
       updated.map(({ minion_id }) => minion_id),
@@ -120,5 +136,7 @@ colonnade pillar create motd ${at('changed')} --value new`);
   colonnade pillar delete motd ${at('$minion')} --yes; colonnade minion delete salt-north $minion --yes
 done
 colonnade master delete salt-north --yes; rm -r secrets/masters/salt-north`);
-  };
+  }
+
+  return { untilResumed, assertNothingLost };
 }

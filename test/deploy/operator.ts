@@ -62,7 +62,7 @@ export async function compileInSalt(
   master: string,
   minion: string,
 ): Promise<Record<string, unknown>> {
-  return await compilePillar(operator.at('salt'), await masterConfigOf(operator, master), minion);
+  return await compilePillar(operator.at(master), await masterConfigOf(operator, master), minion);
 }
 
 /** Salt's configuration, from the files of `colonnade deploy master`. */

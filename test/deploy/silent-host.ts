@@ -22,9 +22,15 @@ type Answer = { atMs: number; password: string | null; errors: string[] };
 /**
  * Cuts a host's link while Salt asks for a secret every second, and asserts that no request fails once the promised time
  * has passed. The link stays down.
+ * @param meanwhile starts at the moment of the cut
  * @returns how long after the cut the last request failed, in milliseconds
  */
-export async function cutWhileSaltAsks({ operator }: Site, host: Host, password: string): Promise<number> {
+export async function cutWhileSaltAsks(
+  { operator }: Site,
+  host: Host,
+  password: string,
+  meanwhile?: () => Promise<void>,
+): Promise<number> {
   const config = await masterConfigOf(operator, 'salt-east');
   const { python, options } = await prepareSalt(operator.at('salt'), config);
   const salt = spawn(python, [path.join(import.meta.dirname, 'salt_workers.py'), 'web-1'], {
@@ -43,7 +49,8 @@ export async function cutWhileSaltAsks({ operator }: Site, host: Host, password:
     await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), PATIENTLY);
     await host.cutLink();
     cutAtMs = Date.now();
-    await waitFor('later requests', () => hasRecovered() || answers.some(isTooLate), PATIENTLY);
+    const isDecided = () => hasRecovered() || answers.some(isTooLate);
+    await Promise.all([waitFor('later requests', isDecided, PATIENTLY), meanwhile?.()]);
   } finally {
     salt.stdin.end();
     await closed;

@@ -153,9 +153,9 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
     await operator.run('mv kept secrets/masters');
   });
 
-  test('the first host is lost with its disk: the others go on, and an empty host takes its place', async () => {
+  test('the first host is lost with its disk: the others go on, and an empty host takes its place', async (t) => {
     assert.equal(await findLeader([a, b]), a);
-    const assertTakeover = await prepareTakeover(site, b);
+    const takeover = await prepareTakeover(site, b);
     const search = await beginAuditSearch(site, c);
     const idsOf = async (host: Host) => new Set((await auditOf(host)).match(/"auditID":"[^"]+"/gu));
     const recorded = await idsOf(a);
@@ -164,9 +164,12 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
       JSON.parse(await site.untilRuns('colonnade hooks history --event pillar-changed --json')).items;
     const firstRun = (await readRuns()).at(-1);
     assert.ok(firstRun);
-    await cutWhileSaltAsks(site, a, 'first');
+    const lastFailureMs = await cutWhileSaltAsks(site, a, 'first', async () =>
+      t.diagnostic(`resumed after (ms): ${JSON.stringify(await takeover.untilResumed())}`),
+    );
+    t.diagnostic(`Salt's last request failed after ${lastFailureMs} ms`);
     await a.destroy();
-    await assertTakeover();
+    await takeover.assertNothingLost();
     await search.assertFinishes();
     // A write that fails during the failover may have been stored, and a second one would add a version.
     await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
