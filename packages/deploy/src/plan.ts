@@ -23,7 +23,7 @@ import { ownFilesIn, tellLostOwnFiles } from './lost-own-files.ts';
 import { mastersCutOff, warnOfOldCa } from './master-trust.ts';
 import { checkMastersKept } from './masters.ts';
 import { requireNamedFiles } from './named-files.ts';
-import { SERVERS } from './parts.ts';
+import { isService, SERVERS } from './parts.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { checkRetirement, retiredSecretsOf } from './retirement.ts';
 import { plainKeysOf } from './root-key/protect.ts';
@@ -40,6 +40,8 @@ export type Plan = {
   replaced: readonly string[];
   /** Hosts that the description no longer names. */
   dropped: readonly string[];
+  /** Hosts whose audit log stops, and is then left out of searches and backups. */
+  abandonedLogs: readonly string[];
   /** Masters that cannot check the certificates which Redis gets. */
   cutOff: readonly string[];
   /** Servers that restart while one of their three is missing, so that they briefly lose their majority. */
@@ -66,6 +68,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
   requireNewHosts(site, installed);
+  requireSuccessors(site, installed);
   keepKnownAddresses(site, installed);
   checkAuditRoles(site, installed);
   await checkNewRunners(site, installed);
@@ -96,7 +99,10 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   warnOfOldCa(site);
   const dropped = droppedHosts(site, installed);
   const cutOff = mastersCutOff(site, renewed);
-  const plan = { release, installed, renewed, replaced, dropped, cutOff, interrupted: [] };
+  const abandonedLogs = surplusOf(site, installed).flatMap(({ part, host }) =>
+    part === 'audit-sink' ? host : [],
+  );
+  const plan = { release, installed, renewed, replaced, dropped, abandonedLogs, cutOff, interrupted: [] };
   return { ...plan, interrupted: await interruptedServers(site, plan) };
 }
 
@@ -111,19 +117,40 @@ function requireNewHosts({ missing }: Installation, installed: readonly Installe
   }
 }
 
+/** @throws ColonnadeError `misconfigured` if a service would stop here and start only on hosts that are missing */
+export function requireSuccessors(site: Installation, installed: readonly Installed[]): void {
+  for (const { part, host } of surplusOf(site, installed)) {
+    const wanted = hostsOf(site, part);
+    if (!isService(part) || reachable(site, wanted).length > 0) continue;
+    throw new ColonnadeError(
+      'misconfigured',
+      `nothing was changed: ${part} would stop on ${host} and could not start on ${wanted.join(' or ')}. Add a reachable host to instances.${part}`,
+    );
+  }
+}
+
 async function interruptedServers(site: Installation, plan: Plan): Promise<string[]> {
   if (!hostsOf(site, 'nats').some((host) => site.missing.has(host))) return [];
   const restarts = (await listChanges(site, plan)).filter(({ change }) => change.startsWith('restart'));
   return SERVERS.filter((part) => restarts.some(({ what }) => what === part));
 }
 
-/** What a person must agree to. Undefined: the plan replaces no credential, and loses no host, master or majority. */
-export function questionOf({ replaced, dropped, cutOff, interrupted }: Plan): string | undefined {
+/** What a person must agree to. Undefined: the plan replaces no credential, and loses no host, log, master or majority. */
+export function questionOf({
+  replaced,
+  dropped,
+  abandonedLogs,
+  cutOff,
+  interrupted,
+}: Plan): string | undefined {
   const steps = [
     ...(replaced.length > 0
       ? [`replace ${replaced.join(', ')} on the hosts, which can interrupt the installation`]
       : []),
     ...(dropped.length > 0 ? [`stop ${dropped.join(', ')} and delete Colonnade there`] : []),
+    ...(abandonedLogs.length > 0
+      ? [`leave the audit records on ${abandonedLogs.join(', ')} out of searches and backups`]
+      : []),
     ...(cutOff.length > 0
       ? [`give Redis a certificate that ${cutOff.join(', ')} cannot check without the new ca.crt`]
       : []),

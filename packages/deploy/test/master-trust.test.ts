@@ -6,7 +6,6 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { redisFiles, sentinelFiles } from '../src/config/redis.ts';
 import { openInstallation } from '../src/installation.ts';
 import { mastersCutOff, mastersWithOldCa } from '../src/master-trust.ts';
-import { type Plan, questionOf } from '../src/plan.ts';
 import { renewSecrets } from '../src/renew.ts';
 import { writeFiles } from '../src/write-files.ts';
 
@@ -65,12 +64,6 @@ test('a certificate in its last 60 days is new too', async (t) => {
   renewSecrets(secrets, ['ca.key']);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
   assert.deepEqual(mastersCutOff(site, []), ['east', 'west']);
-});
-
-test('apply asks before it cuts a master off', () => {
-  const ask = (...cutOff: string[]) => questionOf({ replaced: [], dropped: [], cutOff } as unknown as Plan);
-  assert.equal(ask(), undefined);
-  assert.match(String(ask('east', 'west')), /east, west cannot check/u);
 });
 
 test('deploy files warns of each master with an old CA', async (t) => {

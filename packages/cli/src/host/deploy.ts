@@ -26,7 +26,7 @@ export const DEPLOY = [
     group: 'install or upgrade Colonnade on the hosts of colonnade.yaml',
     summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
     details:
-      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Skips a host of a cluster that is down. Asks before it replaces a credential, drops a host, restarts a server while another is down, or gives Redis a certificate that a master cannot check. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
+      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Skips a host of a cluster that is down. Asks before it replaces a credential, drops a host, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot check. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
     options: {
       ...FILE,
       ...RECOVERY_KEY,

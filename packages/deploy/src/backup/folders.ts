@@ -54,7 +54,13 @@ export function foldersToRestore(site: Installation, { files }: Pick<Manifest, '
 export function describeGaps(site: Installation, folders: readonly Folder[]): string[] {
   const lacks = (file: string) => !folders.some((folder) => folder.file === file);
   const earlier = site.isCluster ? '' : ` in ${stateDir(site, 'audit-sink')}/earlier`;
+  const [, copyHost = ''] = hostsOf(site, 'audit-sink');
   return [
+    ...(site.missing.has(copyHost)
+      ? [
+          'warning: the backup lacks the copy of the audit log. If the first log was ever moved or its host replaced, keep an earlier backup for the records before that',
+        ]
+      : []),
     ...(lacks(FIRST_LOG)
       ? [`warning: the backup lacks the first audit log. The copy${earlier} has the earlier records`]
       : []),

@@ -1,0 +1,79 @@
+// What apply and backups decide when services move or a host is missing.
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { tempDir } from '../../../test/support/temp.ts';
+import { describeGaps, type Folder, foldersToRestore, foldersToSave } from '../src/backup/folders.ts';
+import type { Manifest } from '../src/backup/manifest.ts';
+import { filesOf } from '../src/config/files.ts';
+import { checkAuditRoles } from '../src/hosts/audit-roles.ts';
+import type { Installed } from '../src/hosts/installed.ts';
+import { type Installation, instancesOf, openInstallation } from '../src/installation.ts';
+import type { Service } from '../src/parts.ts';
+import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
+
+const THREE = 'hosts: [a, b, c]\n';
+
+async function siteOf(t: TestContext, text: string, ...missing: string[]): Promise<Installation> {
+  const dir = await tempDir('placement');
+  t.after(() => dir[Symbol.asyncDispose]());
+  const file = path.join(dir.path, 'colonnade.yaml');
+  writeFileSync(file, text);
+  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  return { ...site, missing: new Map(missing.map((host) => [host, 'timed out'])) };
+}
+
+const installedOf = (site: Installation, service: Service): Installed[] =>
+  instancesOf(site, [service]).map((one) => ({ ...one, files: filesOf(site, one), started: '' }));
+
+const listed = (folders: readonly Folder[]) => folders.map(({ host, file }) => `${host}: ${file}`);
+
+test('apply asks before it cuts off a master, abandons an audit log or interrupts a majority', () => {
+  const harmless = { replaced: [], dropped: [], abandonedLogs: [], cutOff: [], interrupted: [] };
+  const ask = (changes: Partial<Plan>) => questionOf({ ...harmless, ...changes } as Plan);
+  assert.equal(ask({}), undefined);
+  assert.match(String(ask({ cutOff: ['east', 'west'] })), /east, west cannot check/u);
+  assert.match(String(ask({ abandonedLogs: ['a'] })), /audit records on a out of searches and backups/u);
+  assert.match(String(ask({ interrupted: ['nats'] })), /restart nats while a host is missing/u);
+});
+
+test('a service does not move to a missing host alone', async (t) => {
+  const installed = installedOf(await siteOf(t, THREE), 'hook-runner');
+  const moveTo = async (hosts: string) =>
+    requireSuccessors(await siteOf(t, `${THREE}instances: {hook-runner: [${hosts}]}`, 'c'), installed);
+  await assert.rejects(moveTo('c'), /hook-runner would stop on a and could not start on c/u);
+  await moveTo('b, c');
+});
+
+test('an audit log can move, but not change its role', async (t) => {
+  const installed = installedOf(await siteOf(t, THREE), 'audit-sink');
+  const moveTo = async (hosts: string) =>
+    checkAuditRoles(await siteOf(t, `${THREE}instances: {audit-sink: [${hosts}]}`), installed);
+  await assert.rejects(moveTo('c, a'), /a writes the first audit log/u);
+  await assert.rejects(moveTo('b, c'), /b writes the copy/u);
+  await moveTo('c, b');
+});
+
+test('a backup warns of each folder that it lacks', async (t) => {
+  const gapsWithout = async (...missing: string[]) => {
+    const site = await siteOf(t, THREE, ...missing);
+    return describeGaps(site, foldersToSave(site)).map((gap) => /lacks ([^.,]+)/u.exec(gap)?.[1]);
+  };
+  assert.deepEqual(await gapsWithout('a'), ['the first audit log', "hook-runner's folder"]);
+  assert.deepEqual(await gapsWithout('b'), ['the copy of the audit log']);
+  assert.deepEqual(await gapsWithout('c'), []);
+});
+
+test("the leader's folder is restored to the first runner, and a lone copy of the audit log is kept", async (t) => {
+  const text = `${THREE}instances: {hook-runner: 3}`;
+  const saved = foldersToSave(await siteOf(t, text, 'a'), 'c');
+  assert.deepEqual(listed(saved), ['b: audit-sink-copy.tar.gz', 'c: hook-runner.tar.gz']);
+  const backup = { files: Object.fromEntries(saved.map(({ file }) => [file, {}])) } as Manifest;
+  assert.deepEqual(listed(foldersToRestore(await siteOf(t, text), backup)), [
+    'b: audit-sink-copy.tar.gz',
+    'a: hook-runner.tar.gz',
+  ]);
+  const [log] = foldersToRestore(await siteOf(t, 'hosts: [d]'), backup);
+  assert.match(String(log?.unpack), /audit-sink\/earlier$/u);
+});
