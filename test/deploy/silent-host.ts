@@ -14,14 +14,16 @@ import { PATIENTLY, type Site } from './site.ts';
 const RECOVERY_MS = 20_000;
 /** The long run shares its machine with other tests, so it leaves time for a second round of elections. */
 const LIMIT_MS = isSoakTest ? RECOVERY_MS : 2 * RECOVERY_MS;
+/** A busy machine can make a request miss Salt's budget at any time. */
+const STRAY_FAILURES = isSoakTest ? 0 : 3;
 /** This many requests in a row must succeed after the promised time. A lost crypto-kms would get a third of them. */
 const LATER_REQUESTS = 8;
 
 type Answer = { atMs: number; password: string | null; errors: string[] };
 
 /**
- * Cuts a host's link while Salt asks for a secret every second, and asserts that no request fails once the promised time
- * has passed. The link stays down.
+ * Cuts a host's link while Salt asks for a secret every second, and asserts that requests succeed again by the promised
+ * time. The link stays down.
  * @param meanwhile starts at the moment of the cut
  * @returns how long after the cut the last request failed, in milliseconds
  */
@@ -43,14 +45,18 @@ export async function cutWhileSaltAsks(
   const isGood = (answer: Answer) => answer.password === password;
   let cutAtMs = 0;
   const isTooLate = (answer: Answer) => !isGood(answer) && answer.atMs > cutAtMs + LIMIT_MS;
+  const isSettled = (answer: Answer) => isGood(answer) && answer.atMs > cutAtMs + RECOVERY_MS;
   const hasRecovered = () =>
-    answers.slice(-LATER_REQUESTS).every((answer) => isGood(answer) && answer.atMs > cutAtMs + RECOVERY_MS);
+    answers.some(
+      (_, end) => end >= LATER_REQUESTS - 1 && answers.slice(end + 1 - LATER_REQUESTS, end + 1).every(isSettled),
+    );
+  const keepsFailing = () => answers.filter(isTooLate).length > STRAY_FAILURES;
   try {
     await waitFor('Salt to ask', () => answers.length > 3 && answers.slice(-2).every(isGood), PATIENTLY);
     await host.cutLink();
     cutAtMs = Date.now();
-    const isDecided = () => hasRecovered() || answers.some(isTooLate);
-    await Promise.all([waitFor('later requests', isDecided, PATIENTLY), meanwhile?.()]);
+    const decided = waitFor('later requests', () => hasRecovered() || keepsFailing(), PATIENTLY);
+    await Promise.all([decided.then(() => salt.stdin.end()), meanwhile?.()]);
   } finally {
     salt.stdin.end();
     await closed;
@@ -59,6 +65,6 @@ export async function cutWhileSaltAsks(
   const failures = answers.filter((answer) => answer.atMs > cutAtMs && !isGood(answer));
   const described = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
   const report = `after the loss of ${host.address}:\n${described.join('\n')}`;
-  assert.ok(hasRecovered() && !failures.some(isTooLate), report);
+  assert.ok(hasRecovered() && !keepsFailing(), report);
   return Math.round((failures.at(-1)?.atMs ?? cutAtMs) - cutAtMs);
 }

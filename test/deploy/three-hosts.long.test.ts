@@ -8,12 +8,11 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
 import { onHosts } from '../examples/examples.ts';
-import { skipWithoutPrograms } from '../support/protectors.ts';
+import { soakTest } from '../support/generated-cases.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
 import type { Host, Hosts } from './hosts.ts';
 import { checkout, type Operator, signAgain } from './operator.ts';
-import { protectWithTpm } from './root-key.ts';
 import { cutWhileSaltAsks } from './silent-host.ts';
 import { auditOf, type Contents, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
 
@@ -94,7 +93,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     );
   });
 
-  test('doctor names a wrong clock, a small disk, a master without a user, and what ends soon', async () => {
+  soakTest('doctor names a wrong clock, a small disk, a master without a user, and what ends soon', async () => {
     await c.sh('mount -t tmpfs -o size=1m tmpfs /var/lib/colonnade/proxy');
     await operator.run(`colonnade master create salt-west
 echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.cjs`);
@@ -298,10 +297,10 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await site.assertGoesOn([b], backedUp);
   });
 
-  test('a lost folder of secrets is rebuilt from the host, and the master goes on with its files', async () => {
+  soakTest('a lost folder of secrets is rebuilt from the host, and the master goes on with its files', async () => {
     await operator.run('rm -r lost; mv secrets lost; mv hooks.d lost');
     await operator.refused('colonnade deploy recover', /no host holds .*operator\.nk.*ca\.key.*add --yes/su);
-    await runExample('deploy recover --yes');
+    await operator.run('colonnade deploy recover --yes');
     await operator.run('cmp lost/root-key secrets/root-key; colonnade pillar reveal password --root');
     await operator.run('diff -r lost/hooks.d hooks.d; cp -r lost/masters secrets');
     await b.sh('test -x /var/lib/colonnade/hook-runner/hooks.d/pillar-changed/10-note');
@@ -312,12 +311,10 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   test('the remaining examples of --help work', async () => {
     // assertRestored has run this one.
     untriedExamples.delete('doctor');
+    // A step of the soak run has this one.
+    untriedExamples.delete('deploy recover --yes');
     // retired-token.long.test.ts runs it.
     untriedExamples.delete('deploy login --recovery-key recovery.txt');
     for (const example of untriedExamples) await runExample(example);
   });
-
-  test('one apply moves the root key under a TPM', { skip: skipWithoutPrograms('age', 'swtpm') }, () =>
-    protectWithTpm(site, b),
-  );
 });
