@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandLine } from '../../packages/cli/src/terminal/command-line.ts';
 import { onHosts } from '../examples/examples.ts';
-import { soakTest } from '../support/generated-cases.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { beginAuditSearch, findLeader, prepareTakeover, VETO_HOOKS } from './failover.ts';
 import type { Host, Hosts } from './hosts.ts';
