@@ -48,7 +48,8 @@ export async function cutWhileSaltAsks(
   const isSettled = (answer: Answer) => isGood(answer) && answer.atMs > cutAtMs + RECOVERY_MS;
   const hasRecovered = () =>
     answers.some(
-      (_, end) => end >= LATER_REQUESTS - 1 && answers.slice(end + 1 - LATER_REQUESTS, end + 1).every(isSettled),
+      (_, end) =>
+        end >= LATER_REQUESTS - 1 && answers.slice(end + 1 - LATER_REQUESTS, end + 1).every(isSettled),
     );
   const keepsFailing = () => answers.filter(isTooLate).length > STRAY_FAILURES;
   try {

@@ -93,35 +93,38 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     );
   });
 
-  soakTest('doctor names a wrong clock, a small disk, a master without a user, and what ends soon', async () => {
-    await c.sh('mount -t tmpfs -o size=1m tmpfs /var/lib/colonnade/proxy');
-    await operator.run(`colonnade master create salt-west
+  soakTest(
+    'doctor names a wrong clock, a small disk, a master without a user, and what ends soon',
+    async () => {
+      await c.sh('mount -t tmpfs -o size=1m tmpfs /var/lib/colonnade/proxy');
+      await operator.run(`colonnade master create salt-west
 echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.cjs`);
-    const { stdout } = await waitFor(
-      'a report with the streams and the masters',
-      async () => {
-        const report = await operator.attempt(
-          'export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor',
-        );
-        assert.doesNotMatch(report.stdout, /^FAULT streams /mu);
-        assert.match(report.stdout, /salt-west/u);
-        return report;
-      },
-      PATIENTLY,
-    );
-    await c.sh('umount /var/lib/colonnade/proxy');
-    await operator.run('colonnade master delete salt-west --yes');
-    const faults = [
-      'clock .*NTP',
-      'disk .*proxy',
-      'Redis users .*salt-west',
-      'tokens .*salt-east',
-      'certificates .*renew',
-      'backup +none yet',
-      'proven backup +none yet',
-    ];
-    for (const fault of faults) assert.match(stdout, new RegExp(`FAULT ${fault}`, 'u'));
-  });
+      const { stdout } = await waitFor(
+        'a report with the streams and the masters',
+        async () => {
+          const report = await operator.attempt(
+            'export NODE_OPTIONS=--require=./next-year.cjs; colonnade doctor',
+          );
+          assert.doesNotMatch(report.stdout, /^FAULT streams /mu);
+          assert.match(report.stdout, /salt-west/u);
+          return report;
+        },
+        PATIENTLY,
+      );
+      await c.sh('umount /var/lib/colonnade/proxy');
+      await operator.run('colonnade master delete salt-west --yes');
+      const faults = [
+        'clock .*NTP',
+        'disk .*proxy',
+        'Redis users .*salt-west',
+        'tokens .*salt-east',
+        'certificates .*renew',
+        'backup +none yet',
+        'proven backup +none yet',
+      ];
+      for (const fault of faults) assert.match(stdout, new RegExp(`FAULT ${fault}`, 'u'));
+    },
+  );
 
   test('nothing replaces its keys, its servers or its data by mistake', async () => {
     await operator.refused(
@@ -297,16 +300,22 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await site.assertGoesOn([b], backedUp);
   });
 
-  soakTest('a lost folder of secrets is rebuilt from the host, and the master goes on with its files', async () => {
-    await operator.run('rm -r lost; mv secrets lost; mv hooks.d lost');
-    await operator.refused('colonnade deploy recover', /no host holds .*operator\.nk.*ca\.key.*add --yes/su);
-    await operator.run('colonnade deploy recover --yes');
-    await operator.run('cmp lost/root-key secrets/root-key; colonnade pillar reveal password --root');
-    await operator.run('diff -r lost/hooks.d hooks.d; cp -r lost/masters secrets');
-    await b.sh('test -x /var/lib/colonnade/hook-runner/hooks.d/pillar-changed/10-note');
-    await site.untilSaltGets('second');
-    await site.untilRuns('colonnade status');
-  });
+  soakTest(
+    'a lost folder of secrets is rebuilt from the host, and the master goes on with its files',
+    async () => {
+      await operator.run('rm -r lost; mv secrets lost; mv hooks.d lost');
+      await operator.refused(
+        'colonnade deploy recover',
+        /no host holds .*operator\.nk.*ca\.key.*add --yes/su,
+      );
+      await operator.run('colonnade deploy recover --yes');
+      await operator.run('cmp lost/root-key secrets/root-key; colonnade pillar reveal password --root');
+      await operator.run('diff -r lost/hooks.d hooks.d; cp -r lost/masters secrets');
+      await b.sh('test -x /var/lib/colonnade/hook-runner/hooks.d/pillar-changed/10-note');
+      await site.untilSaltGets('second');
+      await site.untilRuns('colonnade status');
+    },
+  );
 
   test('the remaining examples of --help work', async () => {
     // assertRestored has run this one.
