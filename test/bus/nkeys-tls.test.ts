@@ -93,7 +93,7 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     );
   });
 
-  /** As `docs/operate/install.md` has it done. */
+  /** As in `docs/operate/install-by-hand.md`. */
   const reload = () => execFileSync(binary, ['--signal', `reload=${nats.pid}`]);
   const logged = async (text: RegExp) => (await readFile(nats.logFile, 'utf8')).match(text)?.length ?? 0;
 
