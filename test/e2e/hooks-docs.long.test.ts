@@ -15,7 +15,7 @@ import { type Example, MORE_EXAMPLES } from './hook-examples.ts';
 function readExamples(): Example[] {
   const text = readFileSync(new URL('../../docs/optional/hooks.md', import.meta.url), 'utf8');
   const section =
-    /^## ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
+    /^### ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
   return [...text.matchAll(section)].map(
     ([, event = '', name = '', script = '', command = '', says = '']) => {
       return { event, name, script, command, says };
