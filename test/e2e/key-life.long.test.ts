@@ -15,7 +15,7 @@ import { waitFor } from '../support/wait-for.ts';
 const SECRETS = 150;
 /**
  * One life of a key for each entry, in which processes are killed at that change to their files.
- * `keyring-steps.long.test.ts` and `rewrap-steps.long.test.ts` try every change.
+ * `keyring-steps.soak.test.ts` and `rewrap-steps.soak.test.ts` try every change.
  */
 const STEPS = isSoakTest ? [1, 4, 7] : [1];
 const KMS_ENV = { KMS_KEY_PREPUBLISH_S: '1', KMS_KEY_UNDO_S: '3600' };

@@ -12,6 +12,7 @@ import { bundledCli, environmentOf } from '../../packages/cli/test/support.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv } from '../support/python.ts';
+import { soakTest } from '../support/soak-test.ts';
 import { stackForTests } from '../support/stack.ts';
 import { followPage } from '../support/transcript.ts';
 import { eventually } from './patience.ts';
@@ -68,7 +69,8 @@ test('each program of docs/optional/events.md receives what it has published', {
     );
 });
 
-test('the official SDKs for Python and Go publish in each of their modes', { skip }, async () => {
+soakTest('the official SDKs for Python and Go publish in each of their modes', async (t) => {
+  if (skip) return t.skip(skip);
   const program = await buildGo(here('sdk/go-sdk'));
   const host = await register('sdk', { types, subscription: { events: ['sdk:*'] } });
   const env = { EVENTS_URL: `${stack.api.url}/events`, TOKEN: host.token };
@@ -78,7 +80,8 @@ test('the official SDKs for Python and Go publish in each of their modes', { ski
     assert.deepEqual([region, data], ['west', { total: 42 }], id);
 });
 
-test('the example programs lose nothing when servers and subscribers are killed', { skip }, async (t) => {
+soakTest('the example programs lose nothing when servers and subscribers are killed', async (t) => {
+  if (skip) return t.skip(skip);
   const programs = {
     node: [process.execPath, here('examples/orders.mjs')],
     python: [python, here('examples/orders.py')],

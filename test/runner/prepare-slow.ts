@@ -5,7 +5,7 @@ import { buildGo, skipWithoutGo } from '../support/go.ts';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 import { isLong, isSoak } from './select-files.ts';
 
-/** Folders of long tests, and of the Go program they need. */
+/** Folders of slow tests, each with the Go program that they need. */
 const goPrograms = [
   ['test/faults/', 'test/faults/checker'],
   ['test/conformance/audit-policy/', 'test/conformance/audit-policy'],
@@ -33,7 +33,7 @@ async function prepareKube(files: readonly string[], report: Report): Promise<vo
 async function prepareGo(root: string, files: readonly string[], report: Report): Promise<void> {
   if (skipWithoutGo() !== false) return;
   for (const [tests, program] of goPrograms) {
-    if (!files.some((file) => file.startsWith(tests) && isLong(file))) continue;
+    if (!files.some((file) => file.startsWith(tests) && (isLong(file) || isSoak(file)))) continue;
     await buildGo(path.join(root, program)).catch((error: Error) =>
       report(`${program} could not be built: ${error.message}`),
     );
