@@ -225,7 +225,7 @@ test('a lost host with what has stopped, and a second hook-runner that leads', a
   const nkeySeed = seedOf('hook-runner');
   await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
   await using _leader = await other.serve(
-    { name: 'hook-runner', version: '0.3.0', description: 'leads too' },
+    { name: 'hook-runner', version: '0.4.0', description: 'leads too' },
     [],
   );
   await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);

@@ -62,7 +62,7 @@ test('what the README says of a terminal runs as written, beside npm start', {
     const script = await linesOfReadme();
     const { stdout } = await promisify(execFile)('sh', ['-e', '-c', script], { cwd: dir.path, env });
     assert.match(stdout, /name +greeting[\s\S]*good morning/u);
-    assert.match(stdout, /pillar-api +0\.3\.0/u);
+    assert.match(stdout, /pillar-api +0\.4\.0/u);
   } finally {
     started.kill('SIGTERM');
     await ended;

@@ -30,7 +30,7 @@ export type TlsRotatorDeps = { logger: Logger };
 const LEASE_NAME = 'tls-rotator';
 const SERVICE = {
   name: 'tls-rotator',
-  version: '0.3.0',
+  version: '0.4.0',
   description: 'Rotates the TLS material of a Kubernetes ingress.',
   // A plan looks at every node by SSH.
   maxInFlight: 8,
