@@ -23,7 +23,14 @@ const runs = [
     findPython: () => ensureVenv('redis', ['redis==8.1.0']),
     modules: [
       ...['test_answers', 'test_breaker', 'test_engine', 'test_failures', 'test_identity', 'test_options'],
-      ...['test_export', 'test_inventory', 'test_output', 'test_task_tokens', 'test_transport'],
+      ...[
+        'test_export',
+        'test_inventory',
+        'test_output',
+        'test_single_file',
+        'test_task_tokens',
+        'test_transport',
+      ],
     ],
   },
   {
@@ -43,7 +50,7 @@ const runs = [
   })),
 ];
 
-test('the external pillar carries the present library', async () => {
+test('the external pillar contains the current library', async () => {
   const stored = await readFile(new URL(`../../../${SALT_PILLAR_FILE}`, import.meta.url), 'utf8');
   assert.ok(stored === saltPillarText(), `${SALT_PILLAR_FILE} is stale: run npm run generate`);
 });

@@ -6,11 +6,11 @@ import re
 import sys
 import time
 
-from .connection import connected
-from .errors import ColonnadeError, misconfigured
-from .options import is_text
-from .outline import from_outline
-from .redis_client import translate
+from colonnade_salt.lib.connection import connected
+from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.options import is_text
+from colonnade_salt.lib.outline import from_outline
+from colonnade_salt.lib.redis_client import translate
 
 log = logging.getLogger(__name__)
 
@@ -36,7 +36,7 @@ def seal_of(conf):
     if "bridge_key" not in conf:
         return None
     try:
-        from .seal import seal_for
+        from colonnade_salt.lib.seal import seal_for
     except ImportError:
         raise misconfigured("option bridge_key needs the package cryptography: salt-pip install cryptography") from None
     return seal_for(conf["master"], conf["bridge_key"])

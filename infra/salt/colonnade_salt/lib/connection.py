@@ -12,8 +12,8 @@ import select
 import threading
 import time
 
-from .errors import ColonnadeError
-from .redis_client import MAX_SERVERS, pool_for, server_key
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.redis_client import MAX_SERVERS, pool_for, server_key
 
 MAX_REPLY_BYTES = 8 * 1024 * 1024
 

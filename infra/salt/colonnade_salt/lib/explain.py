@@ -9,10 +9,10 @@ import salt.loader
 import salt.pillar
 import salt.utils.minions
 
-from .api import ApiError, call_api
-from .masking import MASK, mask_fields
-from .options import MARKER, read_secret, required_options
-from .pillar import environments
+from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.masking import MASK, mask_fields
+from colonnade_salt.lib.options import MARKER, read_secret, required_options
+from colonnade_salt.lib.pillar import environments
 
 
 def explain_pillar(opts, minion, pillarenv, saltenv, key):

@@ -10,10 +10,10 @@ import salt.client
 import salt.exceptions
 import salt.utils.minions
 
-from .api import ApiError
-from .errors import misconfigured
-from .inventory import facts_of, send_inventory
-from .options import required_options
+from colonnade_salt.lib.api import ApiError
+from colonnade_salt.lib.errors import misconfigured
+from colonnade_salt.lib.inventory import facts_of, send_inventory
+from colonnade_salt.lib.options import required_options
 
 
 def accepted_minions(opts, glob="*"):

@@ -9,10 +9,10 @@ import pathlib
 import re
 import time
 
-from .api import ApiError, call_api
-from .connection import in_time
-from .errors import ColonnadeError
-from .options import read_secret
+from colonnade_salt.lib.api import ApiError, call_api
+from colonnade_salt.lib.connection import in_time
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.options import read_secret
 
 log = logging.getLogger(__name__)
 

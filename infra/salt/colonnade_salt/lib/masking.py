@@ -2,7 +2,7 @@
 
 import re
 
-from .outline import from_outline, write_key, write_step
+from colonnade_salt.lib.outline import from_outline, write_key, write_step
 
 MASK = "*******"
 

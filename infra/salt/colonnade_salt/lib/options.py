@@ -7,7 +7,7 @@ import re
 import stat
 import time
 
-from .errors import misconfigured
+from colonnade_salt.lib.errors import misconfigured
 
 log = logging.getLogger(__name__)
 

@@ -10,12 +10,12 @@ import os
 import re
 import time
 
-from .breaker import Breaker
-from .bridge import MERGER_CODES, ask, seal_of
-from .errors import ColonnadeError
-from .inventory import send_if_changed
-from .options import MARKER, read_options
-from .redis_client import import_redis
+from colonnade_salt.lib.breaker import Breaker
+from colonnade_salt.lib.bridge import MERGER_CODES, ask, seal_of
+from colonnade_salt.lib.errors import ColonnadeError
+from colonnade_salt.lib.inventory import send_if_changed
+from colonnade_salt.lib.options import MARKER, read_options
+from colonnade_salt.lib.redis_client import import_redis
 
 log = logging.getLogger(__name__)
 

@@ -3,8 +3,8 @@
 import os
 import socket
 
-from .errors import ColonnadeError, misconfigured
-from .options import parse_address
+from colonnade_salt.lib.errors import ColonnadeError, misconfigured
+from colonnade_salt.lib.options import parse_address
 
 MAX_SERVERS = 8
 _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
