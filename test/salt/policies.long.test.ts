@@ -197,7 +197,7 @@ describe(`policies and shared files on Salt ${version}`, {
     for (const refusal of [
       /"forged": ".*signature is not from/,
       /"edited": ".*signature is not from/,
-      /"unknown": ".*accepted no key/,
+      /"unknown": ".*key has not been accepted/,
       /"replayed": ".*is replayed/,
       /"expired": ".*signature has expired/,
       /"truncated": ".*0 of 1 piece arrived/,

@@ -1,5 +1,6 @@
 """
-Colonnade's modules for Salt. Salt's loader finds them in the folders below.
+Colonnade's modules for Salt. Salt's loader finds them in the subdirectories.
 
-Those folders have no ``__init__.py``. In ``module_dirs``, a package ``pillar`` would hide Salt's own ``pillar.get``.
+Those directories deliberately have no ``__init__.py``: with ``module_dirs``, a package named ``pillar`` would shadow
+Salt's own ``pillar.get``.
 """

@@ -1,4 +1,4 @@
-"""Modules that need the whole folder run this file before they import from ``colonnade_salt.lib``."""
+"""Modules that need the complete package run this file before they import from ``colonnade_salt.lib``."""
 
 import pathlib
 import runpy

@@ -14,7 +14,7 @@ import threading
 
 import redis
 
-# The functions themselves are the real ones: they are part of the wire.
+# Use the real Redis functions, because they are part of the protocol.
 FUNCTIONS = (
     pathlib.Path(__file__).parents[3] / "services" / "pillar-merger" / "src" / "bridge" / "bridge-functions.lua"
 ).read_text(encoding="utf-8")
@@ -24,8 +24,8 @@ GROUP = "mergers"
 
 class FakeMerger:
     """
-    Answers one master's requests with what ``behave(request, entry)`` returns: a pillar as a dict, a whole reply as
-    text, an error as ``{"$error": code}``, or None for no reply at all.
+    Answers one master's requests with the result of ``behave(request, entry)``: a dict for a pillar, a string for a raw
+    reply, ``{"$error": code}`` for an error, or None for no reply.
     """
 
     def __init__(self, connection, master, behave):
@@ -53,7 +53,7 @@ class FakeMerger:
         self._client.close()
 
     def announce(self):
-        """What a merger does when it comes to a Redis: its functions, its group, the sign of life."""
+        """Load the functions, create the consumer group and set the alive key, as a merger does when it connects."""
         self._client.execute_command("FUNCTION", "LOAD", "REPLACE", FUNCTIONS)
         try:
             self._client.xgroup_create(self._stream, GROUP, "0", mkstream=True)
@@ -99,7 +99,7 @@ class FakeMerger:
 
 
 def make_reply(answer, entry):
-    """The reply's text for a pillar, or for ``{"$error": code}``."""
+    """Serialize the reply for a pillar or for ``{"$error": code}``."""
     if "$error" in answer:
         error = {"code": answer["$error"], "message": "it was refused"}
         reply = {"error": error, "id": entry, "ok": False, "v": 1}

@@ -1,4 +1,4 @@
-"""Runs the test modules named and prints one JSON line for each test: ``{"name", "outcome", "detail"}``."""
+"""Runs the named test modules and prints one JSON line per test: ``{"name", "outcome", "detail"}``."""
 
 import json
 import pathlib
@@ -17,7 +17,7 @@ class LineResult(unittest.TestResult):
     def addError(self, test, err):
         super().addError(test, err)
         if not isinstance(test, unittest.TestCase):
-            # A fault of a class's or module's set-up belongs to no test.
+            # An error in class or module setup doesn't belong to any test.
             self._report(test, "failed", self.errors[-1][1])
 
     def _belongs(self, case, test):

@@ -1,4 +1,4 @@
-"""What the tests of the ext_pillar module share: a real Redis, the module loaded as Salt loads it, its options."""
+"""Shared fixtures for the ext_pillar tests: a real Redis server, and the module loaded the way Salt loads it."""
 
 import hashlib
 import importlib.machinery
@@ -26,7 +26,7 @@ REDIS_SERVER = os.environ.get("COLONNADE_REDIS_SERVER") or shutil.which("redis-s
 
 
 def acl_rules(master, password):
-    """The Redis user of a master, as `masterAclRules` of the contracts makes it."""
+    """Return a master's Redis ACL rules, matching `masterAclRules` in the contracts package."""
     digest = hashlib.sha256(password.encode()).hexdigest()
     commands = "fcall xadd xlen exists time ping hello auth client|setname"
     return [
@@ -43,7 +43,7 @@ _reserved = []
 
 
 def free_port():
-    """A port that stays ours until we end. As in packages/embedded, the UDP port of the same number reserves it."""
+    """Reserve a port until the process exits by binding the same UDP port, as packages/embedded does."""
     while True:
         port = random.SystemRandom().randrange(28_100, 30_000)
         reservation = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
@@ -66,7 +66,7 @@ def wait_for(condition, what, limit_s=10):
 
 
 class RedisServer:
-    """A redis-server on a free port of the loopback, with the master's user; its memory is all it has."""
+    """A redis-server on a free loopback port, with the master's user and no persistence."""
 
     def __init__(self, folder, *extra, port=None):
         self.port = port or free_port()
@@ -117,7 +117,7 @@ class RedisServer:
 
 
 def load_module(name="salt.loaded.ext.pillar.colonnade"):
-    """Load the module as Salt does at every compile: its code runs anew in the same module object."""
+    """Load the module as Salt does for every compile, by rerunning its code in the same module object."""
     module = sys.modules.setdefault(name, types.ModuleType(name))
     loader = importlib.machinery.SourceFileLoader(name, str(MODULE))
     module.__file__ = str(MODULE)
@@ -135,7 +135,7 @@ class LogRecorder(logging.Handler):
 
 
 class ModuleCase(unittest.TestCase):
-    """One Redis per class; for each test fresh state, a cachedir, and a look at the log for secrets."""
+    """Starts one Redis per class. Each test gets fresh state and a cachedir, and its log is checked for secrets."""
 
     @classmethod
     def setUpClass(cls):
@@ -171,20 +171,20 @@ class ModuleCase(unittest.TestCase):
             "username": f"master-{MASTER}",
             "password": PASSWORD,
             "token": TOKEN,
-            # The longest that the module takes, so that a busy machine causes no timeout.
+            # Use the maximum, so that a busy machine doesn't cause timeouts.
             "budget_ms": 10_000,
             **changes,
         }
         return {name: value for name, value in options.items() if value is not None}
 
     def compile(self, minion="web-1", opts=None, **changes):
-        """What Salt does: the module loaded anew, `__opts__` packed into it, the entry's mapping as arguments."""
+        """Do what Salt does: reload the module, inject `__opts__`, and pass the entry's options as arguments."""
         module = load_module()
         module.__opts__ = {"id": minion, "cachedir": self.cachedir, "pillarenv": None, **(opts or {})}
         return module.ext_pillar(minion, {}, **self.options(**changes))
 
     def refuse(self, code, *args, **changes):
-        """The compile must fail with this code, and with nothing else in what a minion would be told."""
+        """Assert that the compile fails with this code and reveals nothing else to the minion."""
         with self.assertRaises(Exception) as caught:
             self.compile(*args, **changes)
         self.assertEqual(str(caught.exception), code)

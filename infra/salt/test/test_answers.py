@@ -1,4 +1,4 @@
-"""What a merger answers, and what becomes of it."""
+"""How the module handles a merger's replies."""
 
 import json
 import pathlib
@@ -103,7 +103,7 @@ class Answers(ModuleCase):
             ("web-1", {**master, "__role": "minion"}, False),
             # Only salt-ssh uses this configuration.
             ("web-ssh", {**master, "pki_dir": self.cachedir}, False),
-            # Nobody can tell.
+            # There is no way to tell whether the key is accepted.
             ("wbe-1", {**master, "pki_dir": "/nowhere"}, None),
             ("wbe-1", {**master, "keys.cache_driver": "a_store_that_is_not_there"}, None),
         ]
@@ -146,7 +146,7 @@ class Answers(ModuleCase):
             "base": "auto",
             "auto": "auto",
             "dev": "auto,dev",
-            # Colonnade's own environments, and what is none: the merger decides.
+            # Colonnade's own environments and invalid ones are passed on for the merger to judge.
             "task:t1": "task:t1",
             "base,collection:web;user:ann": "base,collection:web;user:ann",
             "minion_id:db-1;master:m1, base": "minion_id:db-1;master:m1, base",

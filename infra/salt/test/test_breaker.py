@@ -16,7 +16,7 @@ BREAKER = {"failures": 3, "cooldown_ms": 600_000}
 class Breaker(ModuleCase):
     def setUp(self):
         super().setUp()
-        # A port of its own each time: nobody answers there until a test wants it.
+        # Each test gets its own port, where nothing listens until the test starts a server.
         self.port = free_port()
 
     def fail_times(self, times, **changes):
@@ -25,7 +25,7 @@ class Breaker(ModuleCase):
 
     def test_it_opens_after_failures_in_a_row_and_then_asks_nobody(self):
         self.fail_times(3)
-        # That nobody is asked then, the requests of the next test show.
+        # The next test shows that no request is sent in this state.
         self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
 
     def test_it_closes_when_the_bridge_answers_again(self):

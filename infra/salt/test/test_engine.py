@@ -1,4 +1,4 @@
-"""The engine that refreshes pillars, with a real Redis; Salt's side is a list of calls."""
+"""The refresh engine, tested against a real Redis. Calls to Salt are only recorded."""
 
 import importlib.machinery
 import json
@@ -90,7 +90,7 @@ class Engine(ModuleCase):
         self.add("new")
         self.turn()
         self.assertEqual(self.calls, [["new"]])
-        self.assertIn("1000-0 is too old", self.logged())
+        self.assertIn("1000-0, older than max_age_s", self.logged())
 
     def test_what_is_not_understood_is_left_out_and_logged(self):
         with self.redis.admin() as client:

@@ -1,4 +1,4 @@
-"""What fails on the way: Redis, its functions, its rights, time, the library."""
+"""Failures of Redis, its functions and ACLs, timeouts, and a missing library."""
 
 import os
 import shutil
@@ -132,7 +132,7 @@ class Failures(ModuleCase):
 
 
 class WithoutTheLibrary(unittest.TestCase):
-    """Salt skips a module that cannot be imported; so it must import, and refuse only when it is called."""
+    """Salt skips a module that cannot be imported; so this one must always import and fail only when called."""
 
     def run_isolated(self, code, module=MODULE):
         # -I -S: no site-packages, no environment: only the standard library.
@@ -140,12 +140,12 @@ class WithoutTheLibrary(unittest.TestCase):
             [sys.executable, "-I", "-S", "-B", "-c", code, str(module)], capture_output=True, text=True, timeout=30
         )
 
-    def test_a_truncated_file_refuses_and_says_what_to_do(self):
+    def test_a_file_without_its_copy_of_the_library_fails_and_says_what_to_do(self):
         with tempfile.TemporaryDirectory() as folder:
             os.mkdir(f"{folder}/pillar")
             code = "import runpy, sys; runpy.run_path(sys.argv[1])['ext_pillar']('web-1', {})"
             file = shutil.copy(MODULE, f"{folder}/pillar")
-            os.truncate(file, 4096)
+            os.truncate(file, MODULE.read_bytes().index(b"# === lib/"))
             done = self.run_isolated(code, file)
         self.assertIn("RuntimeError: COLONNADE_MISCONFIGURED", done.stderr)
         self.assertIn("install it again", done.stderr)

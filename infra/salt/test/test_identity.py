@@ -1,4 +1,4 @@
-"""The engine that keeps the identity, and the external pillar's reading of it; a pillar-api of the standard library."""
+"""The identity engine and the external pillar's use of its file, tested against a fake pillar-api."""
 
 import base64
 import http.server
@@ -33,7 +33,7 @@ def fd_lives(fd):
 
 
 class FakeApi(http.server.BaseHTTPRequestHandler):
-    """Answers as pillar-api does; `server.asked` is what came, `server.answer` what goes back."""
+    """A fake pillar-api that records requests in `server.asked` and responds with `server.answer`."""
 
     def do_POST(self):
         self.server.asked.append((self.path, self.headers["Authorization"]))
@@ -50,7 +50,7 @@ class FakeApi(http.server.BaseHTTPRequestHandler):
 
 
 def token(number, life_s=900, server_s=0):
-    """As crypto-kms makes them, by the clock of a server that may be ahead or behind."""
+    """Build a token as crypto-kms would, on a server whose clock may be ahead or behind."""
     iat = int(time.time() + server_s)
     claims = {"iat": iat, "exp": iat + life_s, "jti": f"jti-{number}"}
     payload = base64.urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip("=")
@@ -103,7 +103,7 @@ class Engine(unittest.TestCase):
             self.assertNotIn(secret, str(caught.exception))
 
     def at(self, boot_s=0, wall_s=None, boot_id="this"):
-        """A clock so many seconds on; the wall clock goes with it unless it was set."""
+        """Return a clock advanced by this many seconds. The wall clock follows unless it is set separately."""
         base = self.started
         wall = base.wall + (boot_s if wall_s is None else wall_s)
         return lambda: self.engine.Moment(wall, base.boot + boot_s, base.boot_id if boot_id == "this" else boot_id)
@@ -135,7 +135,7 @@ class Engine(unittest.TestCase):
                     os.unlink(self.file)
                 self.assertEqual(self.engine.keep(self.options, self.at()), "enrolled")
                 self.assertEqual(self.engine.keep(self.options, self.at(300)), "fresh")
-                # Somebody sets the clock of the host, forward and back.
+                # Someone moves the host's clock forward and back.
                 for wall_s in (-100_000, 100_000):
                     self.assertEqual(self.engine.keep(self.options, self.at(300, wall_s)), "fresh")
                 self.assertEqual(self.engine.keep(self.options, self.at(500, -100_000)), "renewed")
@@ -149,7 +149,7 @@ class Engine(unittest.TestCase):
 
     def test_a_clock_that_went_back_makes_no_identity_fresh(self):
         self.engine.keep(self.options, self.at())
-        # One that was put back to a moment before, and a host whose clock stands in the past until it is told the time.
+        # The clock was set back, or the host boots with a time in the past until it synchronizes.
         for clock in (self.at(-50), self.at(-60, -1_000_000_000, "next")):
             self.assertEqual(self.engine.keep(self.options, clock), "renewed")
 
@@ -207,7 +207,7 @@ class Engine(unittest.TestCase):
         self.refuse("cannot be written: No such file or directory", identity_file=gone)
         fstat = self.engine.os.fstat
         self.addCleanup(setattr, self.engine.os, "fstat", fstat)
-        # As a file system answers that keeps no modes.
+        # Simulate a file system that doesn't store modes.
         self.engine.os.fstat = lambda fd: os.stat_result((0o100777, *fstat(fd)[1:])) if fd in self.made() else fstat(fd)
         self.refuse("ignores mode 0600")
         self.engine.os.fstat = fstat
@@ -217,7 +217,7 @@ class Engine(unittest.TestCase):
         self.assertEqual(self.engine.keep(self.options), "enrolled")
 
     def made(self):
-        """Open files of this process that are to become an identity."""
+        """Return this process's open temporary identity files."""
         links = {int(fd): os.readlink(f"/proc/self/fd/{fd}") for fd in os.listdir("/proc/self/fd") if fd_lives(fd)}
         return [fd for fd, path in links.items() if "/.identity-" in path]
 
@@ -239,13 +239,13 @@ class Engine(unittest.TestCase):
 
     def test_files_that_others_may_read_links_and_other_content_are_refused(self):
         self.put(self.once, ONCE, 0o640)
-        self.refuse("option enrol_token_file is open to others")
+        self.refuse("enrol_token_file is accessible to other users")
         os.chmod(self.once, 0o600)
         self.engine.keep(self.options)
         os.chmod(self.file, 0o644)
-        self.refuse("option identity_file is open to others")
+        self.refuse("identity_file is accessible to other users")
         self.put(self.file, "{}")
-        self.refuse("holds no identity")
+        self.refuse("does not contain an identity")
         os.rename(self.file, self.file + ".real")
         os.symlink(self.file + ".real", self.file)
         self.refuse("cannot be read")
@@ -276,7 +276,7 @@ class Pillar(ModuleCase):
             self.put({"token": "of-the-identity", "issued_at": 0, "expires_at": time.time() - 1})
             self.compile(identity_file=path)
             self.assertEqual(merger.requests[-1][1]["token"], TOKEN)
-            # Since it was received, by a clock that nobody sets; the other one may say what it likes.
+            # The age is measured by the time since boot, whatever the wall clock says.
             boot_id = pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
             now = time.clock_gettime(time.CLOCK_BOOTTIME)
             for received, wall, token in ((now - 10, -1000, "of-the-identity"), (now - 901, 1000, TOKEN)):

@@ -1,4 +1,4 @@
-"""The inventory that goes to pillar-api before a minion's pillar is asked for."""
+"""The inventory that is sent to pillar-api before a minion's pillar is requested."""
 
 import pathlib
 from unittest import mock

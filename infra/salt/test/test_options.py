@@ -1,4 +1,4 @@
-"""Options: what is refused, and that the log names it."""
+"""Invalid options are rejected, and the log names them."""
 
 import os
 import pathlib
@@ -27,16 +27,16 @@ class Options(ModuleCase):
         faults = {
             "unknown option hots": {"hots": "redis"},
             "option master (the logical master's id) is missing": {"master": None},
-            "option master has a value": {"master": "a:b"},
+            "option master has an invalid value": {"master": "a:b"},
             "option port has": {"port": "6379"},
             "option budget_ms has": {"budget_ms": 0},
             "option max_queue has": {"max_queue": True},
             "option pillarenv has": {"pillarenv": ""},
             "option token_file (or token)": {"token": None},
-            "must give the master's token": {"token": "two words"},
-            "options token and token_file exclude": {"token_file": "/nowhere"},
+            "must provide the master's token": {"token": "two words"},
+            "options token and token_file cannot both be set": {"token_file": "/nowhere"},
             "option tls.cipher": {"tls": {"cipher": "x"}},
-            "file of option tls.ca cannot be read": {"tls": {"ca": "/nowhere"}},
+            "file in option tls.ca cannot be read": {"tls": {"ca": "/nowhere"}},
             "option tls.key needs tls.cert": {"tls": {"key": __file__}},
             "option sentinel.service is missing": {"sentinel": {"hosts": ["127.0.0.1:26379"]}},
             "option sentinel.hosts has": {"sentinel": {"hosts": ["127.0.0.1"], "service": "x"}},
@@ -52,7 +52,7 @@ class Options(ModuleCase):
         with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: {}):
             self.compile(**without, **good)
         open_file = self.file(TOKEN, 0o640)
-        self.refuse_naming("token_file is open to others", **without, **{**good, "token_file": open_file})
+        self.refuse_naming("token_file is accessible to other users", **without, **{**good, "token_file": open_file})
         self.refuse_naming("token_file is empty", **without, **{**good, "token_file": self.file("\n")})
         self.refuse_naming("password_file cannot be read", **without, **{**good, "password_file": "/nowhere"})
 

@@ -1,4 +1,4 @@
-"""The sealed bridge on a master's side. test/salt has it against the real mergers."""
+"""The master's side of the sealed bridge. The tests in test/salt run it against real mergers."""
 
 import base64
 import json

@@ -1,4 +1,4 @@
-"""Which minions are told of the tokens of tasks, and when."""
+"""Which minions are sent task tokens, and when."""
 
 import pathlib
 import tempfile

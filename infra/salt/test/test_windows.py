@@ -1,4 +1,4 @@
-"""The files that run on minions, on a minion that says it is Windows. These tests need Salt."""
+"""The minion-side files, on a minion that claims to run Windows. These tests need Salt."""
 
 import pathlib
 import runpy

@@ -1,11 +1,10 @@
 """
-Engine: has Salt refresh the pillar of just those minions whose pillar changed, when Colonnade says so.
+Engine that refreshes the pillar of each minion whose data has changed in Colonnade.
 
-It reads the master's own refresh stream on the Redis bridge, with the options, the user and the TLS of the external
-pillar beside it, and publishes ``saltutil.refresh_pillar`` for the minions named, in batches with a pause between
-them. What it has read last is kept in a file of the master's cachedir and moved on only after the call, so each
-entry is done at least once; a refresh too many does no harm. It reads and changes nothing in Redis: masters of a
-failover group each read the same stream for themselves.
+It reads this master's refresh stream on the Redis bridge, using the external pillar's connection options, and publishes
+``saltutil.refresh_pillar`` to the listed minions in batches, pausing between them. Its position in the stream is saved
+in the master's cachedir only after publishing, so every entry is handled at least once; an extra refresh is harmless.
+The engine never writes to Redis, so each master in a failover group reads the stream independently.
 """
 
 import hashlib
@@ -33,15 +32,15 @@ _ID = re.compile(r"(\d{1,20})-(\d{1,20})\Z")
 
 def start(batch=100, splay_ms=2000, max_age_s=3600):
     """
-    Work until the master ends. Salt calls this in a process of its own, and starts it anew should it end.
+    Run until the master stops. Salt calls this in a separate process, and restarts it if it exits.
 
-    batch: minions of one call. splay_ms: the pause between two calls is random, at most so long. max_age_s: what
-    waited longer in the stream is dropped.
+    ``batch`` is the number of minions per job, and ``splay_ms`` is the longest random pause between jobs. Entries older
+    than ``max_age_s`` are dropped.
     """
     limits = {"batch": (batch, 1, 10_000), "splay_ms": (splay_ms, 0, 3_600_000), "max_age_s": (max_age_s, 1, 864_000)}
     for name, (value, low, high) in limits.items():
         if type(value) is not int or not low <= value <= high:
-            # Ended, it would be started again at once, over and over.
+            # Sleep instead of exiting, or Salt would restart the engine in a tight loop.
             log.critical("Colonnade: the refresh engine stopped: option %s must be from %d to %d", name, low, high)
             while True:
                 time.sleep(3600)
@@ -57,7 +56,7 @@ def start(batch=100, splay_ms=2000, max_age_s=3600):
 
 
 def turn(batch, splay_s, max_age_s):
-    """Take what is in the stream, or wait a moment for something. Raises what keeps it from that."""
+    """Process the new entries in the stream, waiting briefly if there are none. Errors are left to the caller."""
     conf = read_options(__opts__, (), given_options(__opts__))
     redis = import_redis()
     client = redis.Redis(connection_pool=pool_for(redis, conf))
@@ -72,7 +71,7 @@ def turn(batch, splay_s, max_age_s):
 
 
 def _describe(error):
-    """Texts of Salt or of the system may hold anything; ours hold no secret."""
+    """Describe an error for the log. Only our own messages are known to contain no secrets."""
     detail = getattr(error, "detail", None)
     return f"{error}: {detail}" if detail is not None else f"unexpected {type(error).__name__}"
 
@@ -81,11 +80,11 @@ def _describe(error):
 
 
 def _read(client, conf, cursor):
-    """New entries as pairs of id and fields, and Redis' own time, by which their age counts."""
+    """Return the new entries as (id, fields) pairs, and the time on the Redis server, which determines their age."""
     key = f"colonnade:bridge:refresh:{conf['master']}"
     last = client.execute_command("XREVRANGE", key, "+", "-", "COUNT", 1)
     if last and _order(_text(last[0][0])) < _order(cursor.last):
-        # Redis was started anew and its clock set back: what is in the stream came after what was read.
+        # Redis restarted with its clock set back, so everything in the stream is new despite the lower ids.
         cursor.move("0-0")
     answer = client.execute_command("XREAD", "COUNT", ENTRIES, "BLOCK", conf["budget_ms"], "STREAMS", key, cursor.last)
     if not answer:
@@ -96,16 +95,16 @@ def _read(client, conf, cursor):
 
 
 def _minions_of(entries, oldest_ms):
-    """The minions of all entries, each once, in the order they came. What is too old or not understood is left out."""
+    """Return the distinct minions in the entries, in order, skipping entries that are too old or malformed."""
     minions = {}
     for entry, fields in entries:
         if _order(entry)[0] < oldest_ms:
-            log.warning("Colonnade: refresh %s is too old (max_age_s) and dropped; run saltutil.refresh_pillar", entry)
+            log.warning("Colonnade: skipped refresh %s, older than max_age_s; run saltutil.refresh_pillar", entry)
             continue
         try:
             named = _parse(fields)
         except (ValueError, RecursionError):
-            log.error("Colonnade: refresh %s is malformed and dropped; run saltutil.refresh_pillar", entry)
+            log.error("Colonnade: skipped refresh %s, which is malformed; run saltutil.refresh_pillar", entry)
             continue
         minions.update(dict.fromkeys(named))
     return list(minions)
@@ -130,7 +129,7 @@ def _order(entry):
 
 
 class _Cursor:
-    """The last entry that was done, in a file beside the breaker's. Where it is lost, all entries are done again."""
+    """The last entry handled, saved next to the breaker's file. If it is lost, all entries are handled again."""
 
     def __init__(self, conf):
         name = hashlib.sha256(conf["master"].encode()).hexdigest()[:16]
@@ -142,7 +141,7 @@ class _Cursor:
         self.last = text if _ID.match(text) else "0-0"
 
     def move(self, entry):
-        """Raises OSError: the entry counts as not done then."""
+        """Save the position. If this raises OSError, the entry will be handled again."""
         self._file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
         fresh = self._file.with_suffix(".new")
         fresh.write_text(entry, encoding="ascii")
@@ -154,21 +153,21 @@ class _Cursor:
 
 
 def _refresh(minions, batch, splay_s):
-    """Publish for all of them. Raises when Salt did not take one of the calls; then all are called again."""
+    """Publish the refresh in batches. If Salt rejects one, this raises an error and all of them are retried."""
     for begin in range(0, len(minions), batch):
         if begin > 0:
             time.sleep(random.uniform(0, splay_s))
         some = minions[begin : begin + batch]
         _publish(some)
-        log.info("Colonnade: minions told to refresh their pillar: %d", len(some))
+        log.info("Colonnade: requested a pillar refresh on %d minion(s)", len(some))
 
 
 def _publish(minions):
-    # Salt itself is imported here, so that the rest can be tried without it.
+    # Import Salt here so that the rest of the module can be tested without it.
     import salt.client
 
     with salt.client.get_local_client(mopts=__opts__) as client:
-        # A minion that is not accepted, or away, is no fault: it gets its pillar when it comes.
+        # An unaccepted or offline minion is not an error, because it fetches its pillar when it connects.
         answer = client.pub(minions, FUNCTION, (), "list", listen=False)
     if not isinstance(answer, dict) or "jid" not in answer:
         raise RuntimeError("salt-master did not publish the refresh job")

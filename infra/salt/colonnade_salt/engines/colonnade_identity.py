@@ -1,10 +1,12 @@
 """
-Engine: keeps this master's identity, a token that lives for a quarter of an hour.
+Engine that maintains this master's identity, a token that is valid for 15 minutes.
 
-It enrols once, with a one-time token of an admin's, writes what it gets into a file that is nobody else's (0600), and
-renews it long before it expires. How long a token lives it says itself (``exp`` less ``iat``), and how old it is this host's own clock
-since boot: no two clocks are compared, and nobody who sets one makes a token older or younger. The external pillar reads that file. The
-standard library only, and no token in any log: what pillar-api says of one is its stable code.
+The engine enrolls once, using a one-time token from an admin. It saves the identity in a private file (0600), where the
+external pillar reads it, and renews it well before it expires.
+
+The token's lifetime comes from its own claims (``exp`` minus ``iat``), and its age is measured by this host's time
+since boot. No two clocks are compared, so changing a clock doesn't affect renewal. Tokens are never logged; for
+pillar-api's errors, only the status and code are.
 """
 
 import base64
@@ -28,25 +30,25 @@ from colonnade_salt.lib.options import given_options
 
 log = logging.getLogger(__name__)
 
-# Between two looks, and after a failure: a token lives for 900 s, so there are many tries before it is too late.
+# The interval between checks, and after a failure. A token lasts 900 seconds, which leaves time for many retries.
 TURN_S = 30
-# Renewed when less than this part of its life is left.
+# Renew the token when less than this fraction of its lifetime is left.
 RENEW_BELOW = 0.6
-# Room kept on the disk before a token is asked for: more than one needs.
+# Disk space to reserve before requesting a token. This is more than any token needs.
 RESERVED_BYTES = 16_384
 OPTIONS = ("identity_file", "enrol_token_file", "api_url", "api_ca", "api_insecure_http")
 
 
 class IdentityError(Exception):
-    """Why there is no identity now; the text holds no token."""
+    """The identity could not be obtained. The message never contains a token."""
 
 
-# `wall`: seconds since the epoch, as somebody has set them. `boot`: seconds since this boot, which `boot_id` names.
+# `wall` is seconds since the epoch, and can be changed. `boot` is seconds since the boot that `boot_id` identifies.
 Moment = collections.namedtuple("Moment", "wall boot boot_id")
 
 
 def read_clock():
-    """The time now. CLOCK_BOOTTIME goes on while the host is suspended."""
+    """Return the current time. CLOCK_BOOTTIME keeps counting while the host is suspended."""
     try:
         with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
             boot_id = file.read().strip()
@@ -56,19 +58,19 @@ def read_clock():
 
 
 def start():
-    """Run for ever, as Salt starts engines; the options are those of the external pillar's entry."""
+    """Run forever, as Salt expects of an engine, using the external pillar's options."""
     while True:
         try:
             keep(read_options(__opts__))
         except IdentityError as error:
             log.error("Colonnade: the engine cannot enrol or renew the identity: %s", error)
-        except Exception as error:  # Whatever it is, its text may quote what was sent.
+        except Exception as error:  # The message could quote the request, including its token.
             log.error("Colonnade: the engine cannot enrol or renew the identity: unexpected %s", type(error).__name__)
         time.sleep(TURN_S)
 
 
 def read_options(opts):
-    """The options of the master's ``colonnade`` option under those of its ext_pillar entry."""
+    """Return the engine's options. The ext_pillar entry overrides the top-level ``colonnade`` setting."""
     options = given_options(opts)
     for name in ("identity_file", "api_url"):
         if not isinstance(options.get(name), str) or not options[name]:
@@ -77,7 +79,7 @@ def read_options(opts):
 
 
 def keep(options, clock=read_clock):
-    """One look: enrol when there is no identity, renew it when it is old enough. Returns what was done."""
+    """Enroll if there is no valid identity, or renew it if it is due. Returns the action taken."""
     path = options["identity_file"]
     with _locked(path) as mine:
         if not mine:
@@ -87,7 +89,7 @@ def keep(options, clock=read_clock):
         left = 0 if identity is None else seconds_left(identity, now)
         if left <= 0:
             return _enrol(options, identity, now)
-        # More than a whole life left means that the clock went back. The token is then renewed.
+        # If more than a full lifetime is left, the clock was set back, so renew the token.
         if identity["life"] * RENEW_BELOW < left <= identity["life"]:
             return "fresh"
         with _prepared(path) as file:
@@ -96,7 +98,7 @@ def keep(options, clock=read_clock):
 
 
 def seconds_left(identity, now):
-    """The seconds that the token has left: by the clock since boot, or by the wall clock after a reboot."""
+    """Return the token's remaining lifetime, using the time since boot, or the wall clock after a reboot."""
     if now.boot_id is not None and identity.get("boot_id") == now.boot_id:
         return identity["life"] - (now.boot - identity["received_boot"])
     return identity["expires_at"] - now.wall
@@ -106,30 +108,30 @@ def _enrol(options, expired, now):
     token_file = options.get("enrol_token_file")
     if not token_file or not os.path.exists(token_file):
         what = "has expired" if expired else "is missing"
-        fix = "save a one-time token from 'colonnade master enrol' in the file of option enrol_token_file"
+        fix = "save a one-time token from 'colonnade master enrol' in enrol_token_file"
         raise IdentityError(f"the identity {what}: {fix}")
     token = _read_private(token_file, "enrol_token_file")
-    # First the file: a one-time token is not used up for an identity that cannot be kept.
+    # Prepare the file first, so that the one-time token isn't spent on an identity that can't be saved.
     secret_file = f"{options['identity_file']}.enrolling"
     with _prepared(options["identity_file"]) as file:
         file.commit(_ask_to_enrol(options, token, _kept_secret(secret_file)), now)
     try:
-        # The secret would be a lasting key, and a master is to hold only tokens that expire.
+        # The secret would be a permanent credential, and a master should hold only tokens that expire.
         os.unlink(secret_file)
-        # The used token is removed, or it would be taken for a valid one.
+        # Remove the spent token so that it isn't mistaken for a valid one.
         os.unlink(token_file)
     except OSError as error:
         why = f"the used token cannot be deleted ({error.strerror})"
-        raise IdentityError(f"enrolled, but {why}: delete the file of option enrol_token_file") from None
+        raise IdentityError(f"enrolled, but {why}: delete the file in enrol_token_file") from None
     return "enrolled"
 
 
 def _kept_secret(path):
-    """A random text that is on the disk before it is sent. With it, an enrolment whose answer was lost can be repeated."""
+    """Return a random secret that is saved before it is sent, so enrollment can be retried if the response is lost."""
     if not os.path.exists(path):
         with _prepared(path) as file:
             file.write(secrets.token_hex(32))
-    return _read_private(path, "identity_file with the suffix .enrolling")
+    return _read_private(path, "the .enrolling file next to identity_file")
 
 
 def _ask_to_enrol(options, token, secret):
@@ -138,7 +140,7 @@ def _ask_to_enrol(options, token, secret):
     except ApiError as error:
         if error.code not in ("unprocessable", "bad_request"):
             raise IdentityError(str(error)) from None
-    # Colonnade 0.1 refuses the field, and leaves the token unused.
+    # Colonnade 0.1 rejects the secret field without spending the token.
     return _ask(options, "/identity/enrol", token)
 
 
@@ -146,18 +148,18 @@ def _ask_to_enrol(options, token, secret):
 
 
 def read_identity(path):
-    """The identity in the file, or None where there is none; a file that others may read is refused."""
+    """Return the saved identity, or None if there is none. Rejects a file that other users can access."""
     if not os.path.exists(path):
         return None
     try:
         found = json.loads(_read_private(path, "identity_file"))
         times = {name: float(found[name]) for name in ("issued_at", "expires_at")}
-        # An earlier engine did not write these fields, so the wall clock counts.
+        # Older engines didn't write these fields, in which case the wall clock is used.
         life = float(found.get("life", times["expires_at"] - times["issued_at"]))
         boot = {"boot_id": found.get("boot_id"), "received_boot": float(found.get("received_boot", 0))}
         return {"token": str(found["token"]), "life": life, **times, **boot}
     except (ValueError, KeyError, TypeError):
-        raise IdentityError("the file of option identity_file holds no identity: delete it and enrol again") from None
+        raise IdentityError("identity_file does not contain an identity: delete it and enrol again") from None
 
 
 def _read_private(path, option):
@@ -167,16 +169,17 @@ def _read_private(path, option):
             mode = os.fstat(fd).st_mode
             text = file.read(16_384).strip()
     except (OSError, UnicodeDecodeError):
-        raise IdentityError(f"the file of option {option} cannot be read") from None
+        raise IdentityError(f"{option} cannot be read") from None
     if stat.S_IMODE(mode) & 0o077:
-        raise IdentityError(f"the file of option {option} is open to others; chmod it to 0600")
+        raise IdentityError(f"{option} is accessible to other users; chmod it to 0600")
     return text
 
 
 class _prepared:
     """
-    A private file with room for an identity, made before the identity is asked for. It gets its name only when it is whole,
-    so no reader sees a part of it.
+    A private temporary file with space for an identity, created before the identity is requested.
+
+    It is renamed into place once it is complete, so readers never see a partial file.
     """
 
     def __init__(self, path):
@@ -197,16 +200,16 @@ class _prepared:
         if mode == 0o600:
             return self
         self.__exit__()
-        raise IdentityError("the file system of option identity_file ignores mode 0600: choose another folder")
+        raise IdentityError("the file system that holds identity_file ignores mode 0600: choose another folder")
 
     def commit(self, answer, now):
-        """``now``: a moment before it was asked for, so that its age is never too small."""
+        """Save the identity. ``now`` must be from before the request, so that the age is never underestimated."""
         content = {**_read_answer(answer), "issued_at": now.wall, "received_boot": now.boot, "boot_id": now.boot_id}
         content["expires_at"] = now.wall + content["life"]
         self.write(json.dumps(content))
 
     def write(self, text):
-        """Give the file this ASCII text, and its name."""
+        """Write the ASCII text and rename the file into place."""
         os.pwrite(self._fd, text.encode("ascii"), 0)
         os.ftruncate(self._fd, len(text))
         os.fsync(self._fd)
@@ -229,11 +232,11 @@ class _prepared:
 
 
 def _unwritable(error):
-    return IdentityError(f"the file of option identity_file cannot be written: {error.strerror}")
+    return IdentityError(f"identity_file cannot be written: {error.strerror}")
 
 
 def _read_answer(answer):
-    """The token, and how long it lives by its own claims. The services that get the token verify them."""
+    """Return the token and the lifetime that it claims. The services that receive it verify those claims."""
     try:
         token = str(answer["token"])
         payload = token.split(".")[1]
@@ -247,7 +250,7 @@ def _read_answer(answer):
 
 
 class _locked:
-    """One engine at a time for a file; says whether it is this one's turn, and never waits."""
+    """A nonblocking lock that lets one engine at a time manage a file. Entering returns whether it was acquired."""
 
     def __init__(self, path):
         self._path = f"{path}.lock"

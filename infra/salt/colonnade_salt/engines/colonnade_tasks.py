@@ -1,7 +1,7 @@
 """
-Engine: keeps the tokens of tasks with an ``identity`` block on their minions, and removes them when the tasks end.
+Engine that delivers tokens to the minions of tasks with an ``identity`` block, and removes them when the tasks end.
 
-Every minion can read a published job, and Salt's job cache keeps it. So tokens are encrypted to each minion's Salt key.
+Any minion can read a published job, and Salt's job cache stores it, so tokens are encrypted to each minion's Salt key.
 """
 
 import base64
@@ -34,7 +34,7 @@ MINIONS_PER_JOB = 50
 
 
 def start(folder="/run/colonnade/tasks", interval_s=10, renew_s=300):
-    """Ask pillar-api for tasks every ``interval_s``, and replace each token in ``folder`` after ``renew_s``."""
+    """Poll pillar-api for tasks every ``interval_s``, and replace each token in ``folder`` after ``renew_s``."""
     while True:
         try:
             _check(interval_s=interval_s, renew_s=renew_s)
@@ -45,7 +45,7 @@ def start(folder="/run/colonnade/tasks", interval_s=10, renew_s=300):
 
 
 def _check(**options):
-    """Both together stay below the life of a token."""
+    """Limit both intervals so that their sum is less than a token's lifetime."""
     for name, value in options.items():
         if type(value) is not int or not 1 <= value <= 400:
             raise misconfigured(f"option {name} must be from 1 to 400")
@@ -76,7 +76,7 @@ def _api(method, route, body, query):
 
 
 def _report(error):
-    """Only our own texts are known to hold no token."""
+    """Log an error. Only our own messages are known to contain no tokens."""
     is_ours = isinstance(error, ApiError | ColonnadeError)
     why = getattr(error, "detail", error) if is_ours else f"unexpected {type(error).__name__}"
     log.error("Colonnade: the engine cannot deliver task tokens, and will try again: %s", why)
@@ -112,4 +112,4 @@ def _note(tag, data, holders):
             if isinstance(result, dict):
                 holders.confirm(minion, result.get("version"))
             else:
-                log.error("Colonnade: %s stored no tokens; run saltutil.sync_all on it: %.300s", minion, result)
+                log.error("Colonnade: %s did not store its tokens; run saltutil.sync_all on it: %.300s", minion, result)

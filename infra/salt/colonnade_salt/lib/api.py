@@ -1,4 +1,4 @@
-"""pillar-api over HTTP, with the standard library."""
+"""An HTTP client for pillar-api that needs only the standard library."""
 
 import http.client
 import json
@@ -11,7 +11,7 @@ MAX_ANSWER_BYTES = 64 * 1024 * 1024
 
 
 class ApiError(Exception):
-    """A call failed. The text holds no token. ``problem`` is pillar-api's error document, or empty."""
+    """A failed call. The message never contains a token. ``problem`` is pillar-api's error document, if any."""
 
     def __init__(self, text, status=None, problem=None):
         super().__init__(text)
@@ -21,7 +21,7 @@ class ApiError(Exception):
 
 
 class _NoRedirect(urllib.request.HTTPRedirectHandler):
-    """A redirect would carry the token to wherever it points."""
+    """Refuses redirects, which would send the token to another address."""
 
     def redirect_request(self, *args, **kwargs):
         return None
@@ -29,9 +29,9 @@ class _NoRedirect(urllib.request.HTTPRedirectHandler):
 
 def call_api(options, token, method, route, body=None, *, query=None, headers=None, timeout_s=10):
     """
-    Call pillar-api at the option ``api_url`` and return its JSON answer, or None for an empty answer.
+    Call pillar-api at ``api_url`` and return the parsed JSON response, or None if the response is empty.
 
-    ``body`` is sent as JSON, unless it is bytes. Raises :class:`ApiError`.
+    ``body`` is encoded as JSON unless it is already bytes. Raises :class:`ApiError`.
     """
     opener = _opener(options)
     request = urllib.request.Request(
@@ -54,7 +54,7 @@ def call_api(options, token, method, route, body=None, *, query=None, headers=No
         raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
     except (OSError, ValueError, http.client.HTTPException) as error:
         cause = type(getattr(error, "reason", error)).__name__
-        raise ApiError(f"pillar-api gave no JSON answer ({cause}): check the options api_url and api_ca") from None
+        raise ApiError(f"pillar-api did not respond with JSON ({cause}): check api_url and api_ca") from None
 
 
 def _opener(options):
@@ -63,13 +63,13 @@ def _opener(options):
     base = urllib.parse.urlsplit(options["api_url"])
     local = base.hostname in ("127.0.0.1", "::1", "localhost")
     if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
-        raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https, to keep the token secret")
+        raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https to keep the token secret")
     handlers = [urllib.request.ProxyHandler({}), _NoRedirect()]
     if base.scheme == "https":
         try:
             context = ssl.create_default_context(cafile=options.get("api_ca"))
         except OSError:
-            raise ApiError("COLONNADE_MISCONFIGURED: the file of option api_ca holds no readable certificate") from None
+            raise ApiError("COLONNADE_MISCONFIGURED: cannot read a certificate from api_ca") from None
         handlers.append(urllib.request.HTTPSHandler(context=context))
     return urllib.request.build_opener(*handlers)
 

@@ -1,4 +1,4 @@
-"""The circuit breaker that all of a master's workers share."""
+"""The circuit breaker shared by all of a master's workers."""
 
 import fcntl
 import hashlib
@@ -6,17 +6,17 @@ import json
 import os
 import time
 
-# The counts of this process, where the file cannot be used.
+# Failure counts for this process, used only when the shared file is unavailable.
 _in_memory = {}
 os.register_at_fork(after_in_child=_in_memory.clear)
 
 
 class Breaker:
     """
-    After some failures in a row the bridge is asked again only once per cool-down, until it answers.
+    After several consecutive failures, allows only one request per cooldown until the bridge responds again.
 
-    Salt's workers are processes, so the count is in a small file of the master's cachedir: what one worker learnt
-    spares the others their two seconds. Where the file cannot be used, each process counts for itself.
+    Salt's workers are separate processes, so the count is kept in a small file in the master's cachedir. That way, they
+    don't each have to wait for their own timeouts. If the file is unavailable, each process keeps its own count.
     """
 
     def __init__(self, opts, conf):
@@ -28,18 +28,18 @@ class Breaker:
         self._was_clean = False
 
     def allows(self):
-        """Whether the bridge may be asked now. In a cool-down's end the first caller may, as a probe."""
+        """Return whether a request may be sent now. After a cooldown, the first caller goes through as a probe."""
         self._was_clean = self._is_empty()
         return self._was_clean or self._change(self._admit)
 
     def record(self, answered):
-        """Tells whether the bridge answered at all; what it answered does not matter."""
-        # Nearly always there is no count to reset, and the file need not be opened again.
+        """Record whether the bridge responded at all. An error response counts as a response."""
+        # There is rarely a count to reset, so avoid reopening the file.
         if not (answered and self._was_clean):
             self._was_clean = False
             self._change(self._succeed if answered else self._fail)
 
-    # Times are of CLOCK_MONOTONIC, one for all processes of a host; one from before a reboot lies in the future.
+    # All processes on a host share CLOCK_MONOTONIC. A time saved before a reboot may appear to be in the future.
     def _admit(self, seen):
         now = time.monotonic()
         self._was_clean = seen["failures"] == 0
@@ -57,7 +57,7 @@ class Breaker:
         seen.update(failures=seen["failures"] + 1, at=time.monotonic())
 
     def _is_empty(self):
-        """The file is empty while nothing fails, so most requests need not open it."""
+        """The file stays empty as long as nothing fails, so most requests don't need to open it."""
         try:
             return self._dir is not None and not _in_memory and os.lstat(self._path()).st_size == 0
         except OSError:
@@ -95,7 +95,7 @@ class Breaker:
             os.makedirs(self._dir, mode=0o700, exist_ok=True)
             fd = os.open(path, flags | os.O_CREAT, 0o600)
             if os.geteuid() == 0:
-                # A runner started by root must not shut out workers that run as the cachedir's owner.
+                # A runner started as root must not lock out workers that run as the cachedir's owner.
                 owner = os.stat(os.path.dirname(self._dir))
                 os.chown(self._dir, owner.st_uid, owner.st_gid)
                 os.fchown(fd, owner.st_uid, owner.st_gid)
@@ -103,7 +103,7 @@ class Breaker:
 
 
 def _lock(file):
-    """Lock the file, but never wait long for a worker that was stopped while holding the lock."""
+    """Lock the file, giving up quickly in case a worker was suspended while it held the lock."""
     for _ in range(20):
         try:
             return fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)

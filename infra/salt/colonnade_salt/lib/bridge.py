@@ -1,4 +1,4 @@
-"""One request for a pillar over Redis, and its reply."""
+"""Sends a pillar request over the Redis bridge and validates the reply."""
 
 import json
 import logging
@@ -15,42 +15,42 @@ from colonnade_salt.lib.redis_client import translate
 log = logging.getLogger(__name__)
 
 MAX_REQUEST_BYTES = 16 * 1024
-# The bridge accepts no shorter time to live, so with less than this left nothing is asked any more.
+# The shortest time to live that the bridge accepts. With less time left, no request is sent.
 MIN_TTL_MS = 100
 RETRY_PAUSE_S = 0.15
 
-# What a merger may answer. Anything else is a reply we do not understand.
+# The error codes that a merger can send. Any other code makes the reply invalid.
 MERGER_CODES = frozenset(
     [
         *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
         *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
     ]
 )
-# Worth one more try with a new id: nothing was decided about this minion, and another try may meet another merger.
+# These errors say nothing about the minion, and a retry with a new id may reach another merger.
 _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
 _PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
 
 
 def seal_of(conf):
-    """What seals this master's requests, or None without the option ``bridge_key``. Raises ``misconfigured``."""
+    """Return the seal for this master's requests, or None if ``bridge_key`` isn't set. Raises ``misconfigured``."""
     if "bridge_key" not in conf:
         return None
     try:
         from colonnade_salt.lib.seal import seal_for
     except ImportError:
-        raise misconfigured("option bridge_key needs the package cryptography: salt-pip install cryptography") from None
+        raise misconfigured("option bridge_key needs cryptography: run salt-pip install cryptography") from None
     return seal_for(conf["master"], conf["bridge_key"])
 
 
 def ask(redis, conf, minion_id, pillarenv, deadline):
-    """The checked reply. One retry, with a new id, while the budget lasts."""
+    """Return the validated reply, retrying once with a new id if there is time left."""
     try:
         return _exchange(redis, conf, minion_id, pillarenv, deadline)
     except ColonnadeError as error:
         pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
         if error.code not in _AGAIN or pause <= 0:
             raise
-        log.info("Colonnade: asking again for minion %r after %s: %s", minion_id, error, error.detail)
+        log.info("Colonnade: retrying for minion %r after %s: %s", minion_id, error, error.detail)
     time.sleep(pause)
     return _exchange(redis, conf, minion_id, pillarenv, deadline)
 
@@ -58,16 +58,16 @@ def ask(redis, conf, minion_id, pillarenv, deadline):
 def _exchange(redis, conf, minion_id, pillarenv, deadline):
     ttl_ms = int((deadline - time.monotonic()) * 1000)
     if ttl_ms < MIN_TTL_MS:
-        raise ColonnadeError("timeout", "too little of budget_ms was left to ask")
+        raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
     seal = seal_of(conf)
     request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
     master = conf["master"]
     try:
         with connected(redis, conf, deadline) as call:
-            # The alive key is no key of the call: Redis would ask for the right to write it.
+            # Don't declare the alive key in the call, or Redis would require write access to it.
             stream = f"colonnade:bridge:req:{master}"
             entry = call("FCALL", "colonnade_bridge_request", 1, stream, conf["max_queue"], request).decode("ascii")
-            # A timeout of 0 would wait for ever.
+            # A timeout of 0 would block forever.
             wait_s = max(0.01, deadline - time.monotonic())
             popped = call("BLPOP", f"colonnade:bridge:rep:{master}:{entry}", f"{wait_s:.3f}")
     except Exception as error:
@@ -81,14 +81,15 @@ def _open_reply(seal, request, reply, entry):
     text = seal.open_reply(request, reply)
     if text is not None:
         return text
-    # A merger that cannot open a request can only refuse it in plain text. Redis can write the same, so it is only logged.
+    # A merger that can't decrypt a request has to refuse it in plain text. Anyone with access to Redis could forge such
+    # a refusal, so it is only logged.
     refusal = _PLAIN_REFUSAL.match(reply)
     hint = f"; it claims {refusal[1].decode()!r}" if refusal else ""
-    raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for it{hint}")
+    raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for that request{hint}")
 
 
 def _trace_of_salt() -> dict:
-    """The `traceparent` of Salt's current span. Empty unless Salt traces, which it can since 3008."""
+    """Return the ``traceparent`` of Salt's current span, if tracing is on (Salt 3008 and later)."""
     tracing = sys.modules.get("salt.utils.tracing")
     carrier = {}
     if tracing is not None:
@@ -98,7 +99,7 @@ def _trace_of_salt() -> dict:
 
 def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
     if not is_text(minion_id) or not is_text(pillarenv):
-        raise ColonnadeError("bad_request", "minion id and pillarenv must be text")
+        raise ColonnadeError("bad_request", "the minion id and pillarenv must be non-empty strings")
     request = {
         "event": "master_get_pillar_data",
         "master": conf["master"],
@@ -110,7 +111,7 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         **_trace_of_salt(),
     }
     if conf.get("register") is False:
-        # Left out otherwise: mergers from before this field refuse it.
+        # Send this field only when necessary, because older mergers reject it.
         request["register"] = False
     if seal is not None:
         request["sent_at_ms"] = int(time.time() * 1000)
@@ -126,15 +127,15 @@ def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
 
 
 def _check_reply(data, entry):
-    """The reply, if it is one of ours to this very request; a merger's refusal is raised as an error."""
+    """Return the reply if it is valid and belongs to this request. Raise an error if the merger refused."""
     try:
         reply = json.loads(data.decode("utf-8"), parse_constant=_refuse_constant)
     except (ValueError, RecursionError):
         raise ColonnadeError("bad_reply", f"the reply to request {entry} is not JSON") from None
     if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
-        raise ColonnadeError("bad_reply", f"the reply to request {entry} is not a reply to it")
+        raise ColonnadeError("bad_reply", f"the reply to request {entry} has the wrong id or version")
     if reply.get("ok") is False and "marked" in reply:
-        # Its error is for modules that know no markers.
+        # The accompanying error is meant for older modules that don't support markers.
         reply = _unmarked(reply["marked"], entry)
     if reply.get("ok") is False:
         raise _refusal(reply.get("error"), entry)
@@ -147,7 +148,7 @@ def _check_reply(data, entry):
 
 
 def _unmarked(marked, entry):
-    """The good reply that ``marked`` stands for. Only the values of its ``names`` are outlines."""
+    """Decode ``marked`` into an ordinary reply. Only the pillars listed in its ``names`` are outlines."""
     try:
         pillar, names = marked["pillar"], marked["names"]
         if not isinstance(names, list):

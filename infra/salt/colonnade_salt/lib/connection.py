@@ -1,8 +1,8 @@
 """
-Connections to Redis that stay open, and on which every command has a deadline.
+Persistent Redis connections on which every command has a deadline.
 
-The package ``redis`` connects. Its timeouts count for each read, so an answer that drips in could hold one of Salt's
-workers for ever. The bridge's two commands therefore use its socket directly.
+The ``redis`` package opens the connection, but its timeouts apply to each read separately, so a slow trickle of bytes
+could block a Salt worker forever. The bridge's two commands therefore use the socket directly.
 """
 
 import contextlib
@@ -17,7 +17,7 @@ from colonnade_salt.lib.redis_client import MAX_SERVERS, pool_for, server_key
 
 MAX_REPLY_BYTES = 8 * 1024 * 1024
 
-# Salt's workers are forks, and a child must not use its parent's socket.
+# Salt forks its workers, and a child must not use its parent's socket.
 _idle = {}
 os.register_at_fork(after_in_child=_idle.clear)
 
@@ -25,10 +25,10 @@ os.register_at_fork(after_in_child=_idle.clear)
 @contextlib.contextmanager
 def connected(redis, conf, deadline):
     """
-    Yields a function that sends a command and returns the answer. ``deadline`` is of ``time.monotonic``.
+    Yield a function that sends a command and returns the response. ``deadline`` is a ``time.monotonic`` value.
 
-    Raises ``timeout``, ``redis_unavailable``, ``bad_reply``, or an error of the package. Any error closes the
-    connection, so that the next call asks Sentinel again and never reads a late answer.
+    Raises ``timeout``, ``redis_unavailable``, ``bad_reply`` or an error from the ``redis`` package. Any error closes
+    the connection, so that the next call consults Sentinel again and never reads a late response.
     """
     key = server_key(conf)
     connection = _idle.pop(key, None)
@@ -57,7 +57,7 @@ class _Connection:
         self._owner.disconnect()
 
     def was_dropped(self):
-        """Redis sends nothing unasked, so whatever can be read now is the end."""
+        """Redis never sends unsolicited data, so a readable idle socket means that the connection has closed."""
         poll = select.poll()
         poll.register(self._socket, select.POLLIN)
         return bool(poll.poll(0))
@@ -73,7 +73,7 @@ class _Connection:
             raise ColonnadeError("redis_unavailable", f"the connection broke: {type(error).__name__}") from None
 
     def _answer(self, deadline):
-        """One value of RESP 2."""
+        """Read one RESP2 value."""
         while (end := self._received.find(b"\r\n")) < 0:
             self._receive(deadline)
         line = self._take(end, deadline)
@@ -86,7 +86,7 @@ class _Connection:
         if size < 0:
             return None
         if size > MAX_REPLY_BYTES:
-            raise ColonnadeError("bad_reply", "the reply is over the limit")
+            raise ColonnadeError("bad_reply", "the reply exceeds the size limit")
         return self._take(size, deadline) if kind == b"$" else [self._answer(deadline) for _ in range(size)]
 
     def _take(self, size, deadline):
@@ -105,7 +105,7 @@ class _Connection:
 
 
 def _pack(command):
-    """A command in RESP. The package's own packer takes several times as long."""
+    """Encode a command as RESP. The encoder in the ``redis`` package is several times slower."""
     words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
 
@@ -122,7 +122,7 @@ def _seconds_left(deadline):
 
 
 def in_time(work, deadline):
-    """The result of ``work``, or a timeout. It needs a thread, since nothing else limits the look-up of a name."""
+    """Return the result of ``work``, or time out. This uses a thread because nothing else can limit a DNS lookup."""
     results = queue.SimpleQueue()
 
     def run():

@@ -1,8 +1,8 @@
-"""The error of all modules."""
+"""The error type shared by all modules."""
 
 
 class ColonnadeError(Exception):
-    """A failure as the minion may see it: the text is ``COLONNADE_<CODE>`` alone; ``detail`` is for the log."""
+    """An error that is safe to show to a minion. The message is only ``COLONNADE_<CODE>``; ``detail`` is logged."""
 
     def __init__(self, code, detail=""):
         super().__init__("COLONNADE_" + code.upper())
@@ -11,5 +11,5 @@ class ColonnadeError(Exception):
 
 
 def misconfigured(what):
-    """The error for a wrong option or a missing part; ``what`` names it."""
+    """Return the error for an invalid option or a missing dependency, as described by ``what``."""
     return ColonnadeError("misconfigured", what)

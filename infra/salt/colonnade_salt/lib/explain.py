@@ -1,8 +1,8 @@
 """
-Shows where each key of a minion's effective pillar came from, as Salt compiles it.
+Shows where each key in a minion's effective pillar came from.
 
-It compiles the pillar once, exactly as the master does for the minion, and keeps what each part contributed: the
-SLS files, Colonnade, any other external pillar. From pillar-api it asks which scope won each of Colonnade's keys.
+This compiles the pillar once, exactly as the master would, and records what the SLS files, Colonnade and any other
+external pillars contributed. It then asks pillar-api which scope won each of Colonnade's keys.
 """
 
 import salt.loader
@@ -16,7 +16,7 @@ from colonnade_salt.lib.pillar import environments
 
 
 def explain_pillar(opts, minion, pillarenv, saltenv, key):
-    """The result of ``colonnade.explain``. Raises ``ApiError`` and ``misconfigured``."""
+    """Implement ``colonnade.explain``. Raises ``ApiError`` or ``misconfigured``."""
     options = required_options(opts, "master", "api_url", "api_token_file")
     parts = _compile(opts, minion, pillarenv, saltenv)
     envs = environments(pillarenv or opts.get("pillarenv"), options.get("pillarenv", "auto"))
@@ -24,7 +24,7 @@ def explain_pillar(opts, minion, pillarenv, saltenv, key):
     marker = parts["effective"].get(MARKER)
     keys = _explain_keys(parts, {entry["name"]: entry for entry in answer["keys"]})
     if key is not None:
-        # Salt reads an argument as YAML, so that a name may come as a number.
+        # Salt parses arguments as YAML, so a name may arrive as a number.
         keys = {name: found for name, found in keys.items() if str(name) == str(key)}
     result = {
         "minion": minion,
@@ -33,7 +33,7 @@ def explain_pillar(opts, minion, pillarenv, saltenv, key):
         "clock": answer.get("clock"),
         "keys": keys,
     }
-    # An installation of single files may lack output/colonnade.py.
+    # A single-file installation may not include output/colonnade.py.
     if "colonnade" in salt.loader.outputters(opts):
         result["outputter"] = "colonnade"
     if parts["errors"]:
@@ -50,18 +50,18 @@ def _ask_api(options, minion, envs):
         answer = call_api(options, read_secret(options, "api_token"), "GET", "/explain", query=query)
     except ApiError as error:
         if error.code == "unknown_minion":
-            raise ApiError(f"Colonnade has no minion {minion!r} of this master: check the id") from None
+            raise ApiError(f"Colonnade has no minion {minion!r} for this master: check the id") from None
         raise
     if not isinstance(answer, dict) or not isinstance(answer.get("keys"), list):
         raise ApiError("pillar-api's answer is not an explanation: check the option api_url")
     return answer
 
 
-# --- The compile -------------------------------------------------------------------------------------------------
+# --- Compilation -------------------------------------------------------------------------------------------------
 
 
 class _RecordingPillar(salt.pillar.Pillar):
-    """Salt's own compiler, keeping a copy of what each part contributed."""
+    """Salt's pillar compiler, extended to keep a copy of what each source contributed."""
 
     def __init__(self, *args, **kwargs):
         self.sls = {}
@@ -87,9 +87,9 @@ def _copy(value):
 
 
 def _compile(opts, minion, pillarenv, saltenv):
-    """The effective pillar and its parts. Never the cached one: the cache may be older than the explanation."""
+    """Compile the effective pillar and its parts, bypassing the cache, which may be older than the explanation."""
     found, grains, _ = salt.utils.minions.get_minion_data(minion, opts)
-    # Without the master's data cache a minion's grains are unknown here; its id always is.
+    # If the minion data cache is off, the id is the only grain that is known here.
     grains = {**(grains or {"fqdn": minion}), "id": minion}
     compiler = _RecordingPillar(opts, grains, found or minion, saltenv, pillarenv=pillarenv)
     effective = compiler.compile_pillar()
@@ -114,7 +114,7 @@ def _explain_key(name, parts, scope):
     value = parts["effective"][name]
     sources = [source for source in ("sls", "colonnade") if name in parts[source]]
     sources += [f"ext_pillar {other}" for other in sorted(parts["others"]) if name in parts["others"][other]]
-    # A key of Colonnade that pillar-api did not explain may be a secret made a moment ago.
+    # If pillar-api didn't explain one of Colonnade's keys, it could be a secret that was just created.
     secret = "colonnade" in sources and (scope is None or scope.get("is_secret") is not False)
     entry = {"value": MASK if secret else value, "from": sources or ["unknown"]}
     if secret and scope is not None and "fields" in scope:
@@ -129,7 +129,7 @@ def _explain_key(name, parts, scope):
 
 
 def _explain_merge(name, value, parts, sources):
-    """Where more than one source gave a key: which of its inner paths came from which, by comparing values."""
+    """For a key with several sources, compare values to work out which source supplied each nested path."""
     by_source = {source: _leaves(_part(parts, source)[name], str(name)) for source in sources}
     merged = {source: [] for source in sources}
     for path, leaf in _leaves(value, str(name)).items():

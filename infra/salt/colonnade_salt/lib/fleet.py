@@ -1,4 +1,4 @@
-"""What the runners need of all minions: their grains, their inventories, and a display of progress."""
+"""Runner helpers that collect grains from minions, send inventories and report progress."""
 
 import fnmatch
 import json
@@ -17,12 +17,12 @@ from colonnade_salt.lib.options import required_options
 
 
 def accepted_minions(opts, glob="*"):
-    """The ids of the minions whose keys the master has accepted, sorted."""
+    """Return the sorted ids of the minions whose keys the master has accepted."""
     return sorted(salt.utils.minions.CkMinions(opts).check_minions(str(glob), "glob")["minions"])
 
 
 def ask_minions(opts, minions, function, *args):
-    """The answers by minion. A minion that fails or does not answer is left out."""
+    """Run a function on the minions and return the results by id, omitting any that fail or don't respond."""
     if not minions:
         return {}
     say(f"running {' '.join([function, *args])} on {quantity(len(minions), 'minion')}")
@@ -30,14 +30,14 @@ def ask_minions(opts, minions, function, *args):
         with salt.client.get_local_client(c_path=opts["conf_file"]) as client:
             answers = client.cmd(list(minions), function, args, tgt_type="list", full_return=True)
     except salt.exceptions.SaltClientError:
-        say("salt-master does not answer: check that it runs")
+        say("salt-master is not responding: check that it is running")
         return {}
     answers = {minion: one for minion, one in answers.items() if isinstance(one, dict)}
     return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
 
 
 def read_hosts(file, is_wanted):
-    """The grains by host, from a file that ``salt-ssh`` printed. Raises ``misconfigured``."""
+    """Read each host's grains from saved ``salt-ssh`` output. Raises ``misconfigured``."""
     advice = "write it with salt-ssh '*' grains.items --static --out=json"
     try:
         hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_bytes()))
@@ -46,12 +46,12 @@ def read_hosts(file, is_wanted):
     hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
     for host, grains in hosts.items():
         if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
-            raise misconfigured(f"the file of hosts= has no grains for {host}: {advice}, or leave that host out")
+            raise misconfigured(f"the hosts= file has no grains for {host}: {advice}, or leave that host out")
     return hosts
 
 
 def send_inventories(opts, glob, hosts=None):
-    """The result of ``colonnade.inventory``. Raises ``misconfigured``, and ``ApiError`` if no minion is at fault."""
+    """Implement ``colonnade.inventory``. Raises ``misconfigured``, or ``ApiError`` if no one minion is the cause."""
     options = required_options(opts, "master", "api_url", "inventory_token_file")
     if hosts is None:
         minions = accepted_minions(opts, glob)
@@ -75,7 +75,7 @@ def say(text):
 
 
 def quantity(count, noun):
-    """``1 minion``, ``2 minions``."""
+    """Format a count, as in ``1 minion`` or ``2 minions``."""
     return f"{count} {noun}{'' if count == 1 else 's'}"
 
 

@@ -1,4 +1,4 @@
-"""A minion's inventory from its grains, for the rules of collections."""
+"""Builds a minion's inventory from its grains, for use by membership rules."""
 
 import contextlib
 import hashlib
@@ -16,22 +16,22 @@ from colonnade_salt.lib.options import read_secret
 
 log = logging.getLogger(__name__)
 
-# Other grains may hold secrets, so they are sent only if the option inventory_grains names them.
+# Other grains may contain secrets, so they are sent only if inventory_grains lists them.
 STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
 STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
 MAX_ITEMS = 64
-# An inventory that somebody deleted in Colonnade comes back after this time.
+# Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
 RESEND_AFTER_S = 86_400
 _LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
 
 
 def sent_grains(options):
-    """The names of the grains below ``properties.grains``."""
+    """Return the names of the grains that are sent in ``properties.grains``."""
     return (*STANDARD_GRAINS, *options.get("inventory_grains", ()))
 
 
 def facts_of(grains, options):
-    """The fields of an inventory. What does not fit a field is left out of it."""
+    """Return the inventory's fields, omitting any value that a field can't hold."""
 
     def lines(**fields):
         texts = {field: str(grains.get(grain) or "") for field, grain in fields.items()}
@@ -51,7 +51,7 @@ def facts_of(grains, options):
 
 
 def as_list(value):
-    """The items of a grain, which may be a list, one value or None."""
+    """Normalize a grain, which may be a list, a single value or None, to a list."""
     return list(value) if isinstance(value, (list, tuple)) else [] if value is None else [value]
 
 
@@ -64,19 +64,19 @@ def _is_reachable(text):
 
 
 def send_inventory(options, minion, facts):
-    """Raises ``ApiError`` and ``misconfigured``."""
+    """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
     body = {"master": options["master"], "minion_id": minion, **facts}
     call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body)
 
 
 def send_if_changed(opts, options, minion, deadline):
     """
-    Send the inventory of a minion that asks for its pillar, unless Colonnade has it already.
+    Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
 
-    Raises ``unavailable`` if a changed inventory cannot be sent: the minion would get the wrong collections.
+    Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
     """
     grains = opts.get("grains") or {}
-    # A runner makes grains up, or takes them from a cache.
+    # A runner's grains are synthetic or come from a cache.
     if opts.get("__cli") == "salt-run" or "saltversion" not in grains:
         return
     facts = facts_of(grains, options)
@@ -87,10 +87,10 @@ def send_if_changed(opts, options, minion, deadline):
         if is_known and time.time() - note.stat().st_mtime < RESEND_AFTER_S:
             return
         if not is_known:
-            # Colonnade may store it even if the answer is lost.
+            # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
             note.unlink()
     try:
-        # Half of the budget is left for the pillar.
+        # Leave half of the budget for the pillar.
         in_time(lambda: send_inventory(options, minion, facts), (time.monotonic() + deadline) / 2)
     except (ApiError, ColonnadeError) as error:
         why = f"the inventory was not sent: {getattr(error, 'detail', error)}"

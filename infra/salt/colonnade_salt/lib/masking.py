@@ -1,4 +1,4 @@
-"""Masks the secret fields in a value that Salt compiled, by what pillar-api says of each field."""
+"""Masks the secret fields in a value that Salt compiled, using pillar-api's description of each field."""
 
 import re
 
@@ -9,10 +9,11 @@ MASK = "*******"
 
 def mask_fields(value, ours, fields):
     """
-    ``value`` without its secrets. ``ours``: Colonnade's part of it. ``fields``: those of pillar-api's explanation.
+    Return ``value`` with its secrets masked.
 
-    A part of ``ours`` shows only if pillar-api shows the same. The two can differ: a generation may still deliver a
-    secret where the present outline has a plain field.
+    ``ours`` is the part of the value that came from Colonnade, and ``fields`` comes from pillar-api's explanation. A
+    part of ``ours`` is shown only if pillar-api shows the same value. The two can differ, because a generation may
+    still deliver a secret where the current outline has a plain field.
     """
     told = {tuple(re.findall(r"(?:[^:\\]|\\.)+", field["path"], re.S)): field["value"] for field in fields}
     known = {path[:length] for path in told for length in range(len(path) + 1)}

@@ -1,4 +1,4 @@
-"""The options in the master's configuration, and the files that they name."""
+"""Reads and validates the options in the master's configuration and the files that they refer to."""
 
 import json
 import logging
@@ -50,7 +50,7 @@ _OPTIONS = {
     "token": is_text,
     "token_file": is_text,
     "identity_file": is_text,
-    # Read by the engine alone.
+    # Only the identity engine reads this.
     "enrol_token_file": is_text,
     "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
     "pillarenv": is_text,
@@ -72,7 +72,7 @@ _DEFAULTS = {"host": "127.0.0.1", "port": 6379, "pillarenv": "auto", "budget_ms"
 
 
 def given_options(opts):
-    """The options as the master's configuration has them, unchecked: the ext_pillar entry over ``colonnade``."""
+    """Return the unvalidated options. The ext_pillar entry overrides the top-level ``colonnade`` setting."""
     options = dict(opts.get("colonnade") or {})
     for entry in opts.get("ext_pillar") or []:
         if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
@@ -81,7 +81,7 @@ def given_options(opts):
 
 
 def required_options(opts, *names):
-    """The same. Raises ``misconfigured`` if an option is wrong, or one of the named options is missing."""
+    """Like ``given_options``, but raises ``misconfigured`` if an option is invalid or one of ``names`` is missing."""
     options = given_options(opts)
     _check(options, _OPTIONS)
     for name in names:
@@ -91,16 +91,16 @@ def required_options(opts, *names):
 
 
 def master_token(options):
-    """The master's identity while it is valid, otherwise its token. Raises ``misconfigured`` without either."""
+    """Return the master's identity if it is valid, or else its token. Raises ``misconfigured`` if it has neither."""
     token = _identity(options) or read_secret(options, "token")
     if not token or not _TOKEN.match(token):
-        what = "token_file (or token)" if "identity_file" not in options else "identity_file, or token_file beside it,"
-        raise misconfigured(f"option {what} must give the master's token")
+        what = "token_file (or token)" if "identity_file" not in options else "identity_file or token_file"
+        raise misconfigured(f"option {what} must provide the master's token")
     return token
 
 
 def parse_address(text):
-    """``host:port`` (an IPv6 address in brackets) as a pair, or None."""
+    """Split ``host:port`` into a pair, or return None if it is invalid. An IPv6 address goes in brackets."""
     host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
     if not host or not port.isdigit() or not 0 < int(port) < 65536:
         return None
@@ -112,11 +112,11 @@ def _check(options, known, prefix=""):
         if name not in known:
             raise misconfigured(f"unknown option {prefix}{name}")
         if not known[name](value):
-            raise misconfigured(f"option {prefix}{name} has a value that is not allowed")
+            raise misconfigured(f"option {prefix}{name} has an invalid value")
 
 
 def read_options(opts, args, kwargs):
-    """The validated options of this entry over the master's ``colonnade`` option, secrets read from their files."""
+    """Validate this entry's options, merged over the ``colonnade`` setting, and read secrets from their files."""
     if any(arg is not None for arg in args):
         raise misconfigured("ext_pillar's colonnade entry must be a mapping of options")
     shared = opts.get("colonnade") or {}
@@ -139,13 +139,13 @@ def read_options(opts, args, kwargs):
 
 
 def _refuse_exposure(opts, given):
-    """Settings of the master under which secrets would lie on a disk, or go to every minion."""
+    """Reject master settings that would write secrets to disk or expose them to every minion."""
     if opts.get("pillar_cache") and not given.get("allow_pillar_cache"):
         raise misconfigured(
-            "pillar_cache: True writes decrypted pillars to the disk; set allow_pillar_cache to accept that"
+            "pillar_cache: True writes decrypted pillars to disk; set allow_pillar_cache to accept the risk"
         )
     if MARKER in (opts.get("on_demand_ext_pillar") or ()):
-        raise misconfigured("on_demand_ext_pillar must not name colonnade: minions would choose its options")
+        raise misconfigured("on_demand_ext_pillar must not include colonnade, or minions could set its options")
     if opts.get("pillar_opts") and ("password" in given or "token" in given):
         raise misconfigured("pillar_opts: True shows minions the master's options; use password_file and token_file")
 
@@ -157,7 +157,7 @@ def _tls_options(tls):
     _check(tls, _TLS_OPTIONS, "tls.")
     for name in ("ca", "cert", "key"):
         if name in tls and not os.access(tls[name], os.R_OK):
-            raise misconfigured(f"the file of option tls.{name} cannot be read")
+            raise misconfigured(f"the file in option tls.{name} cannot be read")
     if "key" in tls and "cert" not in tls:
         raise misconfigured("option tls.key needs tls.cert")
     return tls
@@ -172,25 +172,25 @@ def _sentinel_options(sentinel):
 
 
 def _identity(options):
-    """The token the engine ``colonnade_identity`` keeps, or None when there is none that is good now."""
+    """Return the token that the ``colonnade_identity`` engine maintains, or None if it is missing or expired."""
     path = options.get("identity_file")
     if path is None:
         return None
     if not os.path.exists(path):
-        log.warning("Colonnade: there is no identity in the file of option identity_file")
+        log.warning("Colonnade: there is no identity yet, because identity_file does not exist")
         return None
     try:
         found = json.loads(read_secret(options, "identity"))
         if _identity_lives(found):
             return found["token"]
     except (ValueError, KeyError, TypeError, AttributeError):
-        raise misconfigured("the file of option identity_file is not one of the engine's") from None
-    log.warning("Colonnade: the identity in the file of option identity_file has expired")
+        raise misconfigured("identity_file was not written by the colonnade_identity engine") from None
+    log.warning("Colonnade: the identity in identity_file has expired")
     return None
 
 
 def _identity_lives(found):
-    """By the clock since boot, as the engine has received it; by the wall clock where the host was started anew since."""
+    """Check the token's age against the time since boot, or against the wall clock if the host has rebooted."""
     try:
         with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
             boot_id = file.read().strip()
@@ -202,20 +202,20 @@ def _identity_lives(found):
 
 
 def read_secret(options, name, prefix=""):
-    """The option itself, or the first line of its ``_file``, which nobody else on the machine may read."""
+    """Return the option's value, or the first line of the file in ``<name>_file``, which must be private."""
     file_name = f"{name}_file"
     if file_name not in options:
         return options.get(name)
     if name in options:
-        raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} exclude each other")
+        raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} cannot both be set")
     try:
         with open(options[file_name], "rb", buffering=0) as file:
             mode = os.fstat(file.fileno()).st_mode
             text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
     except (OSError, UnicodeDecodeError):
-        raise misconfigured(f"the file of option {prefix}{file_name} cannot be read") from None
+        raise misconfigured(f"{prefix}{file_name} cannot be read") from None
     if stat.S_IMODE(mode) & 0o077:
-        raise misconfigured(f"the file of option {prefix}{file_name} is open to others; chmod it to 0600")
+        raise misconfigured(f"{prefix}{file_name} is accessible to other users; chmod it to 0600")
     if not text:
-        raise misconfigured(f"the file of option {prefix}{file_name} is empty")
+        raise misconfigured(f"{prefix}{file_name} is empty")
     return text

@@ -1,8 +1,9 @@
 """
-Python's values as outlines, and back.
+Converts between Python values and outlines.
 
-An outline is JSON with markers for what JSON lacks. A marker is a mapping whose only key is its tag. The number key 80
-is ``!int 80``, and an ordinary key that begins with ``!`` doubles it. A path has such keys, and list positions.
+An outline is JSON with markers for the types that JSON lacks. A marker is a mapping whose only key is its tag. The
+numeric key 80 is written ``!int 80``, and an ordinary key that starts with ``!`` is escaped by doubling it. A path
+consists of such keys and list indexes.
 """
 
 import base64
@@ -16,7 +17,7 @@ _DIGITS = re.compile(r"0|-?[1-9][0-9]{0,19}")
 
 
 class NoOutline(Exception):
-    """Colonnade cannot hold the part of a value at ``path``. ``why`` gives the cause and the cure, and no value."""
+    """Colonnade can't store the value at ``path``. ``why`` gives the cause and the fix, but never the value."""
 
     def __init__(self, path, why):
         super().__init__(f"{write_path(path)} {why}")
@@ -24,7 +25,7 @@ class NoOutline(Exception):
 
 
 def from_outline(outline):
-    """The value of an outline whose only markers are ``!binary`` and ``!int``. Raises ValueError for any other."""
+    """Decode an outline. Raises ValueError for any marker other than ``!binary`` and ``!int``."""
     if isinstance(outline, list):
         return [from_outline(item) for item in outline]
     if not isinstance(outline, dict):
@@ -38,7 +39,7 @@ def from_outline(outline):
 
 
 def to_outline(value, path=()):
-    """The outline of a value that stands at ``path``. Raises :class:`NoOutline`."""
+    """Encode the value at ``path`` as an outline. Raises :class:`NoOutline`."""
     if isinstance(value, dict):
         keys = [write_key(key, path) for key in value]
         return {key: to_outline(item, (*path, key)) for key, item in zip(keys, value.values(), strict=True)}
@@ -51,7 +52,7 @@ def to_outline(value, path=()):
     if value is None or isinstance(value, (str, bool, float)):
         return value
     if not isinstance(value, int):
-        raise NoOutline(path, f"has the type {type(value).__name__}, which Colonnade lacks: make it text")
+        raise NoOutline(path, f"has the type {type(value).__name__}, which Colonnade can't store: use a string")
     if int(value) not in INTEGERS:
         raise NoOutline(path, "is an integer outside -2^63 to 2^64-1: quote it")
     return {"!int": str(value)} if int(value) in _LARGE else value
@@ -66,7 +67,7 @@ def is_marker(outline):
 
 
 def read_key(key):
-    """The text or number that a key of an outline stands for. Raises ValueError for a tag."""
+    """Decode an outline key to a string or a number. Raises ValueError for a tag."""
     if not key.startswith("!"):
         return key
     if key.startswith("!!"):
@@ -77,7 +78,7 @@ def read_key(key):
 
 
 def write_key(key, path=()):
-    """The key of an outline for a key of the mapping at ``path``. Raises :class:`NoOutline`."""
+    """Encode a key of the mapping at ``path`` as an outline key. Raises :class:`NoOutline`."""
     if isinstance(key, str):
         return f"!{key}" if key.startswith("!") else key
     if type(key) is int and key in INTEGERS:
@@ -88,12 +89,12 @@ def write_key(key, path=()):
 
 
 def write_path(path):
-    """A path as commands and references take it."""
+    """Format a path in the syntax that commands and references use."""
     return ":".join(map(write_step, path))
 
 
 def write_step(step):
-    """One key or list position of a path."""
+    """Format one key or list index of a path."""
     key = step if isinstance(step, int) else read_key(step)
     if isinstance(key, int):
         return str(key)

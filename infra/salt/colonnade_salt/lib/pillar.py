@@ -1,8 +1,8 @@
 """
-The work of the external pillar.
+The implementation of the external pillar.
 
-It fails closed. Whatever goes wrong ends as a :class:`ColonnadeError` whose text is a fixed code, because
-Salt delivers that text to minions; the details go to the master's log, without secrets.
+It fails closed. Every failure becomes a :class:`ColonnadeError` whose message is a fixed code, because Salt passes that
+message on to the minion. The details go to the master's log, without secrets.
 """
 
 import logging
@@ -19,22 +19,22 @@ from colonnade_salt.lib.redis_client import import_redis
 
 log = logging.getLogger(__name__)
 
-# The bridge itself does not answer, so asking again for the next minion only holds another of Salt's workers.
+# These errors mean that the bridge is down, so trying it for the next minion would only tie up another worker.
 _TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
 
 
 def pillar_of(opts, minion_id, args, kwargs):
     """
-    Return the minion's merged pillar and the marker, or raise :class:`ColonnadeError`; never an empty answer.
+    Return the minion's merged pillar with the marker added, or raise :class:`ColonnadeError`. It is never empty.
 
-    Options: see the README; from this entry's mapping, over those of the master's ``colonnade`` option.
+    The options in ``kwargs`` override the master's ``colonnade`` setting. The README describes them.
     """
     failure = None
     try:
         return _fetch(opts, minion_id, args, kwargs)
     except ColonnadeError as error:
         failure = error
-    except Exception as error:  # Whatever it is, its text must not reach a minion.
+    except Exception as error:  # The message could contain anything, so it must not reach a minion.
         failure = ColonnadeError("internal", f"unexpected {type(error).__name__} in the module")
     log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
     raise ColonnadeError(failure.code) from None
@@ -42,13 +42,13 @@ def pillar_of(opts, minion_id, args, kwargs):
 
 def _fetch(opts, minion_id, args, kwargs):
     conf = read_options(opts, args, kwargs)
-    # Before the clock starts: a worker imports both libraries once, which on a busy host takes much of the budget.
+    # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
     redis = import_redis()
     seal_of(conf)
     deadline = time.monotonic() + conf["budget_ms"] / 1000
     breaker = Breaker(opts, conf)
     if not breaker.allows():
-        raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before it is asked again")
+        raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
     conf["register"] = _may_register(opts, minion_id)
     if conf["register"] and "inventory_token_file" in conf:
         send_if_changed(opts, conf, minion_id, deadline)
@@ -68,10 +68,10 @@ def _fetch(opts, minion_id, args, kwargs):
 
 def _may_register(opts, minion_id):
     """
-    Whether Colonnade may take this id in as a new minion: its key is accepted here, or nobody can tell.
+    Return whether Colonnade may register this id as a new minion: its key is accepted, or there is no way to tell.
 
-    ``pillar.show_pillar`` takes any id. ``state.orchestrate`` and a call without a master have ids of their own. These
-    get their answer, and leave no minion behind.
+    ``pillar.show_pillar`` accepts any id, and ``state.orchestrate`` and masterless calls use ids of their own. Those
+    requests are answered without creating a minion.
     """
     if opts.get("__role") == "minion":
         return False
@@ -83,29 +83,30 @@ def _may_register(opts, minion_id):
     if accepted is None:
         return True
     if not os.access(accepted, os.X_OK):
-        # A configuration that only salt-ssh uses has the first folder, but no accepted keys.
+        # A configuration used only by salt-ssh has a PKI directory, but no directory of accepted keys.
         return os.path.lexists(accepted) or not os.access(folder, os.X_OK)
     return isinstance(minion_id, str) and os.path.isfile(os.path.join(accepted, minion_id))
 
 
 def _is_accepted_in(driver, opts, minion_id):
-    """The same from another key store, which Salt has from 3008 on."""
+    """Look the minion up in one of the alternative key stores of Salt 3008 and later."""
     try:
         import salt.cache
 
         key = salt.cache.Cache(opts, driver=driver).fetch("keys", minion_id)
         return bool(key) and key.get("state") == "accepted"
     except Exception as error:
-        log.warning("Colonnade: Salt's key store %s does not answer: %s", driver, type(error).__name__)
+        log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
         return True
 
 
 def environments(of_salt, configured):
     """
-    What to ask for: the option ``pillarenv``, and Salt's own environment beside it.
+    Combine the ``pillarenv`` option with the environment that Salt requested.
 
-    Salt sends the environment of a minion's states as its pillarenv too. It must never take pillars away, so a plain name is added to
-    what the minion gets anyway. Colonnade's own environments (``task:…``, ``collection:…``, or a list) are asked for as they stand.
+    Salt also sends the environment of a minion's states as its pillarenv. That must never remove pillars, so a plain
+    name is added to what the minion would get anyway. Colonnade's own environments (``task:…``, ``collection:…`` or a
+    list) are requested unchanged.
     """
     if not of_salt or of_salt == "base":
         return configured

@@ -1,4 +1,4 @@
-"""The package ``redis``, set up from the options: address, TLS, Sentinel and user."""
+"""Configures the ``redis`` package from the options: address, TLS, Sentinel and credentials."""
 
 import os
 import socket
@@ -8,8 +8,8 @@ from colonnade_salt.lib.options import parse_address
 
 MAX_SERVERS = 8
 _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
-# The kernel drops an idle connection eight seconds after its host went silent. Otherwise every one of Salt's workers
-# would find out by failing a request, however much later, and together they would keep the breaker open.
+# Have the kernel drop an idle connection eight seconds after its host goes silent. Otherwise, each Salt worker would
+# find out only by failing a request, possibly much later, and together they would keep the breaker open.
 _KEEPALIVE = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 2, "TCP_KEEPCNT": 3}
 
 _pools = {}
@@ -17,7 +17,7 @@ os.register_at_fork(after_in_child=_pools.clear)
 
 
 def import_redis():
-    """The package. Raises ``misconfigured`` if it is not installed."""
+    """Import the ``redis`` package. Raises ``misconfigured`` if it isn't installed."""
     try:
         import redis
         import redis.backoff
@@ -29,12 +29,12 @@ def import_redis():
 
 
 def server_key(conf):
-    """Equal for options that can share a connection. It holds the password."""
+    """Return a key that is the same for options that can share a connection. It contains the password."""
     return repr([conf.get(name) for name in _CONNECTION_OPTIONS])
 
 
 def pool_for(redis, conf):
-    """This process's connection pool for these options. A changed password or host gets a new pool."""
+    """Return this process's connection pool for these options. A changed password or host gets a new pool."""
     key = server_key(conf)
     if key not in _pools:
         if len(_pools) >= MAX_SERVERS:
@@ -46,10 +46,10 @@ def pool_for(redis, conf):
 def _make_pool(redis, conf):
     budget = conf["budget_ms"] / 1000
     common = {
-        # Retrying is decided by us: the library would repeat a request that may have been taken.
+        # Disable the library's retries, which could repeat a request that Redis has already accepted.
         "retry": redis.retry.Retry(redis.backoff.NoBackoff(), 0),
         "socket_connect_timeout": budget,
-        # Only frees an abandoned connection: the caller's deadline is kept in connection.py.
+        # This only frees abandoned connections. connection.py enforces the caller's deadline.
         "socket_timeout": budget + 1,
     }
     if int(redis.__version__.split(".")[0]) >= 5:
@@ -70,7 +70,7 @@ def _make_pool(redis, conf):
     if "sentinel" in conf:
         return _make_sentinel_pool(redis, conf, common, server)
     if "unix_socket" in conf:
-        # Connecting to one never waits, and old versions of the library know no limit for it.
+        # Connecting to a Unix socket doesn't block, and older versions of the library reject this option.
         del server["socket_connect_timeout"]
         return redis.ConnectionPool(
             connection_class=redis.UnixDomainSocketConnection, path=conf["unix_socket"], **server
@@ -87,7 +87,7 @@ def _make_pool(redis, conf):
 def _make_sentinel_pool(redis, conf, common, server):
     options = conf["sentinel"]
     ask = {**common, "username": options.get("username"), "password": options["password"]}
-    # One dead sentinel must leave time for the others.
+    # An unreachable sentinel must leave time to try the others.
     ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
     if conf["tls"] is not None and options.get("tls", True):
         ask.update(ssl=True, **_tls_arguments(conf["tls"]))
@@ -107,7 +107,7 @@ def _tls_arguments(tls):
         return {}
     return {
         "ssl_cert_reqs": "required",
-        # Not the default in every version of the library.
+        # Some versions of the library don't check the hostname by default.
         "ssl_check_hostname": True,
         "ssl_ca_certs": tls.get("ca"),
         "ssl_certfile": tls.get("cert"),
@@ -116,7 +116,7 @@ def _tls_arguments(tls):
 
 
 def _named_tls(redis, secure, tls):
-    """The library checks a certificate against the address it dialled; this lets ``tls.server_name`` stand in."""
+    """Make the library verify the certificate against ``tls.server_name`` instead of the address it connects to."""
     name = tls.get("server_name")
     if name is None:
         return secure
@@ -139,7 +139,9 @@ def _named_tls(redis, secure, tls):
 
 
 def translate(redis, error):
-    """A failure of the client library as ours. Its texts may quote a command's arguments, so few are repeated."""
+    """
+    Convert a client library error to a ``ColonnadeError``. Most messages are dropped, as they may quote arguments.
+    """
     if isinstance(error, ColonnadeError):
         return error
     kinds = redis.exceptions
@@ -148,7 +150,7 @@ def translate(redis, error):
     if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
         return misconfigured("Redis refused the username and password: check these options")
     if isinstance(error, kinds.TimeoutError):
-        return ColonnadeError("redis_unavailable", "Redis does not answer in time")
+        return ColonnadeError("redis_unavailable", "Redis did not respond in time")
     if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
         return ColonnadeError("redis_unavailable", text[:300])
     if not isinstance(error, kinds.ResponseError):
@@ -160,9 +162,9 @@ def translate(redis, error):
             "no_merger", "the bridge's functions are not loaded: start a pillar-merger that uses this Redis"
         )
     if "unknown command" in text:
-        return misconfigured("this Redis has no functions: it must be 7.0 or later")
+        return misconfigured("this Redis does not support functions: it must be 7.0 or later")
     if isinstance(error, kinds.NoPermissionError) or "NOPERM" in text or "permissions" in text:
         return misconfigured(
-            f"Redis's ACL denies the user this master's bridge; check the options username and master: {text[:200]}"
+            f"the Redis ACL denies access to this master's bridge; check the username and master options: {text[:200]}"
         )
-    return ColonnadeError("redis_unavailable", f"Redis answered with the error {first[:40]}: read its log")
+    return ColonnadeError("redis_unavailable", f"Redis returned the error {first[:40]}: check its log")

@@ -1,11 +1,11 @@
 """
-The sealed form of the bridge's messages. ``packages/contracts/src/bridge-seal.ts`` is the mergers' side.
+Encrypts requests and decrypts replies on the bridge. The mergers' side is ``packages/contracts/src/bridge-seal.ts``.
 
     header  = 0x02, key id (8), enc (32), nonce (12)
     request = header, ciphertext, tag (16)
     reply   = 0x02, nonce (12), ciphertext, tag (16)
 
-Only a master with the option ``bridge_key`` imports this, because Salt can be installed without ``cryptography``.
+This module is imported only if ``bridge_key`` is set, because Salt can be installed without ``cryptography``.
 """
 
 import base64
@@ -29,14 +29,14 @@ KEY_BYTES, KEY_ID_BYTES, ENC_BYTES, NONCE_BYTES, TAG_BYTES = 32, 8, 32, 12, 16
 HEADER_BYTES = 1 + KEY_ID_BYTES + ENC_BYTES + NONCE_BYTES
 CONTEXT_LIFE_S = 3600
 
-# The ids of RFC 9180 for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only.
+# The RFC 9180 identifiers for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only mode.
 _KEM = b"KEM\x00\x20"
 _SUITE = b"HPKE\x00\x20\x00\x01\xff\xff"
 _BASE_MODE = b"\x00"
 
 
 def seal_for(master, bridge_key):
-    """This process's seal for the present hour. Raises ``misconfigured`` if the key is unusable."""
+    """Return this process's seal for the current hour. Raises ``misconfigured`` if the key is invalid."""
     return _seal_of_period(master, bridge_key, time.monotonic() // CONTEXT_LIFE_S)
 
 
@@ -45,11 +45,11 @@ def _seal_of_period(master, bridge_key, _period):
     try:
         return Seal(master, base64.b64decode(bridge_key))
     except ValueError:
-        raise misconfigured('option bridge_key is no public key; "colonnade bridge-key FILE" prints it') from None
+        raise misconfigured('option bridge_key is not a public key; "colonnade bridge-key FILE" prints it') from None
 
 
 class Seal:
-    """Two keys that are shared with the mergers. Nonces are random, so forks and threads may share a seal."""
+    """The request and reply keys shared with the mergers. Nonces are random, so forks and threads can share a seal."""
 
     def __init__(self, master, public_key):
         info = b"colonnade bridge v2\x00" + master.encode()
@@ -63,7 +63,7 @@ class Seal:
         return header + self._request.encrypt(nonce, text, header)
 
     def open_reply(self, request, reply):
-        """The reply's text. None unless a merger has sealed it for this very request, and it is unchanged."""
+        """Decrypt a reply. Returns None unless a merger sealed it for this exact request and it is unaltered."""
         start = 1 + NONCE_BYTES
         if reply[:1] != SEALED or len(reply) < start + TAG_BYTES:
             return None
@@ -75,9 +75,9 @@ class Seal:
 
 def set_up_sender(public_key, info, ephemeral):
     """
-    ``SetupBaseS`` of RFC 9180: ``enc``, and the function that exports a key for a label.
+    Implement ``SetupBaseS`` from RFC 9180. Returns ``enc`` and a function that exports the key for a label.
 
-    The versions of ``cryptography`` that Salt ships have the primitives, but no HPKE that exports keys.
+    The versions of ``cryptography`` that ship with Salt have the primitives, but no HPKE that can export keys.
     """
     enc = ephemeral.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
     agreed = ephemeral.exchange(X25519PublicKey.from_public_bytes(public_key))

@@ -1,4 +1,4 @@
-"""Which minion must hold the tokens of which tasks, and which minions are still to be told. Times are seconds."""
+"""Tracks which task tokens each minion should hold and which minions still need an update. Times are in seconds."""
 
 import collections
 import hashlib
@@ -17,7 +17,7 @@ Token = collections.namedtuple("Token", "text fetched_at")
 
 
 class TaskTokens:
-    """The tokens of the living tasks, in memory. ``api(method, route, body, query)`` calls pillar-api."""
+    """An in-memory cache of the tokens of active tasks. ``api(method, route, body, query)`` calls pillar-api."""
 
     def __init__(self, api, renew_s):
         self._api = api
@@ -25,14 +25,14 @@ class TaskTokens:
         self._tokens = {}
 
     def by_minion(self, now):
-        """``{minion: {task: token}}``. Raises ApiError if the tasks cannot be listed."""
+        """Return ``{minion: {task: token}}``. Raises ApiError if the tasks can't be listed."""
         tasks = list(self._list())
         self._tokens = {task["id"]: self._renew(task["id"], now) for task in tasks}
         wanted = {}
         for task in tasks:
             token = self._tokens[task["id"]]
             for minion in task["minions"]:
-                # With None, the minion keeps the file that it has.
+                # None tells the minion to keep its existing file.
                 wanted.setdefault(minion, {})[task["id"]] = token and token.text
         return wanted
 
@@ -52,17 +52,17 @@ class TaskTokens:
         try:
             return Token(self._api("POST", "/identity/renew", {"task": task}, None)["token"], now)
         except ApiError as error:
-            log.error("Colonnade: task %s gets no new token: %s", task, error.problem.get("detail") or error)
+            log.error("Colonnade: cannot renew the token of task %s: %s", task, error.problem.get("detail") or error)
             return token
 
 
 def version_of(tokens):
-    """Names a minion's set of tokens, without revealing them."""
+    """Return an identifier for a minion's set of tokens that doesn't reveal them."""
     return hashlib.sha256(json.dumps(tokens, sort_keys=True).encode()).hexdigest() if tokens else NOTHING
 
 
 class Holders:
-    """The minions that may hold tokens. Their ids are kept in a file, so tokens are removed after a restart too."""
+    """The minions that may hold tokens. Their ids are saved to a file, so tokens are removed even after a restart."""
 
     def __init__(self, file):
         self._file = file
@@ -70,12 +70,12 @@ class Holders:
             self._saved = set(json.loads(file.read_text()))
         except (OSError, ValueError):
             self._saved = set()
-        # The version that each has confirmed, or None.
+        # The version that each minion has confirmed, or None.
         self._held = dict.fromkeys(self._saved)
         self._sent = {}
 
     def take_due(self, wanted, now):
-        """The minions to tell now. A minion that does not confirm is due again after a minute. Raises OSError."""
+        """Return the minions to update now. One that doesn't confirm is due again after a minute. Raises OSError."""
         due = {}
         for minion in sorted({*wanted, *self._held}):
             version = version_of(wanted.get(minion))
@@ -88,13 +88,13 @@ class Holders:
         return list(due)
 
     def confirm(self, minion, version):
-        """The minion says what it holds."""
+        """Record the version that the minion reports it holds."""
         self._held[minion] = version
         if version == NOTHING:
             del self._held[minion]
 
     def doubt(self, minion):
-        """The minion has started, so it may have lost its files or missed a job."""
+        """Mark a minion that has just started for an update, since it may have lost its files or missed a job."""
         self._sent.pop(minion, None)
         if minion in self._held:
             self._held[minion] = None

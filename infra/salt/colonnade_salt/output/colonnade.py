@@ -1,11 +1,11 @@
-"""Outputter: what the runner ``colonnade.explain`` found, as a tree. ``--out=json`` and the like show its data instead."""
+"""Outputter that prints the result of ``colonnade.explain`` as a tree. Use ``--out=json`` for the raw data."""
 
 import base64
 import json
 
 
 def output(data, **kwargs):
-    """The explanation as text: each key, its sources, the scope that won, and those it overrode, nearest first."""
+    """Format each key with its sources, the winning scope, and the scopes that it overrode, nearest first."""
     if not isinstance(data, dict) or not isinstance(data.get("keys"), dict):
         return data if isinstance(data, str) else json.dumps(data, indent=4, default=str)
     lines = ["{minion} of {master}, clock {clock}, pillarenv {pillarenv}".format(**data)]
@@ -19,12 +19,12 @@ def output(data, **kwargs):
 
 
 def _branches(items):
-    """Each item with what stands before it, and before the lines below it."""
+    """Pair each item with the prefix for its own line and the prefix for the lines below it."""
     return [("└─", "  ", item) if at == len(items) else ("├─", "│ ", item) for at, item in enumerate(items, 1)]
 
 
 def _value(value):
-    """JSON, but with bare number keys and masks, and with bytes as in YAML."""
+    """Format a value as JSON, except that numeric keys and masks are unquoted and bytes are written as in YAML."""
     if isinstance(value, dict):
         return "{" + ", ".join(f"{_value(key)}: {_value(item)}" for key, item in value.items()) + "}"
     if isinstance(value, list):
@@ -44,7 +44,7 @@ def _origins(key):
 
 
 def _scope(origin):
-    """As ``colonnade explain`` writes it."""
+    """Format a scope the way ``colonnade explain`` does."""
     kind = origin["tgt_type"]
     root = "base" if origin["pillarenv"] == "base" else f"env:{origin['pillarenv']}"
     where = {"root": root, "minion": origin["pillarenv"]}.get(kind, f"{kind}:{origin['tgt_id']}")

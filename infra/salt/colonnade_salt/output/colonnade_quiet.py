@@ -1,6 +1,6 @@
-"""Outputter: prints nothing. Salt 3008 has no outputter ``quiet``."""
+"""Outputter that prints nothing, because Salt 3008 has no ``quiet`` outputter."""
 
 
 def output(data, **kwargs):
-    """No text, whatever the data."""
+    """Discard the data."""
     return ""

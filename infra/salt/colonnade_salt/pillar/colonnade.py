@@ -30,7 +30,7 @@ def ext_pillar(minion_id, pillar, *args, **kwargs):
         load_library()
         from colonnade_salt.lib.pillar import pillar_of
     except Exception as error:
-        logging.getLogger(__name__).error("Colonnade: the module is damaged; reinstall it: %r", error)
+        logging.getLogger(__name__).error("Colonnade: the module is damaged; install it again: %r", error)
         raise RuntimeError("COLONNADE_MISCONFIGURED") from None
     return pillar_of(__opts__.value() if hasattr(__opts__, "value") else __opts__, minion_id, args, kwargs)
 
@@ -81,7 +81,7 @@ class _CopyImporter:
 
 # === lib/api.py =======================================================================================================
 def _lib_api(__name__):
-    """pillar-api over HTTP, with the standard library."""
+    """An HTTP client for pillar-api that needs only the standard library."""
 
     import http.client
     import json
@@ -93,7 +93,7 @@ def _lib_api(__name__):
     MAX_ANSWER_BYTES = 64 * 1024 * 1024
 
     class ApiError(Exception):
-        """A call failed. The text holds no token. ``problem`` is pillar-api's error document, or empty."""
+        """A failed call. The message never contains a token. ``problem`` is pillar-api's error document, if any."""
 
         def __init__(self, text, status=None, problem=None):
             super().__init__(text)
@@ -102,16 +102,16 @@ def _lib_api(__name__):
             self.code = self.problem.get("code")
 
     class _NoRedirect(urllib.request.HTTPRedirectHandler):
-        """A redirect would carry the token to wherever it points."""
+        """Refuses redirects, which would send the token to another address."""
 
         def redirect_request(self, *args, **kwargs):
             return None
 
     def call_api(options, token, method, route, body=None, *, query=None, headers=None, timeout_s=10):
         """
-        Call pillar-api at the option ``api_url`` and return its JSON answer, or None for an empty answer.
+        Call pillar-api at ``api_url`` and return the parsed JSON response, or None if the response is empty.
 
-        ``body`` is sent as JSON, unless it is bytes. Raises :class:`ApiError`.
+        ``body`` is encoded as JSON unless it is already bytes. Raises :class:`ApiError`.
         """
         opener = _opener(options)
         request = urllib.request.Request(
@@ -134,7 +134,7 @@ def _lib_api(__name__):
             raise ApiError(f"pillar-api answered {error.code}{code} to {route}", error.code, problem) from None
         except (OSError, ValueError, http.client.HTTPException) as error:
             cause = type(getattr(error, "reason", error)).__name__
-            raise ApiError(f"pillar-api gave no JSON answer ({cause}): check the options api_url and api_ca") from None
+            raise ApiError(f"pillar-api did not respond with JSON ({cause}): check api_url and api_ca") from None
 
     def _opener(options):
         if not isinstance(options.get("api_url"), str):
@@ -142,13 +142,13 @@ def _lib_api(__name__):
         base = urllib.parse.urlsplit(options["api_url"])
         local = base.hostname in ("127.0.0.1", "::1", "localhost")
         if base.scheme != "https" and not (base.scheme == "http" and (local or options.get("api_insecure_http") is True)):
-            raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https, to keep the token secret")
+            raise ApiError("COLONNADE_MISCONFIGURED: option api_url must be https to keep the token secret")
         handlers = [urllib.request.ProxyHandler({}), _NoRedirect()]
         if base.scheme == "https":
             try:
                 context = ssl.create_default_context(cafile=options.get("api_ca"))
             except OSError:
-                raise ApiError("COLONNADE_MISCONFIGURED: the file of option api_ca holds no readable certificate") from None
+                raise ApiError("COLONNADE_MISCONFIGURED: cannot read a certificate from api_ca") from None
             handlers.append(urllib.request.HTTPSHandler(context=context))
         return urllib.request.build_opener(*handlers)
 
@@ -164,7 +164,7 @@ def _lib_api(__name__):
 
 # === lib/breaker.py ===================================================================================================
 def _lib_breaker(__name__):
-    """The circuit breaker that all of a master's workers share."""
+    """The circuit breaker shared by all of a master's workers."""
 
     import fcntl
     import hashlib
@@ -172,16 +172,16 @@ def _lib_breaker(__name__):
     import os
     import time
 
-    # The counts of this process, where the file cannot be used.
+    # Failure counts for this process, used only when the shared file is unavailable.
     _in_memory = {}
     os.register_at_fork(after_in_child=_in_memory.clear)
 
     class Breaker:
         """
-        After some failures in a row the bridge is asked again only once per cool-down, until it answers.
+        After several consecutive failures, allows only one request per cooldown until the bridge responds again.
 
-        Salt's workers are processes, so the count is in a small file of the master's cachedir: what one worker learnt
-        spares the others their two seconds. Where the file cannot be used, each process counts for itself.
+        Salt's workers are separate processes, so the count is kept in a small file in the master's cachedir. That way, they
+        don't each have to wait for their own timeouts. If the file is unavailable, each process keeps its own count.
         """
 
         def __init__(self, opts, conf):
@@ -193,18 +193,18 @@ def _lib_breaker(__name__):
             self._was_clean = False
 
         def allows(self):
-            """Whether the bridge may be asked now. In a cool-down's end the first caller may, as a probe."""
+            """Return whether a request may be sent now. After a cooldown, the first caller goes through as a probe."""
             self._was_clean = self._is_empty()
             return self._was_clean or self._change(self._admit)
 
         def record(self, answered):
-            """Tells whether the bridge answered at all; what it answered does not matter."""
-            # Nearly always there is no count to reset, and the file need not be opened again.
+            """Record whether the bridge responded at all. An error response counts as a response."""
+            # There is rarely a count to reset, so avoid reopening the file.
             if not (answered and self._was_clean):
                 self._was_clean = False
                 self._change(self._succeed if answered else self._fail)
 
-        # Times are of CLOCK_MONOTONIC, one for all processes of a host; one from before a reboot lies in the future.
+        # All processes on a host share CLOCK_MONOTONIC. A time saved before a reboot may appear to be in the future.
         def _admit(self, seen):
             now = time.monotonic()
             self._was_clean = seen["failures"] == 0
@@ -222,7 +222,7 @@ def _lib_breaker(__name__):
             seen.update(failures=seen["failures"] + 1, at=time.monotonic())
 
         def _is_empty(self):
-            """The file is empty while nothing fails, so most requests need not open it."""
+            """The file stays empty as long as nothing fails, so most requests don't need to open it."""
             try:
                 return self._dir is not None and not _in_memory and os.lstat(self._path()).st_size == 0
             except OSError:
@@ -260,14 +260,14 @@ def _lib_breaker(__name__):
                 os.makedirs(self._dir, mode=0o700, exist_ok=True)
                 fd = os.open(path, flags | os.O_CREAT, 0o600)
                 if os.geteuid() == 0:
-                    # A runner started by root must not shut out workers that run as the cachedir's owner.
+                    # A runner started as root must not lock out workers that run as the cachedir's owner.
                     owner = os.stat(os.path.dirname(self._dir))
                     os.chown(self._dir, owner.st_uid, owner.st_gid)
                     os.fchown(fd, owner.st_uid, owner.st_gid)
                 return fd
 
     def _lock(file):
-        """Lock the file, but never wait long for a worker that was stopped while holding the lock."""
+        """Lock the file, giving up quickly in case a worker was suspended while it held the lock."""
         for _ in range(20):
             try:
                 return fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)
@@ -287,7 +287,7 @@ def _lib_breaker(__name__):
 
 # === lib/bridge.py ====================================================================================================
 def _lib_bridge(__name__):
-    """One request for a pillar over Redis, and its reply."""
+    """Sends a pillar request over the Redis bridge and validates the reply."""
 
     import json
     import logging
@@ -304,56 +304,56 @@ def _lib_bridge(__name__):
     log = logging.getLogger(__name__)
 
     MAX_REQUEST_BYTES = 16 * 1024
-    # The bridge accepts no shorter time to live, so with less than this left nothing is asked any more.
+    # The shortest time to live that the bridge accepts. With less time left, no request is sent.
     MIN_TTL_MS = 100
     RETRY_PAUSE_S = 0.15
 
-    # What a merger may answer. Anything else is a reply we do not understand.
+    # The error codes that a merger can send. Any other code makes the reply invalid.
     MERGER_CODES = frozenset(
         [
             *("bad_request", "unauthorized", "forbidden", "unknown_master", "unknown_minion", "overloaded"),
             *("expired", "too_large", "unavailable", "kms_unavailable", "kms_refused", "internal"),
         ]
     )
-    # Worth one more try with a new id: nothing was decided about this minion, and another try may meet another merger.
+    # These errors say nothing about the minion, and a retry with a new id may reach another merger.
     _AGAIN = frozenset(["no_merger", "redis_unavailable", "unavailable", "kms_unavailable"])
     _PLAIN_REFUSAL = re.compile(rb'\{"error":\{"code":"\w{1,32}","message":"([ -~]{1,512}?)"\}')
 
     def seal_of(conf):
-        """What seals this master's requests, or None without the option ``bridge_key``. Raises ``misconfigured``."""
+        """Return the seal for this master's requests, or None if ``bridge_key`` isn't set. Raises ``misconfigured``."""
         if "bridge_key" not in conf:
             return None
         try:
             from colonnade_salt.lib.seal import seal_for
         except ImportError:
-            raise misconfigured("option bridge_key needs the package cryptography: salt-pip install cryptography") from None
+            raise misconfigured("option bridge_key needs cryptography: run salt-pip install cryptography") from None
         return seal_for(conf["master"], conf["bridge_key"])
 
     def ask(redis, conf, minion_id, pillarenv, deadline):
-        """The checked reply. One retry, with a new id, while the budget lasts."""
+        """Return the validated reply, retrying once with a new id if there is time left."""
         try:
             return _exchange(redis, conf, minion_id, pillarenv, deadline)
         except ColonnadeError as error:
             pause = min(RETRY_PAUSE_S, (deadline - time.monotonic()) / 4)
             if error.code not in _AGAIN or pause <= 0:
                 raise
-            log.info("Colonnade: asking again for minion %r after %s: %s", minion_id, error, error.detail)
+            log.info("Colonnade: retrying for minion %r after %s: %s", minion_id, error, error.detail)
         time.sleep(pause)
         return _exchange(redis, conf, minion_id, pillarenv, deadline)
 
     def _exchange(redis, conf, minion_id, pillarenv, deadline):
         ttl_ms = int((deadline - time.monotonic()) * 1000)
         if ttl_ms < MIN_TTL_MS:
-            raise ColonnadeError("timeout", "too little of budget_ms was left to ask")
+            raise ColonnadeError("timeout", "budget_ms ran out before the request was sent")
         seal = seal_of(conf)
         request = _encode_request(seal, conf, minion_id, pillarenv, ttl_ms)
         master = conf["master"]
         try:
             with connected(redis, conf, deadline) as call:
-                # The alive key is no key of the call: Redis would ask for the right to write it.
+                # Don't declare the alive key in the call, or Redis would require write access to it.
                 stream = f"colonnade:bridge:req:{master}"
                 entry = call("FCALL", "colonnade_bridge_request", 1, stream, conf["max_queue"], request).decode("ascii")
-                # A timeout of 0 would wait for ever.
+                # A timeout of 0 would block forever.
                 wait_s = max(0.01, deadline - time.monotonic())
                 popped = call("BLPOP", f"colonnade:bridge:rep:{master}:{entry}", f"{wait_s:.3f}")
         except Exception as error:
@@ -366,13 +366,14 @@ def _lib_bridge(__name__):
         text = seal.open_reply(request, reply)
         if text is not None:
             return text
-        # A merger that cannot open a request can only refuse it in plain text. Redis can write the same, so it is only logged.
+        # A merger that can't decrypt a request has to refuse it in plain text. Anyone with access to Redis could forge such
+        # a refusal, so it is only logged.
         refusal = _PLAIN_REFUSAL.match(reply)
         hint = f"; it claims {refusal[1].decode()!r}" if refusal else ""
-        raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for it{hint}")
+        raise ColonnadeError("not_sealed", f"the reply to request {entry} is not sealed for that request{hint}")
 
     def _trace_of_salt() -> dict:
-        """The `traceparent` of Salt's current span. Empty unless Salt traces, which it can since 3008."""
+        """Return the ``traceparent`` of Salt's current span, if tracing is on (Salt 3008 and later)."""
         tracing = sys.modules.get("salt.utils.tracing")
         carrier = {}
         if tracing is not None:
@@ -381,7 +382,7 @@ def _lib_bridge(__name__):
 
     def _encode_request(seal, conf, minion_id, pillarenv, ttl_ms):
         if not is_text(minion_id) or not is_text(pillarenv):
-            raise ColonnadeError("bad_request", "minion id and pillarenv must be text")
+            raise ColonnadeError("bad_request", "the minion id and pillarenv must be non-empty strings")
         request = {
             "event": "master_get_pillar_data",
             "master": conf["master"],
@@ -393,7 +394,7 @@ def _lib_bridge(__name__):
             **_trace_of_salt(),
         }
         if conf.get("register") is False:
-            # Left out otherwise: mergers from before this field refuse it.
+            # Send this field only when necessary, because older mergers reject it.
             request["register"] = False
         if seal is not None:
             request["sent_at_ms"] = int(time.time() * 1000)
@@ -408,15 +409,15 @@ def _lib_bridge(__name__):
         return data
 
     def _check_reply(data, entry):
-        """The reply, if it is one of ours to this very request; a merger's refusal is raised as an error."""
+        """Return the reply if it is valid and belongs to this request. Raise an error if the merger refused."""
         try:
             reply = json.loads(data.decode("utf-8"), parse_constant=_refuse_constant)
         except (ValueError, RecursionError):
             raise ColonnadeError("bad_reply", f"the reply to request {entry} is not JSON") from None
         if not isinstance(reply, dict) or reply.get("id") != entry or reply.get("v") != 1:
-            raise ColonnadeError("bad_reply", f"the reply to request {entry} is not a reply to it")
+            raise ColonnadeError("bad_reply", f"the reply to request {entry} has the wrong id or version")
         if reply.get("ok") is False and "marked" in reply:
-            # Its error is for modules that know no markers.
+            # The accompanying error is meant for older modules that don't support markers.
             reply = _unmarked(reply["marked"], entry)
         if reply.get("ok") is False:
             raise _refusal(reply.get("error"), entry)
@@ -428,7 +429,7 @@ def _lib_bridge(__name__):
         return reply
 
     def _unmarked(marked, entry):
-        """The good reply that ``marked`` stands for. Only the values of its ``names`` are outlines."""
+        """Decode ``marked`` into an ordinary reply. Only the pillars listed in its ``names`` are outlines."""
         try:
             pillar, names = marked["pillar"], marked["names"]
             if not isinstance(names, list):
@@ -455,10 +456,10 @@ def _lib_bridge(__name__):
 # === lib/connection.py ================================================================================================
 def _lib_connection(__name__):
     """
-    Connections to Redis that stay open, and on which every command has a deadline.
+    Persistent Redis connections on which every command has a deadline.
 
-    The package ``redis`` connects. Its timeouts count for each read, so an answer that drips in could hold one of Salt's
-    workers for ever. The bridge's two commands therefore use its socket directly.
+    The ``redis`` package opens the connection, but its timeouts apply to each read separately, so a slow trickle of bytes
+    could block a Salt worker forever. The bridge's two commands therefore use the socket directly.
     """
 
     import contextlib
@@ -473,17 +474,17 @@ def _lib_connection(__name__):
 
     MAX_REPLY_BYTES = 8 * 1024 * 1024
 
-    # Salt's workers are forks, and a child must not use its parent's socket.
+    # Salt forks its workers, and a child must not use its parent's socket.
     _idle = {}
     os.register_at_fork(after_in_child=_idle.clear)
 
     @contextlib.contextmanager
     def connected(redis, conf, deadline):
         """
-        Yields a function that sends a command and returns the answer. ``deadline`` is of ``time.monotonic``.
+        Yield a function that sends a command and returns the response. ``deadline`` is a ``time.monotonic`` value.
 
-        Raises ``timeout``, ``redis_unavailable``, ``bad_reply``, or an error of the package. Any error closes the
-        connection, so that the next call asks Sentinel again and never reads a late answer.
+        Raises ``timeout``, ``redis_unavailable``, ``bad_reply`` or an error from the ``redis`` package. Any error closes
+        the connection, so that the next call consults Sentinel again and never reads a late response.
         """
         key = server_key(conf)
         connection = _idle.pop(key, None)
@@ -511,7 +512,7 @@ def _lib_connection(__name__):
             self._owner.disconnect()
 
         def was_dropped(self):
-            """Redis sends nothing unasked, so whatever can be read now is the end."""
+            """Redis never sends unsolicited data, so a readable idle socket means that the connection has closed."""
             poll = select.poll()
             poll.register(self._socket, select.POLLIN)
             return bool(poll.poll(0))
@@ -527,7 +528,7 @@ def _lib_connection(__name__):
                 raise ColonnadeError("redis_unavailable", f"the connection broke: {type(error).__name__}") from None
 
         def _answer(self, deadline):
-            """One value of RESP 2."""
+            """Read one RESP2 value."""
             while (end := self._received.find(b"\r\n")) < 0:
                 self._receive(deadline)
             line = self._take(end, deadline)
@@ -540,7 +541,7 @@ def _lib_connection(__name__):
             if size < 0:
                 return None
             if size > MAX_REPLY_BYTES:
-                raise ColonnadeError("bad_reply", "the reply is over the limit")
+                raise ColonnadeError("bad_reply", "the reply exceeds the size limit")
             return self._take(size, deadline) if kind == b"$" else [self._answer(deadline) for _ in range(size)]
 
         def _take(self, size, deadline):
@@ -558,7 +559,7 @@ def _lib_connection(__name__):
             self._received += data
 
     def _pack(command):
-        """A command in RESP. The package's own packer takes several times as long."""
+        """Encode a command as RESP. The encoder in the ``redis`` package is several times slower."""
         words = [word if isinstance(word, bytes) else str(word).encode() for word in command]
         return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(word), word) for word in words)
 
@@ -572,7 +573,7 @@ def _lib_connection(__name__):
         return left
 
     def in_time(work, deadline):
-        """The result of ``work``, or a timeout. It needs a thread, since nothing else limits the look-up of a name."""
+        """Return the result of ``work``, or time out. This uses a thread because nothing else can limit a DNS lookup."""
         results = queue.SimpleQueue()
 
         def run():
@@ -595,10 +596,10 @@ def _lib_connection(__name__):
 
 # === lib/errors.py ====================================================================================================
 def _lib_errors(__name__):
-    """The error of all modules."""
+    """The error type shared by all modules."""
 
     class ColonnadeError(Exception):
-        """A failure as the minion may see it: the text is ``COLONNADE_<CODE>`` alone; ``detail`` is for the log."""
+        """An error that is safe to show to a minion. The message is only ``COLONNADE_<CODE>``; ``detail`` is logged."""
 
         def __init__(self, code, detail=""):
             super().__init__("COLONNADE_" + code.upper())
@@ -606,7 +607,7 @@ def _lib_errors(__name__):
             self.detail = detail
 
     def misconfigured(what):
-        """The error for a wrong option or a missing part; ``what`` names it."""
+        """Return the error for an invalid option or a missing dependency, as described by ``what``."""
         return ColonnadeError("misconfigured", what)
 
     return locals()
@@ -615,10 +616,10 @@ def _lib_errors(__name__):
 # === lib/explain.py ===================================================================================================
 def _lib_explain(__name__):
     """
-    Shows where each key of a minion's effective pillar came from, as Salt compiles it.
+    Shows where each key in a minion's effective pillar came from.
 
-    It compiles the pillar once, exactly as the master does for the minion, and keeps what each part contributed: the
-    SLS files, Colonnade, any other external pillar. From pillar-api it asks which scope won each of Colonnade's keys.
+    This compiles the pillar once, exactly as the master would, and records what the SLS files, Colonnade and any other
+    external pillars contributed. It then asks pillar-api which scope won each of Colonnade's keys.
     """
 
     import salt.loader
@@ -631,7 +632,7 @@ def _lib_explain(__name__):
     from colonnade_salt.lib.pillar import environments
 
     def explain_pillar(opts, minion, pillarenv, saltenv, key):
-        """The result of ``colonnade.explain``. Raises ``ApiError`` and ``misconfigured``."""
+        """Implement ``colonnade.explain``. Raises ``ApiError`` or ``misconfigured``."""
         options = required_options(opts, "master", "api_url", "api_token_file")
         parts = _compile(opts, minion, pillarenv, saltenv)
         envs = environments(pillarenv or opts.get("pillarenv"), options.get("pillarenv", "auto"))
@@ -639,7 +640,7 @@ def _lib_explain(__name__):
         marker = parts["effective"].get(MARKER)
         keys = _explain_keys(parts, {entry["name"]: entry for entry in answer["keys"]})
         if key is not None:
-            # Salt reads an argument as YAML, so that a name may come as a number.
+            # Salt parses arguments as YAML, so a name may arrive as a number.
             keys = {name: found for name, found in keys.items() if str(name) == str(key)}
         result = {
             "minion": minion,
@@ -648,7 +649,7 @@ def _lib_explain(__name__):
             "clock": answer.get("clock"),
             "keys": keys,
         }
-        # An installation of single files may lack output/colonnade.py.
+        # A single-file installation may not include output/colonnade.py.
         if "colonnade" in salt.loader.outputters(opts):
             result["outputter"] = "colonnade"
         if parts["errors"]:
@@ -664,16 +665,16 @@ def _lib_explain(__name__):
             answer = call_api(options, read_secret(options, "api_token"), "GET", "/explain", query=query)
         except ApiError as error:
             if error.code == "unknown_minion":
-                raise ApiError(f"Colonnade has no minion {minion!r} of this master: check the id") from None
+                raise ApiError(f"Colonnade has no minion {minion!r} for this master: check the id") from None
             raise
         if not isinstance(answer, dict) or not isinstance(answer.get("keys"), list):
             raise ApiError("pillar-api's answer is not an explanation: check the option api_url")
         return answer
 
-    # --- The compile -------------------------------------------------------------------------------------------------
+    # --- Compilation -------------------------------------------------------------------------------------------------
 
     class _RecordingPillar(salt.pillar.Pillar):
-        """Salt's own compiler, keeping a copy of what each part contributed."""
+        """Salt's pillar compiler, extended to keep a copy of what each source contributed."""
 
         def __init__(self, *args, **kwargs):
             self.sls = {}
@@ -697,9 +698,9 @@ def _lib_explain(__name__):
         return [_copy(item) for item in value] if isinstance(value, list) else value
 
     def _compile(opts, minion, pillarenv, saltenv):
-        """The effective pillar and its parts. Never the cached one: the cache may be older than the explanation."""
+        """Compile the effective pillar and its parts, bypassing the cache, which may be older than the explanation."""
         found, grains, _ = salt.utils.minions.get_minion_data(minion, opts)
-        # Without the master's data cache a minion's grains are unknown here; its id always is.
+        # If the minion data cache is off, the id is the only grain that is known here.
         grains = {**(grains or {"fqdn": minion}), "id": minion}
         compiler = _RecordingPillar(opts, grains, found or minion, saltenv, pillarenv=pillarenv)
         effective = compiler.compile_pillar()
@@ -721,7 +722,7 @@ def _lib_explain(__name__):
         value = parts["effective"][name]
         sources = [source for source in ("sls", "colonnade") if name in parts[source]]
         sources += [f"ext_pillar {other}" for other in sorted(parts["others"]) if name in parts["others"][other]]
-        # A key of Colonnade that pillar-api did not explain may be a secret made a moment ago.
+        # If pillar-api didn't explain one of Colonnade's keys, it could be a secret that was just created.
         secret = "colonnade" in sources and (scope is None or scope.get("is_secret") is not False)
         entry = {"value": MASK if secret else value, "from": sources or ["unknown"]}
         if secret and scope is not None and "fields" in scope:
@@ -735,7 +736,7 @@ def _lib_explain(__name__):
         return entry
 
     def _explain_merge(name, value, parts, sources):
-        """Where more than one source gave a key: which of its inner paths came from which, by comparing values."""
+        """For a key with several sources, compare values to work out which source supplied each nested path."""
         by_source = {source: _leaves(_part(parts, source)[name], str(name)) for source in sources}
         merged = {source: [] for source in sources}
         for path, leaf in _leaves(value, str(name)).items():
@@ -760,7 +761,7 @@ def _lib_explain(__name__):
 
 # === lib/fleet.py =====================================================================================================
 def _lib_fleet(__name__):
-    """What the runners need of all minions: their grains, their inventories, and a display of progress."""
+    """Runner helpers that collect grains from minions, send inventories and report progress."""
 
     import fnmatch
     import json
@@ -778,11 +779,11 @@ def _lib_fleet(__name__):
     from colonnade_salt.lib.options import required_options
 
     def accepted_minions(opts, glob="*"):
-        """The ids of the minions whose keys the master has accepted, sorted."""
+        """Return the sorted ids of the minions whose keys the master has accepted."""
         return sorted(salt.utils.minions.CkMinions(opts).check_minions(str(glob), "glob")["minions"])
 
     def ask_minions(opts, minions, function, *args):
-        """The answers by minion. A minion that fails or does not answer is left out."""
+        """Run a function on the minions and return the results by id, omitting any that fail or don't respond."""
         if not minions:
             return {}
         say(f"running {' '.join([function, *args])} on {quantity(len(minions), 'minion')}")
@@ -790,13 +791,13 @@ def _lib_fleet(__name__):
             with salt.client.get_local_client(c_path=opts["conf_file"]) as client:
                 answers = client.cmd(list(minions), function, args, tgt_type="list", full_return=True)
         except salt.exceptions.SaltClientError:
-            say("salt-master does not answer: check that it runs")
+            say("salt-master is not responding: check that it is running")
             return {}
         answers = {minion: one for minion, one in answers.items() if isinstance(one, dict)}
         return {minion: one["ret"] for minion, one in answers.items() if "ret" in one and not one.get("retcode")}
 
     def read_hosts(file, is_wanted):
-        """The grains by host, from a file that ``salt-ssh`` printed. Raises ``misconfigured``."""
+        """Read each host's grains from saved ``salt-ssh`` output. Raises ``misconfigured``."""
         advice = "write it with salt-ssh '*' grains.items --static --out=json"
         try:
             hosts = dict(json.loads(pathlib.Path(str(file)).expanduser().read_bytes()))
@@ -805,11 +806,11 @@ def _lib_fleet(__name__):
         hosts = {host: grains for host, grains in hosts.items() if is_wanted(host)}
         for host, grains in hosts.items():
             if not isinstance(grains, dict) or {"retcode", "stderr"} <= grains.keys():
-                raise misconfigured(f"the file of hosts= has no grains for {host}: {advice}, or leave that host out")
+                raise misconfigured(f"the hosts= file has no grains for {host}: {advice}, or leave that host out")
         return hosts
 
     def send_inventories(opts, glob, hosts=None):
-        """The result of ``colonnade.inventory``. Raises ``misconfigured``, and ``ApiError`` if no minion is at fault."""
+        """Implement ``colonnade.inventory``. Raises ``misconfigured``, or ``ApiError`` if no one minion is the cause."""
         options = required_options(opts, "master", "api_url", "inventory_token_file")
         if hosts is None:
             minions = accepted_minions(opts, glob)
@@ -831,7 +832,7 @@ def _lib_fleet(__name__):
         print(f"colonnade: {text}", file=sys.stderr, flush=True)
 
     def quantity(count, noun):
-        """``1 minion``, ``2 minions``."""
+        """Format a count, as in ``1 minion`` or ``2 minions``."""
         return f"{count} {noun}{'' if count == 1 else 's'}"
 
     def counted(what, items, total, noun="minion"):
@@ -848,7 +849,7 @@ def _lib_fleet(__name__):
 
 # === lib/inventory.py =================================================================================================
 def _lib_inventory(__name__):
-    """A minion's inventory from its grains, for the rules of collections."""
+    """Builds a minion's inventory from its grains, for use by membership rules."""
 
     import contextlib
     import hashlib
@@ -866,20 +867,20 @@ def _lib_inventory(__name__):
 
     log = logging.getLogger(__name__)
 
-    # Other grains may hold secrets, so they are sent only if the option inventory_grains names them.
+    # Other grains may contain secrets, so they are sent only if inventory_grains lists them.
     STANDARD_GRAINS = ("os", "os_family", "osrelease", "osmajorrelease", "oscodename", "osfinger", "osarch")
     STANDARD_GRAINS += ("kernel", "virtual", "domain", "roles")
     MAX_ITEMS = 64
-    # An inventory that somebody deleted in Colonnade comes back after this time.
+    # Resend unchanged inventories this often, so that one deleted in Colonnade comes back.
     RESEND_AFTER_S = 86_400
     _LINE = re.compile(r"[^\x00-\x1f\x7f-\x9f\u2028\u2029]{1,256}\Z")
 
     def sent_grains(options):
-        """The names of the grains below ``properties.grains``."""
+        """Return the names of the grains that are sent in ``properties.grains``."""
         return (*STANDARD_GRAINS, *options.get("inventory_grains", ()))
 
     def facts_of(grains, options):
-        """The fields of an inventory. What does not fit a field is left out of it."""
+        """Return the inventory's fields, omitting any value that a field can't hold."""
 
         def lines(**fields):
             texts = {field: str(grains.get(grain) or "") for field, grain in fields.items()}
@@ -898,7 +899,7 @@ def _lib_inventory(__name__):
         }
 
     def as_list(value):
-        """The items of a grain, which may be a list, one value or None."""
+        """Normalize a grain, which may be a list, a single value or None, to a list."""
         return list(value) if isinstance(value, (list, tuple)) else [] if value is None else [value]
 
     def _is_reachable(text):
@@ -909,18 +910,18 @@ def _lib_inventory(__name__):
         return not (address.is_loopback or address.is_link_local or "%" in text)
 
     def send_inventory(options, minion, facts):
-        """Raises ``ApiError`` and ``misconfigured``."""
+        """Send one minion's inventory. Raises ``ApiError`` or ``misconfigured``."""
         body = {"master": options["master"], "minion_id": minion, **facts}
         call_api(options, read_secret(options, "inventory_token"), "POST", "/inventories", body)
 
     def send_if_changed(opts, options, minion, deadline):
         """
-        Send the inventory of a minion that asks for its pillar, unless Colonnade has it already.
+        Send the inventory of a minion that is requesting its pillar, unless Colonnade already has it.
 
-        Raises ``unavailable`` if a changed inventory cannot be sent: the minion would get the wrong collections.
+        Raises ``unavailable`` if a changed inventory can't be sent, because the minion would get the wrong collections.
         """
         grains = opts.get("grains") or {}
-        # A runner makes grains up, or takes them from a cache.
+        # A runner's grains are synthetic or come from a cache.
         if opts.get("__cli") == "salt-run" or "saltversion" not in grains:
             return
         facts = facts_of(grains, options)
@@ -931,10 +932,10 @@ def _lib_inventory(__name__):
             if is_known and time.time() - note.stat().st_mtime < RESEND_AFTER_S:
                 return
             if not is_known:
-                # Colonnade may store it even if the answer is lost.
+                # Forget the old digest now, because Colonnade may store the inventory even if its response is lost.
                 note.unlink()
         try:
-            # Half of the budget is left for the pillar.
+            # Leave half of the budget for the pillar.
             in_time(lambda: send_inventory(options, minion, facts), (time.monotonic() + deadline) / 2)
         except (ApiError, ColonnadeError) as error:
             why = f"the inventory was not sent: {getattr(error, 'detail', error)}"
@@ -953,7 +954,7 @@ def _lib_inventory(__name__):
 
 # === lib/masking.py ===================================================================================================
 def _lib_masking(__name__):
-    """Masks the secret fields in a value that Salt compiled, by what pillar-api says of each field."""
+    """Masks the secret fields in a value that Salt compiled, using pillar-api's description of each field."""
 
     import re
 
@@ -963,10 +964,11 @@ def _lib_masking(__name__):
 
     def mask_fields(value, ours, fields):
         """
-        ``value`` without its secrets. ``ours``: Colonnade's part of it. ``fields``: those of pillar-api's explanation.
+        Return ``value`` with its secrets masked.
 
-        A part of ``ours`` shows only if pillar-api shows the same. The two can differ: a generation may still deliver a
-        secret where the present outline has a plain field.
+        ``ours`` is the part of the value that came from Colonnade, and ``fields`` comes from pillar-api's explanation. A
+        part of ``ours`` is shown only if pillar-api shows the same value. The two can differ, because a generation may
+        still deliver a secret where the current outline has a plain field.
         """
         told = {tuple(re.findall(r"(?:[^:\\]|\\.)+", field["path"], re.S)): field["value"] for field in fields}
         known = {path[:length] for path in told for length in range(len(path) + 1)}
@@ -1001,7 +1003,7 @@ def _lib_masking(__name__):
 
 # === lib/options.py ===================================================================================================
 def _lib_options(__name__):
-    """The options in the master's configuration, and the files that they name."""
+    """Reads and validates the options in the master's configuration and the files that they refer to."""
 
     import json
     import logging
@@ -1049,7 +1051,7 @@ def _lib_options(__name__):
         "token": is_text,
         "token_file": is_text,
         "identity_file": is_text,
-        # Read by the engine alone.
+        # Only the identity engine reads this.
         "enrol_token_file": is_text,
         "bridge_key": lambda value: isinstance(value, str) and _BRIDGE_KEY.match(value),
         "pillarenv": is_text,
@@ -1070,7 +1072,7 @@ def _lib_options(__name__):
     _DEFAULTS = {"host": "127.0.0.1", "port": 6379, "pillarenv": "auto", "budget_ms": 2000, "max_queue": 1000}
 
     def given_options(opts):
-        """The options as the master's configuration has them, unchecked: the ext_pillar entry over ``colonnade``."""
+        """Return the unvalidated options. The ext_pillar entry overrides the top-level ``colonnade`` setting."""
         options = dict(opts.get("colonnade") or {})
         for entry in opts.get("ext_pillar") or []:
             if isinstance(entry, dict) and isinstance(entry.get("colonnade"), dict):
@@ -1078,7 +1080,7 @@ def _lib_options(__name__):
         return options
 
     def required_options(opts, *names):
-        """The same. Raises ``misconfigured`` if an option is wrong, or one of the named options is missing."""
+        """Like ``given_options``, but raises ``misconfigured`` if an option is invalid or one of ``names`` is missing."""
         options = given_options(opts)
         _check(options, _OPTIONS)
         for name in names:
@@ -1087,15 +1089,15 @@ def _lib_options(__name__):
         return options
 
     def master_token(options):
-        """The master's identity while it is valid, otherwise its token. Raises ``misconfigured`` without either."""
+        """Return the master's identity if it is valid, or else its token. Raises ``misconfigured`` if it has neither."""
         token = _identity(options) or read_secret(options, "token")
         if not token or not _TOKEN.match(token):
-            what = "token_file (or token)" if "identity_file" not in options else "identity_file, or token_file beside it,"
-            raise misconfigured(f"option {what} must give the master's token")
+            what = "token_file (or token)" if "identity_file" not in options else "identity_file or token_file"
+            raise misconfigured(f"option {what} must provide the master's token")
         return token
 
     def parse_address(text):
-        """``host:port`` (an IPv6 address in brackets) as a pair, or None."""
+        """Split ``host:port`` into a pair, or return None if it is invalid. An IPv6 address goes in brackets."""
         host, _, port = text.rpartition(":") if isinstance(text, str) else ("", "", "")
         if not host or not port.isdigit() or not 0 < int(port) < 65536:
             return None
@@ -1106,10 +1108,10 @@ def _lib_options(__name__):
             if name not in known:
                 raise misconfigured(f"unknown option {prefix}{name}")
             if not known[name](value):
-                raise misconfigured(f"option {prefix}{name} has a value that is not allowed")
+                raise misconfigured(f"option {prefix}{name} has an invalid value")
 
     def read_options(opts, args, kwargs):
-        """The validated options of this entry over the master's ``colonnade`` option, secrets read from their files."""
+        """Validate this entry's options, merged over the ``colonnade`` setting, and read secrets from their files."""
         if any(arg is not None for arg in args):
             raise misconfigured("ext_pillar's colonnade entry must be a mapping of options")
         shared = opts.get("colonnade") or {}
@@ -1131,13 +1133,13 @@ def _lib_options(__name__):
         return conf
 
     def _refuse_exposure(opts, given):
-        """Settings of the master under which secrets would lie on a disk, or go to every minion."""
+        """Reject master settings that would write secrets to disk or expose them to every minion."""
         if opts.get("pillar_cache") and not given.get("allow_pillar_cache"):
             raise misconfigured(
-                "pillar_cache: True writes decrypted pillars to the disk; set allow_pillar_cache to accept that"
+                "pillar_cache: True writes decrypted pillars to disk; set allow_pillar_cache to accept the risk"
             )
         if MARKER in (opts.get("on_demand_ext_pillar") or ()):
-            raise misconfigured("on_demand_ext_pillar must not name colonnade: minions would choose its options")
+            raise misconfigured("on_demand_ext_pillar must not include colonnade, or minions could set its options")
         if opts.get("pillar_opts") and ("password" in given or "token" in given):
             raise misconfigured("pillar_opts: True shows minions the master's options; use password_file and token_file")
 
@@ -1148,7 +1150,7 @@ def _lib_options(__name__):
         _check(tls, _TLS_OPTIONS, "tls.")
         for name in ("ca", "cert", "key"):
             if name in tls and not os.access(tls[name], os.R_OK):
-                raise misconfigured(f"the file of option tls.{name} cannot be read")
+                raise misconfigured(f"the file in option tls.{name} cannot be read")
         if "key" in tls and "cert" not in tls:
             raise misconfigured("option tls.key needs tls.cert")
         return tls
@@ -1161,24 +1163,24 @@ def _lib_options(__name__):
         return {**sentinel, "password": read_secret(sentinel, "password", "sentinel.")}
 
     def _identity(options):
-        """The token the engine ``colonnade_identity`` keeps, or None when there is none that is good now."""
+        """Return the token that the ``colonnade_identity`` engine maintains, or None if it is missing or expired."""
         path = options.get("identity_file")
         if path is None:
             return None
         if not os.path.exists(path):
-            log.warning("Colonnade: there is no identity in the file of option identity_file")
+            log.warning("Colonnade: there is no identity yet, because identity_file does not exist")
             return None
         try:
             found = json.loads(read_secret(options, "identity"))
             if _identity_lives(found):
                 return found["token"]
         except (ValueError, KeyError, TypeError, AttributeError):
-            raise misconfigured("the file of option identity_file is not one of the engine's") from None
-        log.warning("Colonnade: the identity in the file of option identity_file has expired")
+            raise misconfigured("identity_file was not written by the colonnade_identity engine") from None
+        log.warning("Colonnade: the identity in identity_file has expired")
         return None
 
     def _identity_lives(found):
-        """By the clock since boot, as the engine has received it; by the wall clock where the host was started anew since."""
+        """Check the token's age against the time since boot, or against the wall clock if the host has rebooted."""
         try:
             with open("/proc/sys/kernel/random/boot_id", encoding="ascii") as file:
                 boot_id = file.read().strip()
@@ -1189,22 +1191,22 @@ def _lib_options(__name__):
         return found["expires_at"] > time.time()
 
     def read_secret(options, name, prefix=""):
-        """The option itself, or the first line of its ``_file``, which nobody else on the machine may read."""
+        """Return the option's value, or the first line of the file in ``<name>_file``, which must be private."""
         file_name = f"{name}_file"
         if file_name not in options:
             return options.get(name)
         if name in options:
-            raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} exclude each other")
+            raise misconfigured(f"options {prefix}{name} and {prefix}{file_name} cannot both be set")
         try:
             with open(options[file_name], "rb", buffering=0) as file:
                 mode = os.fstat(file.fileno()).st_mode
                 text = b"".join(file.read(16_384).splitlines()[:1]).decode().strip()
         except (OSError, UnicodeDecodeError):
-            raise misconfigured(f"the file of option {prefix}{file_name} cannot be read") from None
+            raise misconfigured(f"{prefix}{file_name} cannot be read") from None
         if stat.S_IMODE(mode) & 0o077:
-            raise misconfigured(f"the file of option {prefix}{file_name} is open to others; chmod it to 0600")
+            raise misconfigured(f"{prefix}{file_name} is accessible to other users; chmod it to 0600")
         if not text:
-            raise misconfigured(f"the file of option {prefix}{file_name} is empty")
+            raise misconfigured(f"{prefix}{file_name} is empty")
         return text
 
     return locals()
@@ -1213,10 +1215,11 @@ def _lib_options(__name__):
 # === lib/outline.py ===================================================================================================
 def _lib_outline(__name__):
     """
-    Python's values as outlines, and back.
+    Converts between Python values and outlines.
 
-    An outline is JSON with markers for what JSON lacks. A marker is a mapping whose only key is its tag. The number key 80
-    is ``!int 80``, and an ordinary key that begins with ``!`` doubles it. A path has such keys, and list positions.
+    An outline is JSON with markers for the types that JSON lacks. A marker is a mapping whose only key is its tag. The
+    numeric key 80 is written ``!int 80``, and an ordinary key that starts with ``!`` is escaped by doubling it. A path
+    consists of such keys and list indexes.
     """
 
     import base64
@@ -1229,14 +1232,14 @@ def _lib_outline(__name__):
     _DIGITS = re.compile(r"0|-?[1-9][0-9]{0,19}")
 
     class NoOutline(Exception):
-        """Colonnade cannot hold the part of a value at ``path``. ``why`` gives the cause and the cure, and no value."""
+        """Colonnade can't store the value at ``path``. ``why`` gives the cause and the fix, but never the value."""
 
         def __init__(self, path, why):
             super().__init__(f"{write_path(path)} {why}")
             self.path, self.why = path, why
 
     def from_outline(outline):
-        """The value of an outline whose only markers are ``!binary`` and ``!int``. Raises ValueError for any other."""
+        """Decode an outline. Raises ValueError for any marker other than ``!binary`` and ``!int``."""
         if isinstance(outline, list):
             return [from_outline(item) for item in outline]
         if not isinstance(outline, dict):
@@ -1249,7 +1252,7 @@ def _lib_outline(__name__):
         return {read_key(key): from_outline(item) for key, item in outline.items()}
 
     def to_outline(value, path=()):
-        """The outline of a value that stands at ``path``. Raises :class:`NoOutline`."""
+        """Encode the value at ``path`` as an outline. Raises :class:`NoOutline`."""
         if isinstance(value, dict):
             keys = [write_key(key, path) for key in value]
             return {key: to_outline(item, (*path, key)) for key, item in zip(keys, value.values(), strict=True)}
@@ -1262,7 +1265,7 @@ def _lib_outline(__name__):
         if value is None or isinstance(value, (str, bool, float)):
             return value
         if not isinstance(value, int):
-            raise NoOutline(path, f"has the type {type(value).__name__}, which Colonnade lacks: make it text")
+            raise NoOutline(path, f"has the type {type(value).__name__}, which Colonnade can't store: use a string")
         if int(value) not in INTEGERS:
             raise NoOutline(path, "is an integer outside -2^63 to 2^64-1: quote it")
         return {"!int": str(value)} if int(value) in _LARGE else value
@@ -1275,7 +1278,7 @@ def _lib_outline(__name__):
         return key.startswith("!") and not key.startswith(("!!", _NUMBER_KEY))
 
     def read_key(key):
-        """The text or number that a key of an outline stands for. Raises ValueError for a tag."""
+        """Decode an outline key to a string or a number. Raises ValueError for a tag."""
         if not key.startswith("!"):
             return key
         if key.startswith("!!"):
@@ -1285,7 +1288,7 @@ def _lib_outline(__name__):
         raise ValueError("an unknown marker")
 
     def write_key(key, path=()):
-        """The key of an outline for a key of the mapping at ``path``. Raises :class:`NoOutline`."""
+        """Encode a key of the mapping at ``path`` as an outline key. Raises :class:`NoOutline`."""
         if isinstance(key, str):
             return f"!{key}" if key.startswith("!") else key
         if type(key) is int and key in INTEGERS:
@@ -1295,11 +1298,11 @@ def _lib_outline(__name__):
         raise NoOutline(path, f"has a key that is {kind}: quote the key")
 
     def write_path(path):
-        """A path as commands and references take it."""
+        """Format a path in the syntax that commands and references use."""
         return ":".join(map(write_step, path))
 
     def write_step(step):
-        """One key or list position of a path."""
+        """Format one key or list index of a path."""
         key = step if isinstance(step, int) else read_key(step)
         if isinstance(key, int):
             return str(key)
@@ -1316,10 +1319,10 @@ def _lib_outline(__name__):
 # === lib/pillar.py ====================================================================================================
 def _lib_pillar(__name__):
     """
-    The work of the external pillar.
+    The implementation of the external pillar.
 
-    It fails closed. Whatever goes wrong ends as a :class:`ColonnadeError` whose text is a fixed code, because
-    Salt delivers that text to minions; the details go to the master's log, without secrets.
+    It fails closed. Every failure becomes a :class:`ColonnadeError` whose message is a fixed code, because Salt passes that
+    message on to the minion. The details go to the master's log, without secrets.
     """
 
     import logging
@@ -1336,34 +1339,34 @@ def _lib_pillar(__name__):
 
     log = logging.getLogger(__name__)
 
-    # The bridge itself does not answer, so asking again for the next minion only holds another of Salt's workers.
+    # These errors mean that the bridge is down, so trying it for the next minion would only tie up another worker.
     _TRIPS = frozenset(["no_merger", "not_sealed", "redis_unavailable", "timeout"])
 
     def pillar_of(opts, minion_id, args, kwargs):
         """
-        Return the minion's merged pillar and the marker, or raise :class:`ColonnadeError`; never an empty answer.
+        Return the minion's merged pillar with the marker added, or raise :class:`ColonnadeError`. It is never empty.
 
-        Options: see the README; from this entry's mapping, over those of the master's ``colonnade`` option.
+        The options in ``kwargs`` override the master's ``colonnade`` setting. The README describes them.
         """
         failure = None
         try:
             return _fetch(opts, minion_id, args, kwargs)
         except ColonnadeError as error:
             failure = error
-        except Exception as error:  # Whatever it is, its text must not reach a minion.
+        except Exception as error:  # The message could contain anything, so it must not reach a minion.
             failure = ColonnadeError("internal", f"unexpected {type(error).__name__} in the module")
         log.error("Colonnade: no pillar for minion %r: %s: %s", minion_id, failure, failure.detail)
         raise ColonnadeError(failure.code) from None
 
     def _fetch(opts, minion_id, args, kwargs):
         conf = read_options(opts, args, kwargs)
-        # Before the clock starts: a worker imports both libraries once, which on a busy host takes much of the budget.
+        # Import both libraries before starting the clock. On a busy host, the first import would use up much of the budget.
         redis = import_redis()
         seal_of(conf)
         deadline = time.monotonic() + conf["budget_ms"] / 1000
         breaker = Breaker(opts, conf)
         if not breaker.allows():
-            raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before it is asked again")
+            raise ColonnadeError("circuit_open", "the bridge failed repeatedly; waiting before trying it again")
         conf["register"] = _may_register(opts, minion_id)
         if conf["register"] and "inventory_token_file" in conf:
             send_if_changed(opts, conf, minion_id, deadline)
@@ -1382,10 +1385,10 @@ def _lib_pillar(__name__):
 
     def _may_register(opts, minion_id):
         """
-        Whether Colonnade may take this id in as a new minion: its key is accepted here, or nobody can tell.
+        Return whether Colonnade may register this id as a new minion: its key is accepted, or there is no way to tell.
 
-        ``pillar.show_pillar`` takes any id. ``state.orchestrate`` and a call without a master have ids of their own. These
-        get their answer, and leave no minion behind.
+        ``pillar.show_pillar`` accepts any id, and ``state.orchestrate`` and masterless calls use ids of their own. Those
+        requests are answered without creating a minion.
         """
         if opts.get("__role") == "minion":
             return False
@@ -1397,27 +1400,28 @@ def _lib_pillar(__name__):
         if accepted is None:
             return True
         if not os.access(accepted, os.X_OK):
-            # A configuration that only salt-ssh uses has the first folder, but no accepted keys.
+            # A configuration used only by salt-ssh has a PKI directory, but no directory of accepted keys.
             return os.path.lexists(accepted) or not os.access(folder, os.X_OK)
         return isinstance(minion_id, str) and os.path.isfile(os.path.join(accepted, minion_id))
 
     def _is_accepted_in(driver, opts, minion_id):
-        """The same from another key store, which Salt has from 3008 on."""
+        """Look the minion up in one of the alternative key stores of Salt 3008 and later."""
         try:
             import salt.cache
 
             key = salt.cache.Cache(opts, driver=driver).fetch("keys", minion_id)
             return bool(key) and key.get("state") == "accepted"
         except Exception as error:
-            log.warning("Colonnade: Salt's key store %s does not answer: %s", driver, type(error).__name__)
+            log.warning("Colonnade: Salt's key store %s is unavailable: %s", driver, type(error).__name__)
             return True
 
     def environments(of_salt, configured):
         """
-        What to ask for: the option ``pillarenv``, and Salt's own environment beside it.
+        Combine the ``pillarenv`` option with the environment that Salt requested.
 
-        Salt sends the environment of a minion's states as its pillarenv too. It must never take pillars away, so a plain name is added to
-        what the minion gets anyway. Colonnade's own environments (``task:…``, ``collection:…``, or a list) are asked for as they stand.
+        Salt also sends the environment of a minion's states as its pillarenv. That must never remove pillars, so a plain
+        name is added to what the minion would get anyway. Colonnade's own environments (``task:…``, ``collection:…`` or a
+        list) are requested unchanged.
         """
         if not of_salt or of_salt == "base":
             return configured
@@ -1430,7 +1434,7 @@ def _lib_pillar(__name__):
 
 # === lib/redis_client.py ==============================================================================================
 def _lib_redis_client(__name__):
-    """The package ``redis``, set up from the options: address, TLS, Sentinel and user."""
+    """Configures the ``redis`` package from the options: address, TLS, Sentinel and credentials."""
 
     import os
     import socket
@@ -1440,15 +1444,15 @@ def _lib_redis_client(__name__):
 
     MAX_SERVERS = 8
     _CONNECTION_OPTIONS = ("host", "port", "unix_socket", "username", "password", "tls", "sentinel", "master", "budget_ms")
-    # The kernel drops an idle connection eight seconds after its host went silent. Otherwise every one of Salt's workers
-    # would find out by failing a request, however much later, and together they would keep the breaker open.
+    # Have the kernel drop an idle connection eight seconds after its host goes silent. Otherwise, each Salt worker would
+    # find out only by failing a request, possibly much later, and together they would keep the breaker open.
     _KEEPALIVE = {"TCP_KEEPIDLE": 2, "TCP_KEEPINTVL": 2, "TCP_KEEPCNT": 3}
 
     _pools = {}
     os.register_at_fork(after_in_child=_pools.clear)
 
     def import_redis():
-        """The package. Raises ``misconfigured`` if it is not installed."""
+        """Import the ``redis`` package. Raises ``misconfigured`` if it isn't installed."""
         try:
             import redis
             import redis.backoff
@@ -1459,11 +1463,11 @@ def _lib_redis_client(__name__):
         return redis
 
     def server_key(conf):
-        """Equal for options that can share a connection. It holds the password."""
+        """Return a key that is the same for options that can share a connection. It contains the password."""
         return repr([conf.get(name) for name in _CONNECTION_OPTIONS])
 
     def pool_for(redis, conf):
-        """This process's connection pool for these options. A changed password or host gets a new pool."""
+        """Return this process's connection pool for these options. A changed password or host gets a new pool."""
         key = server_key(conf)
         if key not in _pools:
             if len(_pools) >= MAX_SERVERS:
@@ -1474,10 +1478,10 @@ def _lib_redis_client(__name__):
     def _make_pool(redis, conf):
         budget = conf["budget_ms"] / 1000
         common = {
-            # Retrying is decided by us: the library would repeat a request that may have been taken.
+            # Disable the library's retries, which could repeat a request that Redis has already accepted.
             "retry": redis.retry.Retry(redis.backoff.NoBackoff(), 0),
             "socket_connect_timeout": budget,
-            # Only frees an abandoned connection: the caller's deadline is kept in connection.py.
+            # This only frees abandoned connections. connection.py enforces the caller's deadline.
             "socket_timeout": budget + 1,
         }
         if int(redis.__version__.split(".")[0]) >= 5:
@@ -1498,7 +1502,7 @@ def _lib_redis_client(__name__):
         if "sentinel" in conf:
             return _make_sentinel_pool(redis, conf, common, server)
         if "unix_socket" in conf:
-            # Connecting to one never waits, and old versions of the library know no limit for it.
+            # Connecting to a Unix socket doesn't block, and older versions of the library reject this option.
             del server["socket_connect_timeout"]
             return redis.ConnectionPool(
                 connection_class=redis.UnixDomainSocketConnection, path=conf["unix_socket"], **server
@@ -1514,7 +1518,7 @@ def _lib_redis_client(__name__):
     def _make_sentinel_pool(redis, conf, common, server):
         options = conf["sentinel"]
         ask = {**common, "username": options.get("username"), "password": options["password"]}
-        # One dead sentinel must leave time for the others.
+        # An unreachable sentinel must leave time to try the others.
         ask["socket_connect_timeout"] = ask["socket_timeout"] = conf["budget_ms"] / 4000
         if conf["tls"] is not None and options.get("tls", True):
             ask.update(ssl=True, **_tls_arguments(conf["tls"]))
@@ -1533,7 +1537,7 @@ def _lib_redis_client(__name__):
             return {}
         return {
             "ssl_cert_reqs": "required",
-            # Not the default in every version of the library.
+            # Some versions of the library don't check the hostname by default.
             "ssl_check_hostname": True,
             "ssl_ca_certs": tls.get("ca"),
             "ssl_certfile": tls.get("cert"),
@@ -1541,7 +1545,7 @@ def _lib_redis_client(__name__):
         }
 
     def _named_tls(redis, secure, tls):
-        """The library checks a certificate against the address it dialled; this lets ``tls.server_name`` stand in."""
+        """Make the library verify the certificate against ``tls.server_name`` instead of the address it connects to."""
         name = tls.get("server_name")
         if name is None:
             return secure
@@ -1563,7 +1567,9 @@ def _lib_redis_client(__name__):
         return NamedTlsConnection
 
     def translate(redis, error):
-        """A failure of the client library as ours. Its texts may quote a command's arguments, so few are repeated."""
+        """
+        Convert a client library error to a ``ColonnadeError``. Most messages are dropped, as they may quote arguments.
+        """
         if isinstance(error, ColonnadeError):
             return error
         kinds = redis.exceptions
@@ -1572,7 +1578,7 @@ def _lib_redis_client(__name__):
         if isinstance(error, kinds.AuthenticationError) or first in ("WRONGPASS", "NOAUTH"):
             return misconfigured("Redis refused the username and password: check these options")
         if isinstance(error, kinds.TimeoutError):
-            return ColonnadeError("redis_unavailable", "Redis does not answer in time")
+            return ColonnadeError("redis_unavailable", "Redis did not respond in time")
         if isinstance(error, (kinds.ConnectionError, kinds.ReadOnlyError)):
             return ColonnadeError("redis_unavailable", text[:300])
         if not isinstance(error, kinds.ResponseError):
@@ -1584,12 +1590,12 @@ def _lib_redis_client(__name__):
                 "no_merger", "the bridge's functions are not loaded: start a pillar-merger that uses this Redis"
             )
         if "unknown command" in text:
-            return misconfigured("this Redis has no functions: it must be 7.0 or later")
+            return misconfigured("this Redis does not support functions: it must be 7.0 or later")
         if isinstance(error, kinds.NoPermissionError) or "NOPERM" in text or "permissions" in text:
             return misconfigured(
-                f"Redis's ACL denies the user this master's bridge; check the options username and master: {text[:200]}"
+                f"the Redis ACL denies access to this master's bridge; check the username and master options: {text[:200]}"
             )
-        return ColonnadeError("redis_unavailable", f"Redis answered with the error {first[:40]}: read its log")
+        return ColonnadeError("redis_unavailable", f"Redis returned the error {first[:40]}: check its log")
 
     return locals()
 
@@ -1597,13 +1603,13 @@ def _lib_redis_client(__name__):
 # === lib/seal.py ======================================================================================================
 def _lib_seal(__name__):
     """
-    The sealed form of the bridge's messages. ``packages/contracts/src/bridge-seal.ts`` is the mergers' side.
+    Encrypts requests and decrypts replies on the bridge. The mergers' side is ``packages/contracts/src/bridge-seal.ts``.
 
         header  = 0x02, key id (8), enc (32), nonce (12)
         request = header, ciphertext, tag (16)
         reply   = 0x02, nonce (12), ciphertext, tag (16)
 
-    Only a master with the option ``bridge_key`` imports this, because Salt can be installed without ``cryptography``.
+    This module is imported only if ``bridge_key`` is set, because Salt can be installed without ``cryptography``.
     """
 
     import base64
@@ -1627,13 +1633,13 @@ def _lib_seal(__name__):
     HEADER_BYTES = 1 + KEY_ID_BYTES + ENC_BYTES + NONCE_BYTES
     CONTEXT_LIFE_S = 3600
 
-    # The ids of RFC 9180 for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only.
+    # The RFC 9180 identifiers for DHKEM(X25519, HKDF-SHA256), HKDF-SHA256 and export-only mode.
     _KEM = b"KEM\x00\x20"
     _SUITE = b"HPKE\x00\x20\x00\x01\xff\xff"
     _BASE_MODE = b"\x00"
 
     def seal_for(master, bridge_key):
-        """This process's seal for the present hour. Raises ``misconfigured`` if the key is unusable."""
+        """Return this process's seal for the current hour. Raises ``misconfigured`` if the key is invalid."""
         return _seal_of_period(master, bridge_key, time.monotonic() // CONTEXT_LIFE_S)
 
     @functools.lru_cache(maxsize=16)
@@ -1641,10 +1647,10 @@ def _lib_seal(__name__):
         try:
             return Seal(master, base64.b64decode(bridge_key))
         except ValueError:
-            raise misconfigured('option bridge_key is no public key; "colonnade bridge-key FILE" prints it') from None
+            raise misconfigured('option bridge_key is not a public key; "colonnade bridge-key FILE" prints it') from None
 
     class Seal:
-        """Two keys that are shared with the mergers. Nonces are random, so forks and threads may share a seal."""
+        """The request and reply keys shared with the mergers. Nonces are random, so forks and threads can share a seal."""
 
         def __init__(self, master, public_key):
             info = b"colonnade bridge v2\x00" + master.encode()
@@ -1658,7 +1664,7 @@ def _lib_seal(__name__):
             return header + self._request.encrypt(nonce, text, header)
 
         def open_reply(self, request, reply):
-            """The reply's text. None unless a merger has sealed it for this very request, and it is unchanged."""
+            """Decrypt a reply. Returns None unless a merger sealed it for this exact request and it is unaltered."""
             start = 1 + NONCE_BYTES
             if reply[:1] != SEALED or len(reply) < start + TAG_BYTES:
                 return None
@@ -1669,9 +1675,9 @@ def _lib_seal(__name__):
 
     def set_up_sender(public_key, info, ephemeral):
         """
-        ``SetupBaseS`` of RFC 9180: ``enc``, and the function that exports a key for a label.
+        Implement ``SetupBaseS`` from RFC 9180. Returns ``enc`` and a function that exports the key for a label.
 
-        The versions of ``cryptography`` that Salt ships have the primitives, but no HPKE that exports keys.
+        The versions of ``cryptography`` that ship with Salt have the primitives, but no HPKE that can export keys.
         """
         enc = ephemeral.public_key().public_bytes(Encoding.Raw, PublicFormat.Raw)
         agreed = ephemeral.exchange(X25519PublicKey.from_public_bytes(public_key))
@@ -1692,7 +1698,7 @@ def _lib_seal(__name__):
 
 # === lib/task_tokens.py ===============================================================================================
 def _lib_task_tokens(__name__):
-    """Which minion must hold the tokens of which tasks, and which minions are still to be told. Times are seconds."""
+    """Tracks which task tokens each minion should hold and which minions still need an update. Times are in seconds."""
 
     import collections
     import hashlib
@@ -1710,7 +1716,7 @@ def _lib_task_tokens(__name__):
     Token = collections.namedtuple("Token", "text fetched_at")
 
     class TaskTokens:
-        """The tokens of the living tasks, in memory. ``api(method, route, body, query)`` calls pillar-api."""
+        """An in-memory cache of the tokens of active tasks. ``api(method, route, body, query)`` calls pillar-api."""
 
         def __init__(self, api, renew_s):
             self._api = api
@@ -1718,14 +1724,14 @@ def _lib_task_tokens(__name__):
             self._tokens = {}
 
         def by_minion(self, now):
-            """``{minion: {task: token}}``. Raises ApiError if the tasks cannot be listed."""
+            """Return ``{minion: {task: token}}``. Raises ApiError if the tasks can't be listed."""
             tasks = list(self._list())
             self._tokens = {task["id"]: self._renew(task["id"], now) for task in tasks}
             wanted = {}
             for task in tasks:
                 token = self._tokens[task["id"]]
                 for minion in task["minions"]:
-                    # With None, the minion keeps the file that it has.
+                    # None tells the minion to keep its existing file.
                     wanted.setdefault(minion, {})[task["id"]] = token and token.text
             return wanted
 
@@ -1745,15 +1751,15 @@ def _lib_task_tokens(__name__):
             try:
                 return Token(self._api("POST", "/identity/renew", {"task": task}, None)["token"], now)
             except ApiError as error:
-                log.error("Colonnade: task %s gets no new token: %s", task, error.problem.get("detail") or error)
+                log.error("Colonnade: cannot renew the token of task %s: %s", task, error.problem.get("detail") or error)
                 return token
 
     def version_of(tokens):
-        """Names a minion's set of tokens, without revealing them."""
+        """Return an identifier for a minion's set of tokens that doesn't reveal them."""
         return hashlib.sha256(json.dumps(tokens, sort_keys=True).encode()).hexdigest() if tokens else NOTHING
 
     class Holders:
-        """The minions that may hold tokens. Their ids are kept in a file, so tokens are removed after a restart too."""
+        """The minions that may hold tokens. Their ids are saved to a file, so tokens are removed even after a restart."""
 
         def __init__(self, file):
             self._file = file
@@ -1761,12 +1767,12 @@ def _lib_task_tokens(__name__):
                 self._saved = set(json.loads(file.read_text()))
             except (OSError, ValueError):
                 self._saved = set()
-            # The version that each has confirmed, or None.
+            # The version that each minion has confirmed, or None.
             self._held = dict.fromkeys(self._saved)
             self._sent = {}
 
         def take_due(self, wanted, now):
-            """The minions to tell now. A minion that does not confirm is due again after a minute. Raises OSError."""
+            """Return the minions to update now. One that doesn't confirm is due again after a minute. Raises OSError."""
             due = {}
             for minion in sorted({*wanted, *self._held}):
                 version = version_of(wanted.get(minion))
@@ -1779,13 +1785,13 @@ def _lib_task_tokens(__name__):
             return list(due)
 
         def confirm(self, minion, version):
-            """The minion says what it holds."""
+            """Record the version that the minion reports it holds."""
             self._held[minion] = version
             if version == NOTHING:
                 del self._held[minion]
 
         def doubt(self, minion):
-            """The minion has started, so it may have lost its files or missed a job."""
+            """Mark a minion that has just started for an update, since it may have lost its files or missed a job."""
             self._sent.pop(minion, None)
             if minion in self._held:
                 self._held[minion] = None

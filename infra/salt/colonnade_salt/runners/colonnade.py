@@ -1,4 +1,4 @@
-"""Runner: the commands ``salt-run colonnade.*``."""
+"""Runner that provides the ``salt-run colonnade.*`` commands."""
 
 import importlib.util
 import pathlib
@@ -13,15 +13,15 @@ from colonnade_salt.lib.errors import ColonnadeError
 from colonnade_salt.lib.explain import explain_pillar
 from colonnade_salt.lib.fleet import send_inventories
 
-# Otherwise Salt may offer what is imported as commands too.
+# Without this list, Salt may expose imported functions as commands too.
 __load__ = ["compare", "explain", "export", "inventory"]
 
 
 def explain(minion, pillarenv=None, saltenv="base", key=None):
     """
-    For one minion's effective pillar: each key's value (secrets masked), where it came from, and what it overrode.
+    Show each key in a minion's effective pillar, where it came from, and what it overrode. Secrets are masked.
 
-    With ``key`` only this key. Shown as a tree; ``--out=json`` and the like show the data.
+    Pass ``key`` to show only that key. The output is a tree; use ``--out=json`` for the raw data.
 
     CLI Example:
 

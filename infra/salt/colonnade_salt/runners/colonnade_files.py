@@ -1,8 +1,8 @@
 """
-Runner: relays files between minions and pillar-api. Minions call it with ``publish.runner``.
+Runner that relays files between minions and pillar-api. Minions call it with ``publish.runner``.
 
-Salt does not tell a runner who calls it, so each request is signed with the minion's Salt key. Salt also keeps a runner's
-arguments and results, so pieces pass encrypted, and the key of a file leaves only encrypted to the minion.
+Salt doesn't tell a runner who is calling, so each request is signed with the minion's Salt key. Salt also stores a
+runner's arguments and results, so the pieces of a file are encrypted, and its key is encrypted to the minion.
 """
 
 import base64
@@ -30,12 +30,12 @@ SIGNATURE_LIFE_MS = 300_000
 
 
 class _Refused(Exception):
-    """The minion gets this text."""
+    """A refusal whose message is sent to the minion."""
 
 
 def relay(request):
     """
-    Do one signed step of a transfer, and return ``answer`` or ``error``.
+    Perform one signed step of a transfer, and return ``answer`` or ``error``.
 
     CLI Example:
 
@@ -50,10 +50,10 @@ def relay(request):
     except ColonnadeError as error:
         result = {"error": f"{error} on the master: {error.detail}"}
     except _Refused as error:
-        result = {"error": f"the master refuses: {error}"}
+        result = {"error": f"the master refused the request: {error}"}
     except (AttributeError, KeyError, TypeError, ValueError):
         result = {"error": "the master cannot read the request: run saltutil.sync_all on the minion"}
-    # Otherwise the master prints every piece.
+    # Without this outputter, the master would print every piece.
     return {**result, "outputter": "colonnade_quiet"}
 
 
@@ -73,7 +73,7 @@ def _relay(request):
 
 
 def _verify(request):
-    """What the minion has signed, and the key that this master has accepted for it."""
+    """Check the signature, and return the signed request and the minion's accepted public key."""
     protocol, text, signature = request.strip().split(".")
     asked = json.loads(base64.b64decode(text))
     if protocol != PROTOCOL:
@@ -81,7 +81,7 @@ def _verify(request):
     with salt.key.get_key(__opts__) as keys:
         accepted = keys.key_str(asked["minion"]).get("minions", {}).get(asked["minion"])
     if not accepted:
-        raise _Refused("it has accepted no key for this minion; see salt-key")
+        raise _Refused("this minion's key has not been accepted; see salt-key")
     public_key = serialization.load_pem_public_key(accepted.encode())
     try:
         signed = f"{protocol}.{text}".encode()
@@ -89,12 +89,12 @@ def _verify(request):
     except InvalidSignature:
         raise _Refused("the signature is not from this minion's key") from None
     if abs(time.time() * 1000 - asked["at_ms"]) > SIGNATURE_LIFE_MS:
-        raise _Refused("the signature has expired; check the clock of the minion")
+        raise _Refused("the signature has expired; check the minion's clock")
     return asked, public_key
 
 
 def _run_step(api, asked):
-    """The signer is the source of every upload and the target of every download, whatever the request says."""
+    """Run one step. The signer is always the source of an upload or the target of a download, whatever it claims."""
     step, minion = asked["step"], asked["minion"]
     if step == "begin":
         return api("POST", "", {**asked["file"], "source": minion, "signed_at_ms": asked["at_ms"]})

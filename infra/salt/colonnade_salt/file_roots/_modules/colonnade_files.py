@@ -1,4 +1,4 @@
-"""Files between minions, through the master's runner ``colonnade_files.relay``. No result holds a file's content."""
+"""Transfers files between minions through the ``colonnade_files.relay`` runner. Results never include file contents."""
 
 import base64
 import hmac
@@ -28,7 +28,7 @@ def send(path, target, file_id, ttl="1d", target_master=None):
     """
     Share a file with one minion. Returns whether it was uploaded, and when it expires.
 
-    An unchanged file is uploaded again when half of ``ttl`` has passed.
+    An unchanged file is uploaded again once half of ``ttl`` has passed.
 
     CLI Example:
 
@@ -38,7 +38,7 @@ def send(path, target, file_id, ttl="1d", target_master=None):
     """
     ttl_s, content = _seconds(ttl), _read(path)
     file = _texts(target=target, target_master=target_master, name=file_id)
-    # Keyed, since Salt's job cache keeps it: a plain hash would give away a short secret.
+    # Use a keyed hash, because Salt's job cache stores it and a plain hash would reveal a short secret.
     fingerprint = _mac(_pem(), content)
     upload = _ask("begin", file={**file, "size": len(content), "ttl_s": ttl_s, "fingerprint": fingerprint})
     if "key" in upload:
@@ -51,9 +51,9 @@ def send(path, target, file_id, ttl="1d", target_master=None):
 
 def receive(path, source, file_id, source_master=None, test=False):
     """
-    Download a file that a minion shares with this one, whole or not at all. Returns whether ``path`` changed.
+    Atomically download a file that another minion shares with this one. Returns whether ``path`` changed.
 
-    A new file gets the mode 0600. An existing file keeps its mode and owner.
+    A new file gets mode 0600. An existing file keeps its mode and owner.
 
     CLI Example:
 
@@ -94,12 +94,12 @@ def _ask(step, **fields):
     if not isinstance(result, dict):
         raise CommandExecutionError(f"the runner colonnade_files.relay failed: {str(result)[-300:]}")
     if "answer" not in result:
-        raise CommandExecutionError(result.get("error", "the master gave no answer: read its log"))
+        raise CommandExecutionError(result.get("error", "the master did not respond: check its log"))
     return result["answer"]
 
 
 def _sign(asked):
-    """One line. Without its line end, Salt would parse these megabytes as YAML three times."""
+    """Return the signed request as one line. Without the newline, Salt would parse megabytes as YAML three times."""
     text = f"{PROTOCOL}.{_base64(json.dumps(asked).encode())}"
     return f"{text}.{_base64(_private_key().sign(text.encode(), padding.PKCS1v15(), hashes.SHA256()))}\n"
 
@@ -123,7 +123,7 @@ def _encrypt(key, context, content, index):
 
 
 def _nonce(index):
-    """Each upload has a new key, so the position is a safe nonce. It also keeps the pieces in order."""
+    """Each upload has a new key, so the index is a safe nonce. It also prevents pieces from being reordered."""
     return index.to_bytes(12, "big")
 
 
@@ -145,14 +145,14 @@ def _base64(data):
 
 
 def _texts(**fields):
-    """Salt reads an id such as 42 as a number."""
+    """Convert ids to strings, because Salt parses an id such as 42 as a number."""
     return {name: str(value) for name, value in fields.items() if value is not None}
 
 
 def _seconds(ttl):
     found = re.fullmatch(r"(\d+) *([smhd]?)", str(ttl).strip().lower())
     if not found:
-        raise CommandExecutionError("ttl must be seconds, or a span such as 90m, 12h or 7d")
+        raise CommandExecutionError("ttl must be a number of seconds or a duration such as 90m, 12h or 7d")
     return int(found[1]) * SECONDS[found[2]]
 
 
@@ -162,7 +162,7 @@ def _read(path):
         if not stat.S_ISREG(found.st_mode):
             raise CommandExecutionError(f"{path} is not a regular file")
         if found.st_size > MAX_MIB * 2**20:
-            raise CommandExecutionError(f"{path} has {found.st_size} bytes; a shared file has at most {MAX_MIB} MiB")
+            raise CommandExecutionError(f"{path} is {found.st_size} bytes; a shared file can be at most {MAX_MIB} MiB")
         return pathlib.Path(path).read_bytes()
     except OSError as error:
         raise CommandExecutionError(f"{path} cannot be read: {error.strerror}") from None

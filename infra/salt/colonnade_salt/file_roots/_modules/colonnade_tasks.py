@@ -1,4 +1,4 @@
-"""Tokens of tasks as files. The master's engine ``colonnade_tasks`` calls this module. No result holds a token."""
+"""Stores task tokens as files for the master's ``colonnade_tasks`` engine. Results never include a token."""
 
 import base64
 import json
@@ -34,14 +34,15 @@ def sync(parcels):
 
 def _local_folder(name):
     """
-    One engine names one folder for all minions. On Windows, a path without a drive goes below Salt's ``root_dir``.
+    Resolve the engine's folder, which is the same for all minions. On Windows, a path without a drive letter is placed
+    under Salt's ``root_dir``.
 
-    Windows ignores the mode 0600, but Salt lets only administrators and the system read ``root_dir``.
+    Windows ignores mode 0600, but Salt lets only administrators and the system read ``root_dir``.
     """
     if salt.utils.platform.is_windows() and name.startswith("/") and not name.startswith("//"):
         return pathlib.Path(__opts__["root_dir"], name[1:])
     if not pathlib.Path(name).is_absolute():
-        raise CommandExecutionError("the option folder of the engine colonnade_tasks must be an absolute path")
+        raise CommandExecutionError("the folder option of the colonnade_tasks engine must be an absolute path")
     return pathlib.Path(name)
 
 
@@ -53,7 +54,7 @@ def _decrypt(parcel):
 
 
 def _replace(file, token):
-    """A reader gets the old token or the new one, never a part."""
+    """Replace the file atomically, so that readers never see a partial token."""
     handle, draft = tempfile.mkstemp(dir=file.parent, prefix=".task-")
     try:
         with open(handle, "w", encoding="ascii") as stream:

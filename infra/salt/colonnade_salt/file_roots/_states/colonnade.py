@@ -1,17 +1,17 @@
-"""States that share a file between two minions. Both call it ``file_id``; ``name`` is its path on this minion."""
+"""States that share a file between two minions. Both identify it by ``file_id``, and ``name`` is the local path."""
 
 from salt.exceptions import CommandExecutionError
 
 
 def sharedfile_to_node(name, target, file_id, ttl="1d", target_master=None):
-    """Keep the file shared with the minion ``target``. It expires ``ttl`` after its last upload."""
+    """Ensure that the file is shared with the minion ``target``. It expires ``ttl`` after its last upload."""
     if __opts__["test"]:
         return {"name": name, "result": None, "changes": {}, "comment": f"would be shared with {target}"}
     return _run("send", f"shared with {target}", name, target, file_id, ttl, target_master)
 
 
 def sharedfile_from_node(name, source, file_id, source_master=None):
-    """Keep the file equal to what the minion ``source`` shares with this one. Fails if it shares none."""
+    """Ensure that the file matches the one that the minion ``source`` shares. Fails if there is no such file."""
     return _run("receive", f"shared by {source}", name, source, file_id, source_master, __opts__["test"])
 
 
