@@ -102,7 +102,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       .row(/pay-eu-2.example\s*is now pay.staging.example/u)
       .locator('.past')
       .waitFor();
-    await tab.sees('Tasks are those of now');
+    await tab.sees('Tasks show their current state');
     await tab.button('Back to now').click();
     await tab.row('was pay-eu-2.example').waitFor();
   });
@@ -150,7 +150,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       await tab.button(`Put back ${value}`).click();
       await tab.button(/^Save/u).click();
       await becomes(name, `"${value}"`);
-      await tab.sees(`${name} is `);
+      await tab.sees(`${name} was `);
     }
   });
 
@@ -159,7 +159,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button(/^Put back/u).click();
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
     await tab.button(/^Save/u).click();
-    await tab.sees('changed release meanwhile');
+    await tab.sees('changed release in the meantime');
     assert.equal(await stored('release'), '"hotfix"');
     await tab.button('Something changed. Show it').click();
     await tab.row('hotfix').waitFor();
@@ -202,10 +202,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await edit(`pillars/${pid}`, 'CHF');
     await write.update(pid, 'GBP');
     await tab.button(/^Save/u).click();
-    await tab.sees('saved another value');
+    await tab.sees('saved a different value');
     assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
     assert.deepEqual([await stored('currency'), await editorText(tab.page)], ['"GBP"', 'CHF']);
-    await tab.button('Save mine over it').click();
+    await tab.button('Overwrite with mine').click();
     await becomes('currency', '"CHF"');
   });
 
@@ -269,12 +269,12 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.ok(await tab.button(/^Save/u).isDisabled());
     await tab.page.getByLabel('JSON', { exact: true }).check();
     await save();
-    await tab.sees('shop_db is saved: mapping, 2 keys');
+    await tab.sees('shop_db was saved: mapping, 2 keys');
     await edit(`pillars/${pid}`, 'hunter2');
     await press('Enter');
     await tab.page.getByLabel('Save it as text').check();
     await save();
-    await tab.sees('shop_db is saved: text, 7 characters');
+    await tab.sees('shop_db was saved: text, 7 characters');
     assert.equal(await revealed(pid), 'hunter2');
   });
 
@@ -306,7 +306,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.equal(await fieldOf('password'), 'second-text');
     await row('made').getByRole('button', { name: 'Rotate' }).click();
     await tab.button('Rotate for all its minions').click();
-    await tab.sees('made is rotated');
+    await tab.sees('made was rotated');
     assert.notEqual(await fieldOf('made'), made);
 
     const outline = { pin: { '!secret': 1234n }, gone: { '!ref': 'nowhere' } };
@@ -345,7 +345,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button(/^Put back/u).click();
     await tab.button('Save for 3 minions').click();
     await becomes('feature_flags', '{"new_cart":false}');
-    await tab.sees('feature_flags is put back');
+    await tab.sees('feature_flags was put back');
   });
 
   test('all keys of a collection go back to a time', async () => {
@@ -362,7 +362,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await becomes('kernel_reboot', '"nightly"');
     await tab.sees('1 pillar put back');
     await choose();
-    await tab.sees('The pillars are as they were at that time');
+    await tab.sees('The pillars already match their state at that time');
   });
 
   test('a change from the command line is announced, and what is being read stays in place', async () => {
@@ -437,7 +437,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await writeHook(world, 'test "$RUDDER_NODE_ID" = db-1.example');
     await tab.button('Run the hooks again').click();
     await tab.button('Run').click();
-    await tab.sees('Nothing needs you');
+    await tab.sees('Nothing needs attention');
   });
 
   test('a value that a hook holds back is marked, with the cause', async () => {
@@ -445,7 +445,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.go(VAULT);
     await tab.sees(/1 pillar not accepted yet.*10-check/u);
     await tab.button('Waiting 1').click();
-    assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waits']);
+    assert.deepEqual(await tab.page.locator('.list .name > *').allTextContents(), ['motd', 'waiting']);
     assert.doesNotMatch((await tab.page.textContent('.strata')) ?? '', /in force/u);
     await tab.page.getByRole('link', { name: 'generation', exact: true }).click();
     await tab.sees('hook-runner failed to generate policies');
@@ -463,14 +463,14 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('the mark goes by itself when a generation accepts the value', async () => {
     await tab.signIn(world.stack.secrets.adminToken, VAULT);
-    await tab.row('waits').waitFor();
+    await tab.row('waiting').waitFor();
     await writeHook(world, 'exit 0', GATE);
     await write.pillar(
       { tgt_type: 'minion', master: 'salt-west', minion_id: 'vault-1.example' },
       'freeze',
       false,
     );
-    await tab.sees('No pillar waits');
+    await tab.sees('No pillars are waiting');
     await tab.sees('in force');
   });
 
@@ -488,7 +488,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   test('a viewer has no buttons, a missing permission is named, and a revoked token signs out', async () => {
     await tab.signIn('“wrong”');
-    await tab.sees('This token is not valid');
+    await tab.sees('This token is invalid');
     await tab.signIn(
       (await addUser(world, { sub: 'reader', roles: ['viewer'] })).token,
       `${SHOP}?key=db_password`,
@@ -506,7 +506,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     });
     await tab.signIn(scoped.token, SHOP);
     for (const text of [
-      'Your role does not cover all that a minion gets',
+      'Your role does not cover everything a minion gets',
       'editor for shops; viewer for base',
     ])
       await tab.sees(text);
@@ -514,7 +514,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.row('payment_host').waitFor();
     await world.api.call('DELETE', `/tokens/${scoped.id}`);
     await tab.page.evaluate("location.hash = '#/minions'");
-    await tab.sees('Your token has ended or was revoked');
+    await tab.sees('Your token has expired or was revoked');
   });
 
   test('the activity and `audit list` say that they left out an altered line of the log', async () => {

@@ -88,11 +88,11 @@ test('a clash says whether it is about a value, an order or a deletion', () => {
   );
   assert.equal(
     tell('{"a":{"x":1,"y":1},"b":1}', '{"a":{"x":2,"y":1},"b":2}', '{"b":3}'),
-    'They deleted db:a. Saving brings back all that you have there. You both changed db:b. Yours wins there.',
+    'They deleted db:a. Saving restores everything that your draft has there. You both changed db:b. Your version wins.',
   );
   assert.equal(
     tell('{}', '{"a":1,"b":1,"c":1,"d":1}', '{"a":2,"b":2,"c":2,"d":2}'),
-    'You both changed db:a, db:b, db:c and 1 more. Yours wins there.',
+    'You both changed db:a, db:b, db:c and 1 more. Your version wins.',
   );
 });
 

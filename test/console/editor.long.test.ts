@@ -122,7 +122,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await type('For the shop');
     await tab.button('Save for 2 minions').waitFor();
     await press('Control+Enter');
-    await tab.sees('app is created for shops');
+    await tab.sees('app was created for shops');
     assert.equal(((await revealed('app')) as { password: string }).password, 'hunter2');
     const pid = await pidOf('app');
     assert.match(orderedText(await ask('GET', `/pillars/${pid}/versions`)), /For the shop/u);
@@ -149,7 +149,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await field().fill(`${await editorText(tab.page)}pool: 5`);
     const onlyChanges = tab.page.getByLabel('Set only the fields');
     await onlyChanges.uncheck();
-    await tab.sees('Type the secret of password');
+    await tab.sees('Type the secret for password');
     await onlyChanges.check();
     await tab.page.locator('.result[aria-busy=false]', { hasText: 'pool' }).waitFor();
     await save();
@@ -171,7 +171,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.page.getByLabel('Length, 16').fill('20');
     assert.match((await tab.page.getByLabel('Rotate every').getAttribute('title')) ?? '', /s, m, h or d/u);
     await tab.button('Save for 1 minion').click();
-    await tab.sees('shop-1.example already has a pillar pin');
+    await tab.sees('shop-1.example already has a pillar named pin');
     await tab.page.getByLabel('Name', { exact: true }).fill('made');
     await save();
     assert.equal(await revealed('pin'), '0012');
@@ -190,7 +190,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await postOutline(ROOT, 'mail', { password: { '!secret': 'for others' } });
     await write.pillar(SHOPS, 'mail', fromPlain({ host: 'mail-1', port: 25 }));
     await open('mail', 'Set here for shop-1.example');
-    await tab.sees('minions can also get the overridden secrets of base');
+    await tab.sees('minions may also get the overridden secrets of base');
     await field().fill('host: mail-1\nport: 587');
     await save();
     assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
@@ -237,7 +237,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.page.getByLabel('Hidden').check();
     for (const json of ['[1]', 'null', '{"a": "b"}']) {
       await field().fill(json);
-      await tab.sees('A hidden secret is one text, number or boolean');
+      await tab.sees('A hidden secret must be a single string, number or boolean');
       assert.equal(await maySave(), false);
     }
     await tab.page.getByLabel('Hidden').uncheck();
@@ -283,7 +283,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await override();
     await tab.page.route('**/pillars', (route) => route.abort());
     await tab.button(/^Save for/u).click();
-    await tab.sees('colonnade_merge of shop-1.example merges db now');
+    await tab.sees('colonnade_merge of shop-1.example now merges db');
     await tab.page.unrouteAll({ behavior: 'wait' });
     await tab.button('Discard draft').click();
   });
@@ -318,14 +318,14 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       .getByRole('form', { name: 'Make mine a secret' })
       .getByRole('button', { name: 'Seal' })
       .click();
-    await tab.sees('mine is a secret now');
+    await tab.sees('mine is now a secret');
     await world.api.call('POST', `/pillars/${theirs.pid}/seal`, undefined, { 'if-match': theirs.etag });
     await resume('theirs for shops');
-    await tab.sees('The pillar was sealed or unsealed');
-    assert.equal(await tab.button('Save mine over it').isEnabled(), false);
+    await tab.sees('The pillar was changed to or from a secret');
+    assert.equal(await tab.button('Overwrite with mine').isEnabled(), false);
     await press('Escape');
     await tab.button('2 drafts').click();
-    assert.equal(await tab.page.getByText('May hold a secret, so a reload').count(), 2);
+    assert.equal(await tab.page.getByText('May contain a secret, so it will be lost').count(), 2);
     for (const name of ['mine', 'theirs']) await tab.button(`Discard ${name} for shops`).click();
   });
 
@@ -344,7 +344,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     const theirs = { ...SITES, site60: { listen: 80 } };
     await write.update(pids.get('sites') ?? '', fromPlain(theirs));
     await tab.button(/^Save for/u).click();
-    await tab.sees('saved another value');
+    await tab.sees('saved a different value');
     for (const size of [PHONE, DESKTOP]) {
       await page.setViewportSize(size);
       for (const part of [page.getByRole('alert'), tab.button('Keep both')]) {
@@ -372,7 +372,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('nginx'), '{"workers":2,"keepalive_s":3}');
     await clash('workers: 4\nkeepalive_s: 3', { workers: 5, keepalive_s: 5 });
     await tab.page.getByLabel('Drop their change').check();
-    await tab.button('Save mine over it').click();
+    await tab.button('Overwrite with mine').click();
     await closed();
     assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
   });
@@ -383,8 +383,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await field().fill('disk: {size: 2, ttl: 1}\n"on": true');
     await write.update(pid, fromPlain({ on: true }));
     await tab.button(/^Save for/u).click();
-    await tab.sees('They deleted cache:disk. Saving brings back all that you have there.');
-    await tab.button('Save mine over it').click();
+    await tab.sees('They deleted cache:disk. Saving restores everything that your draft has there.');
+    await tab.button('Overwrite with mine').click();
     await closed();
     assert.equal(await gets('cache'), '{"disk":{"size":2,"ttl":1},"on":true}');
   });
@@ -445,9 +445,9 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
     await tab.button('Restore').click();
     await tab.button(/^Save/u).click();
-    await tab.sees('banner is put back');
+    await tab.sees('banner was put back');
     await resume('banner for shops');
-    await tab.sees('with the value that you began with');
+    await tab.sees('with the same value that you started from');
     await save();
     assert.equal(await gets('banner'), '"mine"');
   });
@@ -481,7 +481,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await field().fill('new');
     await tab.page.route('**/pillars/*', (route) => route.abort());
     await tab.button(/^Save/u).click();
-    await tab.sees('Your text is kept. Save again when it is back.');
+    await tab.sees('Your text is kept. Save again when the server is back.');
     await tab.page.unrouteAll({ behavior: 'wait' });
     await tab.button('Preview').click();
     await open('motd');
@@ -490,7 +490,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await write.update(pids.get('motd') ?? '', 'theirs');
     await tab.page.getByLabel('Reason').fill('Both at once');
     await tab.button('Save all').click();
-    await tab.sees('somebody changed motd meanwhile');
+    await tab.sees('someone else changed motd in the meantime');
     await tab.sees('1 change saved');
     const [toast, tray] = await Promise.all(
       ['.toast', '.tray'].map((part) => tab.page.locator(part).boundingBox()),

@@ -57,8 +57,8 @@ test('a rule is told in words, with invisible characters as escapes', () => {
 
 test('a draft says what it lacks', () => {
   assert.deepEqual(read(), {});
-  assert.equal(read({}).fault, 'Give a pattern for minion_id.');
-  assert.equal(read({ field: 'roles', op: 'in', text: ' \n' }).fault, 'Give a value for roles.');
+  assert.equal(read({}).fault, 'Enter a pattern for minion_id.');
+  assert.equal(read({ field: 'roles', op: 'in', text: ' \n' }).fault, 'Enter a value for roles.');
   assert.match(read({ field: 'properties', path: 'rack.', op: 'exists' }).fault ?? '', /^Name the property/u);
   assert.match(read({ op: 'in', text: 'a\n'.repeat(65) }).fault ?? '', /at most 64 values/u);
   assert.match(read(...Array(65).fill({ text: '*' })).fault ?? '', /at most 64 conditions/u);

@@ -43,8 +43,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.go('collections/web');
     await activate('New collection');
     await type('db');
-    await tab.sees('The collection db exists already');
-    await field('Id').fill('base');
+    await tab.sees('The collection db already exists');
+    await field('ID').fill('base');
     await tab.sees('base is the scope of every minion');
     await press('Control+a');
     await type('blog');
@@ -61,7 +61,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Enter');
     await tab.sees('Gains 2 pillars');
     assert.deepEqual(await effects(/^Gains/u), ['app_port443', 'timezoneEurope/Berlin']);
-    assert.deepEqual(await effects(/^Gets another/u), ['motddb→web', 'password••••••••→••••••••']);
+    assert.deepEqual(await effects(/^Gets a different/u), ['motddb→web', 'password••••••••→••••••••']);
     assert.ok(!(await tab.page.content()).includes(PASSWORD));
     assert.deepEqual(await collectionsOf('db-1'), ['db']);
     await hasNoFlaws();
@@ -89,7 +89,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Enter');
     await tab.sees('Loses 2 pillars');
     await activate('Remove');
-    await tab.sees('db-1 is removed from blog');
+    await tab.sees('db-1 was removed from blog');
     assert.deepEqual(await collectionsOf('db-1'), ['db']);
     await undo();
     assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog']);
@@ -100,18 +100,18 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Collections…');
     await activate('Move db down');
     await focused(tab.button('Move db down')).waitFor();
-    await tab.sees('Gets another value of 1 pillar');
-    assert.deepEqual(await effects(/^Gets another/u), ['motdweb→db']);
+    await tab.sees('Gets a different value for 1 pillar');
+    assert.deepEqual(await effects(/^Gets a different/u), ['motdweb→db']);
     await hasNoFlaws();
     await writeEstate(world.api).minion(MASTER, 'db-1', ['db', 'blog', 'europe']);
     await activate('Save');
-    await tab.sees('somebody else changed the minion db-1 meanwhile');
+    await tab.sees('someone else changed the minion db-1 in the meantime');
     assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog', 'europe']);
     await tab.button('Remove europe').waitFor();
     await activate('Remove blog');
     await tab.sees('Loses 1 pillar');
     await activate('Save');
-    await tab.sees('The collections of db-1 are saved');
+    await tab.sees('The collections of db-1 were saved');
     assert.deepEqual(await collectionsOf('db-1'), ['db', 'europe']);
   });
 
@@ -124,10 +124,10 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('no longer get the pillars of europe, web');
     await ask(world, 'PATCH', '/collections/blog', { name: 'Theirs' }, { 'if-match': '*' });
     await activate('Save');
-    await tab.sees('somebody else changed the collection blog meanwhile');
+    await tab.sees('someone else changed the collection blog in the meantime');
     await tab.page.locator('.facts', { hasText: 'Theirs' }).waitFor();
     await activate('Save');
-    await tab.sees('The collection blog is moved');
+    await tab.sees('The collection blog was moved');
     const { name, parent_id } = await get('/collections/blog');
     assert.deepEqual([name, parent_id], ['Theirs', 'db']);
     await undo();
@@ -145,7 +145,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
       ((await get('/minions?collection=debian')).items as { id: string }[]).map(({ id }) => id);
     await tab.go('collections/debian');
     await activate('Membership rule…');
-    await tab.sees('Give a pattern for minion_id');
+    await tab.sees('Enter a pattern for minion_id');
     await field('Field').selectOption('os.name');
     await enter('Pattern', 'Deb*');
     await tab.sees(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
@@ -166,7 +166,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Remove all conditions');
     await tab.sees('Saving removes 2 minions');
     await activate('Remove the rule');
-    await tab.sees('The rule of debian is removed');
+    await tab.sees('The rule for debian was removed');
     assert.deepEqual(await members(), []);
     await undo();
     assert.deepEqual(await members(), ['db-2', 'web-1']);
@@ -183,7 +183,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await type('db-2');
     await press('Enter');
     await tab.sees('By rule, it is in debian');
-    await tab.sees('No pillar of this minion changes');
+    await tab.sees("None of this minion's pillars would change");
     await press('Escape');
   });
 
@@ -208,7 +208,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Enter');
     await activate('Refuse…');
     await activate('Refuse');
-    await tab.sees(`${ODD.shown} is refused`);
+    await tab.sees(`${ODD.shown} was refused`);
     assert.equal(await statusOf(`${minion(ODD.name)}/inventory`), 404);
 
     await ask(world, 'POST', '/inventories', { master: MASTER, minion_id: 'raced' });
@@ -217,17 +217,17 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Refuse…');
     await writeEstate(world.api).minion(MASTER, 'raced', []);
     await activate('Refuse');
-    await tab.sees('somebody else accepted raced meanwhile');
+    await tab.sees('someone else has already accepted raced');
     assert.equal(await statusOf(`${minion('raced')}/inventory`), 200);
 
     await tab.go('minions?show=pending');
     await activate('Register a minion…');
     await type('db-1');
     await activate('Register');
-    await tab.sees('the minion db-1 is registered already');
-    await field('Minion id').fill('db-3');
+    await tab.sees('the minion db-1 is already registered');
+    await field('Minion ID').fill('db-3');
     await activate('Register');
-    await tab.sees(`db-3 is registered on ${MASTER}`);
+    await tab.sees(`db-3 was registered on ${MASTER}`);
     assert.deepEqual([await collectionsOf('db-3'), await collectionsOf('db-1')], [[], ['db', 'europe']]);
   });
 
@@ -273,7 +273,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.go('collections/web');
     await activate('Rename or move…');
     await field('Below').selectOption('db');
-    await tab.sees('No reference breaks');
+    await tab.sees('No references would break');
     await press('Escape');
     await ask(world, 'DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
     await tab.go(`minions/${MASTER}/web-1`);
@@ -300,8 +300,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Add a minion');
     await type('db-2');
     await press('Enter');
-    await tab.sees('Gets another value of 1 pillar');
-    assert.match((await effects(/^Gets another/u)).join(), /^outer/u);
+    await tab.sees('Gets a different value for 1 pillar');
+    assert.match((await effects(/^Gets a different/u)).join(), /^outer/u);
     assert.deepEqual(await effects(/^Gains/u), []);
     await press('Escape');
   });
@@ -310,7 +310,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.go(`collections/${encodeURIComponent(ODD.name)}`);
     await tab.sees(`owned by ${ODD.shown}`);
     await activate('Delete…');
-    await tab.sees('There is no Undo');
+    await tab.sees('This cannot be undone');
     assert.doesNotMatch((await tab.page.textContent('main')) ?? '', /\u202e/u);
     assert.equal(await tab.page.locator('img').count(), 0);
     await press('Escape');
@@ -328,10 +328,10 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await type('deploy');
     await tabTo(field('viewer'));
     await press('Space');
-    await activate('Add a role for a part of the estate');
+    await activate('Add a role for part of the estate');
     await focused(field('Role')).waitFor();
     await enter('Only these collections', 'web, later');
-    await tab.sees('No collection yet: later');
+    await tab.sees('No such collection yet: later');
     await enter('Only names that begin with', 'app_');
     await hasNoFlaws();
     await press('Enter');
@@ -360,7 +360,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.row('deploy').click();
     await activate('Delete…');
     await activate('Delete');
-    await tab.sees('The token of deploy is deleted');
+    await tab.sees('The token for deploy was deleted');
     assert.equal((await api.send('GET', '/whoami')).status, 401);
   });
 
@@ -400,7 +400,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Rename or move…');
     await field('Display name').fill('Web');
     await press('Enter');
-    await tab.sees('The collection web is renamed');
+    await tab.sees('The collection web was renamed');
     assert.equal((await get('/collections/web')).name, 'Web');
     for (const [screen, what] of Object.entries({
       'collections/db': 'db',
@@ -420,7 +420,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.row('new-2').click();
     assert.deepEqual(await tab.page.locator('dialog button').allTextContents(), ['Close']);
     await tab.go('');
-    await tab.sees('Your role does not cover the tokens of others');
+    await tab.sees("Your role does not cover other users' tokens");
 
     await become('apps', scoped({ name_prefixes: ['app_'] }), 'collections');
     await tab.sees('Your role does not cover all pillars here');
@@ -434,9 +434,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Add a minion');
     await type('web-1');
     await press('Enter');
-    await tab.sees('Your role does not cover what this minion gains');
+    await tab.sees('Your role does not let you see what this minion gains');
     await activate('Add');
-    await tab.sees('web-1 is added to db');
+    await tab.sees('web-1 was added to db');
     assert.deepEqual(await collectionsOf('web-1'), ['web-shop', 'db']);
     await tab.button('Delete…').click();
     await tab.sees('It still has members');
@@ -458,7 +458,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await field('Below').selectOption('db');
     await enter('Reason (optional)', 'Shops are databases');
     await activate('Save');
-    await tab.sees('Your change of the collection web-shop is not saved yet');
+    await tab.sees('Your change to the collection web-shop is not saved yet');
     await activate('Propose');
     await tab.sees('1 change proposed, not saved');
     assert.equal(await tab.page.getByRole('dialog').count(), 0);

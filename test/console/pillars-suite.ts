@@ -77,11 +77,11 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`pillars/${pid}`);
       await tab.button('Rename').click();
       await tab.page.getByLabel('New name').fill('taken');
-      await confirm('Rename', '', 'sites already has a pillar taken');
+      await confirm('Rename', '', 'sites already has a pillar named taken');
       await tab.page.getByLabel('New name').fill('gree\u200bting');
       await tab.sees('holds an invisible character');
       await tab.page.getByLabel('New name').fill('greeting');
-      await confirm('Rename', 'clearer', 'banner is renamed to greeting');
+      await confirm('Rename', 'clearer', 'banner was renamed to greeting');
       assert.deepEqual(await newest(pid, 'name', 'reason'), ['greeting', 'clearer']);
       await tab.page.locator('.version q', { hasText: 'clearer' }).waitFor();
       await undo();
@@ -92,10 +92,10 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.page.getByLabel('Move it to').fill('base');
       await tab.sees('All minions will get this value');
       await tab.page.getByLabel('Move it to').fill('www');
-      await tab.sees(`Choose a whole name, such as ${MASTER}/www-1`);
+      await tab.sees(`Enter a full name, such as ${MASTER}/www-1`);
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
-      await confirm('Move', 'only here', 'banner is moved to www-1');
+      await confirm('Move', 'only here', 'banner was moved to www-1');
       assert.deepEqual(await newest(pid, 'tgt_id', 'reason'), ['www-1', 'only here']);
       await undo();
       assert.deepEqual(await newest(pid, 'tgt_id'), ['sites']);
@@ -103,12 +103,12 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`pillars/${pid}`);
       await tab.button('Delete').click();
       await tab.sees('It is in force on 1 minion');
-      await confirm('Delete', 'unused', 'banner is deleted from sites');
+      await confirm('Delete', 'unused', 'banner was deleted from sites');
       assert.deepEqual(await newest(pid, 'op', 'reason'), ['delete', 'unused']);
       await tab.go('activity?show=deleted');
       await tab.page.getByRole('link', { name: 'banner' }).click();
       await tab.button('Restore').click();
-      await confirm('Save', 'used after all', 'banner is put back');
+      await confirm('Save', 'used after all', 'banner was put back');
       assert.deepEqual(await newest(pid, 'op', 'value', 'reason'), ['restore', 'hello', 'used after all']);
     });
 
@@ -120,7 +120,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       const checked = Promise.withResolvers<void>();
       await page.route('**/versions?*', (route) => checked.promise.then(() => route.continue()));
       try {
-        await confirm('Delete', '', 'brief is deleted from sites');
+        await confirm('Delete', '', 'brief was deleted from sites');
         await page.locator('.reach').waitFor({ state: 'detached' });
       } finally {
         checked.resolve();
@@ -136,9 +136,9 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`pillars/${pid}`);
       await tab.button('Restore').click();
       await tab.sees('Put stand back for fair');
-      await confirm('Save', '', 'fair no longer exists. Create it again first');
+      await confirm('Save', '', 'fair no longer exists. Recreate it first');
       await write.collection('fair');
-      await confirm('Save', '', 'stand is put back');
+      await confirm('Save', '', 'stand was put back');
     });
 
     test('the message of a rotation names the pillar', async () => {
@@ -146,7 +146,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       const { pid } = await ask('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });
       await tab.go(`pillars/${pid}`);
       await tab.button('Rotate').click();
-      await confirm('Rotate for all its minions', '', 'cookie_key is rotated');
+      await confirm('Rotate for all its minions', '', 'cookie_key was rotated');
     });
 
     test('a form does not act on a version that it has not shown', async () => {
@@ -155,7 +155,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         await tab.go(`pillars/${pid}`);
         await tab.button(action).click();
         await write.update(pid, action);
-        await confirm(action, '', 'changed raced meanwhile');
+        await confirm(action, '', 'changed raced in the meantime');
         assert.deepEqual(await newest(pid, 'op', 'value'), ['update', action]);
       }
     });
@@ -167,7 +167,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`pillars/${pid}`);
       assert.equal(await copy('Copy the value'), text);
       await tab.button('Seal').click();
-      await confirm('Seal', 'it is a key', 'deploy_key is a secret now');
+      await confirm('Seal', 'it is a key', 'deploy_key is now a secret');
       assert.deepEqual(await newest(pid, 'is_secret', 'reason'), [true, 'it is a key']);
       await tab.page.evaluate("navigator.clipboard.writeText('')");
       assert.equal(await copy('Copy the secret'), text);
@@ -285,9 +285,9 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.signIn(world.stack.secrets.adminToken);
       const card = (name: string, text: string | RegExp) =>
         tab.page.getByRole('region', { name }).getByText(text).first().waitFor();
-      await card('Waits for you', 'Accept or refuse 1 pending minion');
-      await card('Expires', 'The token of intern');
-      await card('Unhealthy', 'Everything works');
+      await card('Waiting for you', 'Accept or refuse 1 pending minion');
+      await card('Expires', 'The token for intern');
+      await card('Unhealthy', 'Everything is working');
       await card('Changed in the last day', 'created fresh in base');
       await tab.go('health');
       await tab.sees('20 days to the next expiry');
@@ -323,7 +323,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.go(`pillars/${(await write.pillar(SITES, 'movable', 1n)).pid}`);
       await tab.button('Move').click();
       await page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
-      await tab.sees('Your role covers no collection or minion of this name');
+      await tab.sees('Your role does not cover any collection or minion with this name');
       page.off('response', note);
       assert.deepEqual(refused, []);
     });

@@ -61,7 +61,9 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     async function turns(): Promise<string[]> {
       await tab.go('overview');
       await settle(tab.page);
-      const links = tab.page.getByRole('region', { name: 'Waits for you' }).locator('li a[href*=proposals]');
+      const links = tab.page
+        .getByRole('region', { name: 'Waiting for you' })
+        .locator('li a[href*=proposals]');
       return await links.allTextContents();
     }
     async function save(user: string, name: string, value: string): Promise<void> {
@@ -115,10 +117,10 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     test('the search for a minion says where it cannot know', async () => {
       const search = tab.page.getByLabel('Find a minion');
       await search.fill('WEB-03');
-      await tab.sees(/is named in 1 row\. $/u);
+      await tab.sees(/are named in 1 row\. $/u);
       await search.fill('web-12');
-      await tab.sees('named in 0 rows. For 1 other row the search cannot know');
-      await tab.sees('may hold for it');
+      await tab.sees('named in 0 rows. They may also be in 1 other row');
+      await tab.sees('may apply');
     });
 
     test('a second person approves only the plan that is shown, and applies it', async () => {
@@ -166,7 +168,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await held();
       await reason().fill('Both');
       await tab.button('Propose').click();
-      await tab.sees('Your change of dns for prod');
+      await tab.sees('Your change to dns for prod');
       await tab.button('Propose').click();
       await tab.sees('2 changes proposed, not saved.');
       assert.equal(await tab.button('Save all').count(), 0);
@@ -190,7 +192,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await reason().fill('Clocks drift');
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.button('Emergency').click();
-      await tab.sees('motd is saved');
+      await tab.sees('motd was saved');
       assert.equal(await stored('motd'), 'urgent');
       await tab.button('Undo').click();
       await reason().fill('Back again');
@@ -228,11 +230,11 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await reason().fill(MARKUP);
       assert.equal(await stored('size'), 'old');
       await tab.button('Save').last().click();
-      await tab.sees('size is saved');
+      await tab.sees('size was saved');
       const { items } = await ask('GET', `/pillars/${pids.get('size')}/versions?order=newest`);
       assert.ok(JSON.stringify((items as Row[])[0]).includes(MARKUP));
       await save('scoped', 'size', 'small');
-      await tab.sees('size is saved');
+      await tab.sees('size was saved');
     });
 
     test('"Save all" keeps the link to a proposal when a later draft is not saved', async () => {
@@ -247,7 +249,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await held();
       await reason().fill('First');
       await tab.button('Propose').click();
-      await tab.sees('Your change of dns for prod');
+      await tab.sees('Your change to dns for prod');
       await tab.button('Cancel').click();
       await tab.page.getByRole('link', { name: 'Proposed: motd for prod' }).waitFor();
       await tab.button('Discard').click();
@@ -267,7 +269,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await held();
       await reason().fill('Merge');
       await tab.button('Propose').click();
-      await tab.sees('Save this draft again once that is applied');
+      await tab.sees('Save this draft again once the proposal is applied');
       await tab.button('Discard draft').click();
     });
 
@@ -277,9 +279,9 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         (route) => route.fulfill({ status: 404, json: { detail: 'there is no such path' } }),
       );
       await save('author', 'size', 'medium');
-      await tab.sees('size is saved');
+      await tab.sees('size was saved');
       await tab.go('proposals');
-      await tab.sees('This pillar-api has no proposals');
+      await tab.sees('This pillar-api does not support proposals');
       await tab.page.unrouteAll({ behavior: 'wait' });
     });
   });

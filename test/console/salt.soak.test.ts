@@ -68,7 +68,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await tabTo(editorField(page));
   await type('host: db-1\npassword: !secret hunter2\nport: 5432');
   await activate('Save for 1 minion');
-  await tab.sees('db is created for web');
+  await tab.sees('db was created for web');
   const shared = { host: 'db-1', password: 'hunter2', port: 5432 };
   assert.deepEqual((await minionGets())?.db, shared);
 
@@ -83,7 +83,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   for (const _ of '5432') await press('Backspace');
   await type('6432');
   await activate(/^Save for/u);
-  await tab.sees(`db is created for ${MINION}`);
+  await tab.sees(`db was created for ${MINION}`);
   // The message stays while it has the focus.
   await tabTo(tab.button('Undo'));
   assert.deepEqual((await minionGets())?.db, { ...shared, port: 6432 });

@@ -21,13 +21,13 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
 
   test('each screen of an empty estate says what to do', async () => {
     for (const [screen, text] of Object.entries({
-      overview: 'Nothing waits for you',
+      overview: 'Nothing is waiting for you',
       minions: 'Register a Salt master',
-      'minions?q=web': 'No minion fits this filter',
+      'minions?q=web': 'No minions match this filter',
       collections: 'No pillars here',
       proposals: 'No proposals yet',
       'activity?user=nobody': 'Try fewer filters',
-      health: 'Nothing needs you',
+      health: 'Nothing needs attention',
     })) {
       await tab.go(screen);
       await tab.sees(text);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inferReason } from './legacy-reasons.ts';
 
-test('the messages of releases before 0.4.0 yield the reasons that later releases send', () => {
+test('infers reasons from the error messages of releases before 0.4.0', () => {
   const broken = 'this would break references: a. Nothing was written. Mend these first';
   const cases: [string, string | undefined, object?][] = [
     ['this change is held by the protections a, b.c. Propose it', 'held', { protections: ['a', 'b.c'] }],

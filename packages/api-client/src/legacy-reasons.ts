@@ -1,4 +1,4 @@
-// This file also runs in a browser, so it takes only types from contracts.
+// This file also runs in the browser, so it may import only types from contracts.
 import type { Reasoned } from '@colonnade/contracts';
 
 const FORCE_ADVICE =

@@ -1,6 +1,6 @@
 type Dispatcher = NonNullable<RequestInit['dispatcher']>;
 
-/** As long as the proxy of `colonnade deploy` waits, milliseconds. */
+/** Matches the timeout of the proxy that `colonnade deploy` installs. */
 const ANSWER_MS = 3_600_000;
 
 /** The dispatcher that `fetch` uses by default, with its proxy settings. Older releases of Node.js have only the first symbol. */
@@ -9,7 +9,10 @@ function defaultDispatcher(): Dispatcher {
   return find(2) ?? find(1);
 }
 
-/** Makes `fetch` wait an hour for an answer instead of five minutes: a large import is answered only at its end. */
+/**
+ * Makes `fetch` wait an hour for a response instead of five minutes, because a large import responds only when it is
+ * done.
+ */
 export const LONG_TIMEOUT_DISPATCHER = {
   dispatch: (options, handler) =>
     defaultDispatcher().dispatch({ ...options, headersTimeout: ANSWER_MS }, handler),

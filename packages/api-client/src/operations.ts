@@ -1,4 +1,5 @@
-// The operations of pillar-api as typed calls. This file also runs in a browser, so it takes only types from contracts.
+// Typed calls for the operations of pillar-api. This file also runs in the browser, so it may import only types from
+// contracts.
 import type { OPERATIONS, OperationName } from '@colonnade/contracts';
 import { isMapping, type Value } from '@colonnade/value/json';
 import type { z } from 'zod';
@@ -9,12 +10,12 @@ type ByName = { [O in (typeof OPERATIONS)[number] as O['name']]: O };
 export type Params<Name extends OperationName> = z.output<ByName[Name]['params']>;
 export type Query<Name extends OperationName> = z.input<ByName[Name]['query']>;
 export type Body<Name extends OperationName> = z.input<ByName[Name]['body']>;
-/** An answer exactly as it was sent: integers are bigints, and keys keep their order. */
+/** A response exactly as it was sent: integers are bigints, and keys keep their order. */
 export type Answer<Name extends OperationName> = z.input<ByName[Name]['answer']>;
-/** One item of an answer that is a list. */
+/** One item of a list response. */
 export type Item<Name extends OperationName> = Answer<Name> extends { items: (infer One)[] } ? One : never;
 
-/** Fields of the query and of the body that are undefined are not sent. */
+/** Undefined query and body fields are not sent. */
 export type Request<Name extends OperationName> = {
   params?: Params<Name>;
   query?: Query<Name>;
@@ -24,13 +25,16 @@ export type Request<Name extends OperationName> = {
 
 export type HttpRequest = {
   method: string;
-  /** With the query string. */
+  /** Includes the query string. */
   path: string;
   body: Value | undefined;
   headers: Record<string, string>;
 };
 
-/** The HTTP request for a call of an operation. @throws Error if a parameter of the path is missing */
+/**
+ * Builds the HTTP request for an operation.
+ * @throws Error if a path parameter is missing
+ */
 export function toHttpRequest<Name extends OperationName>(
   name: Name,
   request: Request<Name> = {},
@@ -53,7 +57,7 @@ export function toHttpRequest<Name extends OperationName>(
   };
 }
 
-/** An object without such fields stays the same object, and so keeps the order of keys that are numbers. */
+/** Returns the same object if no field is undefined, because copying it would reorder numeric keys. */
 function withoutUndefined<T>(fields: Record<string, T>): Record<string, T> {
   if (!Object.values<T | undefined>(fields).includes(undefined)) return fields;
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

@@ -5,14 +5,14 @@ import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
 import { createApiClient } from './api-client.ts';
 
-test('a streamed request waits for its answer longer than fetch would', async (t) => {
+test('a streamed request outlasts the default timeout of fetch', async (t) => {
   const mayAnswer = Promise.withResolvers<void>();
   await using server = createServer((request, response) => {
     request.resume();
     void mayAnswer.promise.then(() => response.end('late'));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  // Loads the dispatcher, whose five minutes are then cut short.
+  // Load the default dispatcher, so that its five-minute timeout can be shortened.
   await fetch('data:,');
   const Agent = Reflect.get(globalThis, Symbol.for('undici.globalDispatcher.1')).constructor;
   const hasty = new Agent({ headersTimeout: 100 });
@@ -23,7 +23,7 @@ test('a streamed request waits for its answer longer than fetch would', async (t
   const api = createApiClient(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, 'token');
   const streamed = api.stream('POST', '/import', { body: new Blob(['{}']).stream() });
   await once(server, 'request');
-  // This request is the later one, so the same limit would have ended the streamed one before it.
+  // This request started later, so the streamed one would already have failed if it had the same timeout.
   await assert.rejects(api.send('GET', '/pillars'), { code: 'unavailable' });
   mayAnswer.resolve();
   assert.equal(await (await streamed).text(), 'late');

@@ -9,44 +9,44 @@ type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> &
 };
 
 /**
- * pillar-api by the names of its operations. Answers are typed but not checked, so that those of a later release pass.
- * Every method throws a ColonnadeError: the API's own, or `unavailable` when nobody answers. A write that has
- * become a proposal throws ProposalWaits.
+ * Calls pillar-api by operation name. Responses are typed but not validated, so that the client works with later
+ * releases. Every method throws a ColonnadeError: the API's own, or `unavailable` if the server does not respond. A
+ * write that becomes a proposal throws ProposalWaits.
  */
 export type Api = {
   call<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name>>;
-  /** As `call`, and also the answer's JSON as it came: parsing rounds long numbers. */
+  /** Like `call`, but also returns the raw JSON, because parsing rounds long numbers. */
   callWithJson<Name extends OperationName>(
     name: Name,
     request?: Request<Name>,
   ): Promise<{ answer: Answer<Name>; json: string }>;
-  /** As `call`, but a status from 400 on gives undefined. */
+  /** Like `call`, but returns undefined for a status of 400 or higher. */
   tryCall<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name> | undefined>;
-  /** Every item of a list, however many pages it has. */
+  /** Reads all pages of a list. */
   readAll<Name extends OperationName & `GET ${string}`>(
     name: Name,
     query: Query<Name>,
   ): Promise<Item<Name>[]>;
-  /** For an answer that is a stream. */
+  /** Calls an operation whose response is streamed. */
   stream<Name extends OperationName>(name: Name, request?: StreamedRequest<Name>): Promise<Response>;
-  /** For a body that is a stream. */
+  /** Calls an operation whose request body is streamed. */
   upload<Name extends OperationName>(name: Name, request: StreamedRequest<Name>): Promise<Answer<Name>>;
 };
 
-/** A write was not made, but became a proposal. */
+/** Thrown when a write becomes a proposal instead of being applied. */
 export class ProposalWaits extends Error {
   readonly proposal: Answer<'GET /proposals/:id'>;
 
   constructor(proposal: Answer<'GET /proposals/:id'>) {
-    super(`the proposal ${proposal.id} waits`);
+    super(`proposal ${proposal.id} is waiting for approval`);
     this.proposal = proposal;
   }
 }
 
-/** How the writes of a client get past protections. */
+/** How a client handles writes that a protection would block. */
 export type ReviewWay = 'propose' | 'emergency';
 
-/** @param baseUrl where pillar-api is; a path in it is kept before every route */
+/** @param baseUrl the URL of pillar-api; its path, if any, is prepended to every route */
 export function createApi(
   baseUrl: string,
   token: string,

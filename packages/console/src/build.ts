@@ -7,10 +7,13 @@ const PACKAGE_FOLDER = /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u;
 
 export type BuiltFile = { name: string; bytes: Buffer };
 
-/** `metafile` says what the files were made from. Its paths begin in `dir`. */
+/** `metafile` lists the sources of the files, with paths relative to `dir`. */
 type Built = { files: BuiltFile[]; metafile: Metafile; dir: string };
 
-/** Builds the files of the console in memory. It writes nothing, and leaves no process behind. @throws esbuild's errors */
+/**
+ * Builds the console in memory, without writing files or leaving a process running.
+ * @throws esbuild's errors
+ */
 export async function buildConsole(): Promise<Built> {
   const esbuild = await import('esbuild');
   const dir = path.join(ROOT, 'app');
@@ -38,7 +41,7 @@ export async function buildConsole(): Promise<Built> {
   return { files: [...built, licences], metafile, dir };
 }
 
-/** The licence of each package of others that the files were made from. */
+/** Collects the license of each third-party package in the bundle. */
 async function readLicences({ inputs }: Metafile, dir: string): Promise<string> {
   const folders = Object.keys(inputs).flatMap((file) => PACKAGE_FOLDER.exec(file) ?? []);
   const read = async (folder: string) =>

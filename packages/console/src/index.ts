@@ -13,7 +13,7 @@ const MEDIA_TYPES: Readonly<Record<string, string>> = {
 
 export type ConsoleFile = BuiltFile & { mediaType: string };
 
-/** The files of the console. A bundle reads them from `lib/console`, and the sources build them. */
+/** Returns the console's files. A bundled release reads them from `lib/console`, and a source checkout builds them. */
 export async function loadConsole(): Promise<ConsoleFile[]> {
   const files = IS_BUNDLED ? await readBuilt() : (await buildConsole()).files;
   return files.map((file) => ({

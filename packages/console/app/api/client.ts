@@ -5,11 +5,11 @@ import { orderedText, parseValue, type Value } from '@colonnade/value/json';
 import { signal } from '@preact/signals';
 import type { z } from 'zod';
 
-/** Unlike an answer on the wire, it has the API's own integers as numbers. */
+/** A response in which the API's own integers, such as counts, have been converted to numbers. */
 export type Answer<N extends OperationName> = z.output<OperationOf<N>['answer']>;
 export type Item<N extends OperationName> = Answer<N> extends { items: (infer T)[] } ? T : never;
 
-/** A request that failed. The status is 0 if no answer came. */
+/** A failed request. The status is 0 if there was no response. */
 export class ApiError extends Error {
   readonly status: number;
   readonly requestId: string | undefined;
@@ -29,16 +29,16 @@ export class ApiError extends Error {
   }
 }
 
-/** The details of a refusal that has this reason, or undefined for anything else. */
+/** Returns the error's details if it is an ApiError with the given reason. */
 export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): ErrorDetails<R> | undefined {
   if (!(thrown instanceof ApiError) || thrown.reason !== reason) return undefined;
   return (thrown.details ?? {}) as ErrorDetails<R>;
 }
 
-/** The only place that holds a token. Without one, requests rely on the cookie. */
+/** The token is kept only here. Without it, requests rely on the cookie. */
 let token: string | undefined;
 export const user = signal<Answer<'GET /whoami'> | undefined>(undefined);
-/** Why the user has to sign in. */
+/** A message for the sign-in screen that explains why the user has to sign in. */
 export const signInNote = signal('');
 
 export function setUser(who: Answer<'GET /whoami'>, given?: string): void {
@@ -62,7 +62,9 @@ export function may(permission: Permission): boolean {
   return user.value?.permissions.includes(permission) ?? false;
 }
 
-/** Whether the user may read the whole estate. Asking without that would only leave refusals in the audit log. */
+/**
+ * Whether the user may read the whole estate. Check this first, so that denied requests don't clutter the audit log.
+ */
 export function seesEstate(): boolean {
   return (user.value?.roles.length ?? 0) > 0;
 }
@@ -71,7 +73,7 @@ export function isAdmin(): boolean {
   return user.value?.roles.includes('admin') ?? false;
 }
 
-/** Adds the reason of a write to its headers, unless it is empty. */
+/** Adds the reason for a write to its headers, unless the reason is empty. */
 export function withReason(reason: string, headers: Record<string, string> = {}): Record<string, string> {
   return reason ? { ...headers, 'colonnade-reason': encodeURIComponent(reason.toWellFormed()) } : headers;
 }
@@ -92,7 +94,10 @@ export async function call<N extends OperationName>(
   return (text === '' ? undefined : withNumbers(parseValue(text))) as Answer<N>;
 }
 
-/** Sends a request with the token or the cookie. A refused token signs the user out. @throws ApiError */
+/**
+ * Sends a request with the token or the cookie, and signs the user out if it gets a 401.
+ * @throws ApiError
+ */
 export async function send(path: string, init: RequestInit): Promise<Response> {
   const bearer = token === undefined ? undefined : { authorization: `Bearer ${token}` };
   const headers = { 'colonnade-console': location.origin, ...bearer, ...init.headers };
@@ -101,7 +106,7 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
     throwNoAnswer,
   );
   if (response.ok) return response;
-  if (response.status === 401 && user.peek()) forgetUser('Your token has ended or was revoked.');
+  if (response.status === 401 && user.peek()) forgetUser('Your token has expired or was revoked.');
   const sent: Partial<Problem> = await response.json().catch(() => ({}));
   const { detail = `HTTP status ${response.status}` } = sent;
   const problem: Partial<Problem> = sent.reason === undefined ? { ...sent, ...inferReason(detail) } : sent;
@@ -109,7 +114,6 @@ export async function send(path: string, init: RequestInit): Promise<Response> {
   throw new ApiError(response.status, String(problem.details?.summary ?? detail), problem);
 }
 
-/** Whether a request failed with this HTTP status. */
 export function hasStatus(thrown: unknown, status: number): boolean {
   return thrown instanceof ApiError && thrown.status === status;
 }
@@ -118,7 +122,7 @@ function throwNoAnswer(): never {
   throw new ApiError(0, 'pillar-api does not answer');
 }
 
-/** Fields that hold a user's value, whose integers, floats and order of keys must stay exact. */
+/** Fields that hold user data, whose integers, floats and key order must be preserved exactly. */
 const EXACT = new Set(['value', 'outline', 'marker', 'before', 'after', 'rule', 'parameters', 'properties']);
 
 /** Turns the API's own integers, such as clocks and counts, into numbers. */

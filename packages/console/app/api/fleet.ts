@@ -1,4 +1,4 @@
-// Writes of collections and memberships. Each holds only for the version that the user saw.
+// Writes to collections and memberships. Each write succeeds only against the version that the user saw.
 import type { CollectionRule } from '@colonnade/contracts';
 import { collectionEnv, minionEnv } from '@colonnade/contracts/pillarenv';
 import { showName } from '@colonnade/value/json';
@@ -9,17 +9,17 @@ import { type Subject, write } from './write.ts';
 export type Collection = Item<'GET /collections'>;
 export type Minion = Item<'GET /minions'>;
 export type Inventory = Item<'GET /inventories'>;
-/** The fields of a collection that a user sets. Without a parent, it stands at the top. */
+/** The fields of a collection that a user can set. A collection without a parent is at the top level. */
 export type Placement = Pick<Collection, 'name' | 'parent_id'>;
 
-/** @throws as `write` */
+/** @throws the errors of `write` */
 export function createCollection(body: Placement & { id: string }, reason: string): Promise<Collection> {
-  // The repository of the parent owns the new collection.
+  // The new collection belongs to the repository that owns its parent.
   const subject = { ...subjectOf(body), pillarenv: collectionEnv(body.parent_id ?? body.id) };
   return write('POST /collections', { body }, subject, reason);
 }
 
-/** @throws as `write`, 412 if there is a newer version */
+/** @throws the errors of `write`; 412 if there is a newer version */
 export function changeCollection(
   seen: Collection,
   body: Partial<Placement>,
@@ -31,13 +31,16 @@ export function changeCollection(
   );
 }
 
-/** @throws as `write`, 412 if there is a newer version */
+/** @throws the errors of `write`; 412 if there is a newer version */
 export async function deleteCollection(seen: Collection, reason = ''): Promise<void> {
   const subject = subjectOf(seen);
   await write('DELETE /collections/:id', exactly(seen), subject, reason).catch(ifChanged(subject));
 }
 
-/** Sets the membership rule, or removes it. @throws as `write`, 412 if there is a newer version */
+/**
+ * Sets or removes the membership rule.
+ * @throws the errors of `write`; 412 if there is a newer version
+ */
 export function saveRule(
   seen: Collection,
   rule: CollectionRule | undefined,
@@ -52,8 +55,8 @@ export function saveRule(
 }
 
 /**
- * Sets the memberships by name. Without an ETag, it registers the minion.
- * @throws as `write`, 412 if there is a newer version, or if the minion is registered already
+ * Sets the minion's explicit memberships, or registers the minion if no ETag is given.
+ * @throws the errors of `write`; 412 if there is a newer version or the minion is already registered
  */
 export function saveMemberships(
   { master, id, etag }: { master: string; id: string; etag?: string },
@@ -64,19 +67,19 @@ export function saveMemberships(
   const headers: Record<string, string> = etag ? { 'if-match': etag } : { 'if-none-match': '*' };
   const request = { params: { master, id }, headers, body: { collections: [...collections] } };
   return write('PUT /masters/:master/minions/:id', request, subject, reason).catch(
-    etag ? ifChanged(subject) : ifOutdated(`${subject.what} is registered already`),
+    etag ? ifChanged(subject) : ifOutdated(`${subject.what} is already registered`),
   );
 }
 
 /** Deletes the inventory of a pending minion. @throws ApiError, 412 if there is a newer version */
 export async function refusePending(seen: Inventory, reason: string): Promise<void> {
   const params = { master: seen.master, id: seen.minion_id };
-  // Accepting a minion leaves the ETag of its inventory as it is.
+  // Accepting a minion does not change its inventory's ETag, so check the state separately.
   const { state } = await call('GET /masters/:master/minions/:id/inventory', { params });
-  if (state === 'accepted') throw outdated(`somebody else accepted ${showName(params.id)} meanwhile`);
+  if (state === 'accepted') throw outdated(`someone else has already accepted ${showName(params.id)}`);
   const headers = withReason(reason, { 'if-match': seen.etag });
   await call('DELETE /masters/:master/minions/:id/inventory', { params, headers }).catch(
-    ifOutdated(`${showName(params.id)} sent another inventory meanwhile`),
+    ifOutdated(`${showName(params.id)} has sent a newer inventory`),
   );
 }
 
@@ -89,17 +92,17 @@ function exactly({ id, etag }: Collection) {
 }
 
 function ifChanged({ what }: Subject): (thrown: unknown) => never {
-  return ifOutdated(`somebody else changed ${what} meanwhile. Check what you see now, and try again`);
+  return ifOutdated(`someone else changed ${what} in the meantime. Review the current version and try again`);
 }
 
-/** A handler for `catch` that gives a failed condition plain words. */
+/** Returns a `catch` handler that gives a 412 error a readable message. */
 function ifOutdated(message: string): (thrown: unknown) => never {
   return (thrown) => {
     throw hasStatus(thrown, 412) ? outdated(message) : thrown;
   };
 }
 
-/** Reads the screen again, so that the next try begins with the present version. */
+/** Refreshes the screen, so that the next attempt starts from the current version. */
 function outdated(message: string): ApiError {
   refresh();
   return new ApiError(412, message);

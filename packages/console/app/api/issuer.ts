@@ -1,7 +1,7 @@
-// The way to the OpenID Connect issuer and back.
+// The redirect to the OpenID Connect issuer and back.
 import { call } from './client.ts';
 
-/** What the tab remembers while it is at the issuer. */
+/** The state that the tab keeps in sessionStorage during the redirect. */
 type Begun = { state: string; verifier: string; screen: string };
 const BEGUN = 'colonnade-sign-in';
 
@@ -12,7 +12,10 @@ const base64url = (bytes: Uint8Array) =>
     .replaceAll('=', '');
 const randomText = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
 
-/** Leaves the console for the issuer's page. @throws ApiError */
+/**
+ * Redirects to the issuer's sign-in page.
+ * @throws ApiError
+ */
 export async function goToIssuer(): Promise<void> {
   if (!isSecureContext) throw new Error('open the console over https');
   const begun: Begun = { state: randomText(), verifier: randomText(), screen: location.hash };
@@ -28,8 +31,8 @@ export async function goToIssuer(): Promise<void> {
 }
 
 /**
- * Takes the issuer's answer out of the address, and goes back to the screen of before.
- * @returns the token of the sign-in; undefined if the address has no answer
+ * Removes the issuer's response from the URL and returns to the previous screen.
+ * @returns the sign-in token, or undefined if the URL has no response
  * @throws Error
  */
 export async function returnFromIssuer(): Promise<string | undefined> {
@@ -39,8 +42,8 @@ export async function returnFromIssuer(): Promise<string | undefined> {
   sessionStorage.removeItem(BEGUN);
   history.replaceState(null, '', pathname + (begun?.screen ?? ''));
   dispatchEvent(new HashChangeEvent('hashchange'));
-  // Else a link could sign its reader in as its author.
-  if (begun?.state !== searchParams.get('state')) throw new Error('this tab did not begin that sign-in');
+  // Without this check, a crafted link could sign the user in to an attacker's account.
+  if (begun?.state !== searchParams.get('state')) throw new Error('the sign-in was not started in this tab');
   const answer = await call('POST /sign-in', { body: { callback_url: href, verifier: begun.verifier } });
   return 'token' in answer ? answer.token : undefined;
 }

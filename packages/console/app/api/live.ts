@@ -6,16 +6,16 @@ const RETRY_MS = 2000;
 const SILENCE_MS = 45_000;
 const EVERYTHING = '*';
 
-/** Since when the stream is cut, in epoch milliseconds. */
+/** The time at which the stream was disconnected, in epoch milliseconds. */
 export const cutSince = signal<number | undefined>(undefined);
-/** The clock of the last change that the stream told. */
+/** The clock of the last change that the stream reported. */
 export const latestClock = signal(0);
 export const isVisible = signal(!document.hidden);
 
 const changedAt = new Map<string, number>();
 let lastEventId = '';
 
-/** Whether one of these change keys, such as `scope:base`, changed after a clock. */
+/** Whether any of these change keys, such as `scope:base`, changed after the given clock. */
 export function hasChanged(keys: readonly string[], clock: number): boolean {
   return latestClock.value > 0 && [EVERYTHING, ...keys].some((key) => (changedAt.get(key) ?? 0) > clock);
 }

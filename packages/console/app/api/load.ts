@@ -6,13 +6,13 @@ import { isVisible } from './live.ts';
 export const RETRY_S = 5;
 export const PAGE_ROWS = '500';
 
-/** `isStale`: the data is that of the question before, and stays until the new answer is there. */
+/** While `isStale` is true, `data` is still the result of the previous query. */
 export type Loaded<T> = { data?: T; error?: Error; isStale: boolean; retry: () => void };
 type Page<T> = { items: T[]; next_cursor: string | null };
 
 const revision = signal(0);
 
-/** Reads everything on the screen again. */
+/** Reloads all data on the screen. */
 export function refresh(): void {
   revision.value += 1;
 }
@@ -22,7 +22,10 @@ export function isPassing(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 0 || error.status === 429 || error.status >= 500);
 }
 
-/** Reads when the question changes, after `refresh`, after a passing error, and every `everyMs` in a visible tab. */
+/**
+ * Loads data when `question` changes, after `refresh`, after a transient error, and every `everyMs` while the tab is
+ * visible.
+ */
 export function useLoad<T>(
   read: (signal: AbortSignal) => Promise<T> | undefined,
   question: readonly unknown[],
@@ -53,7 +56,7 @@ export function useLoad<T>(
   return { data: state.data, error: state.error, isStale, retry };
 }
 
-/** As `useLoad`, for a list. `more` adds the next page, and is undefined after the last one. */
+/** Like `useLoad`, but for a paged list. `more` loads the next page, and is undefined after the last one. */
 export function usePages<T>(
   read: (cursor: string | undefined, signal?: AbortSignal) => Promise<Page<T>>,
   question: readonly unknown[],
@@ -97,7 +100,7 @@ export async function readPages<T>(
   return items;
 }
 
-/** Runs what a button does, once at a time, and keeps its error. */
+/** Runs a button's action and tracks its error. Clicks are ignored while the action is running. */
 export function useAction() {
   const [state, setState] = useState<{ isBusy?: boolean; error?: Error }>({});
   const run = (act: () => Promise<unknown>) => {

@@ -3,7 +3,10 @@ import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { call, hasStatus, seesEstate } from './client.ts';
 import { PAGE_ROWS, readPages } from './load.ts';
 
-/** The repository whose files hold a scope. Undefined: there is none, or the user may not know. @throws ApiError */
+/**
+ * Finds the repository that owns a scope. Returns undefined if there is none or the user may not list repositories.
+ * @throws ApiError
+ */
 export async function findOwner(pillarenv: string): Promise<string | undefined> {
   const env = parseEnv(pillarenv);
   const isInFiles = env.kind === 'plain' || env.kind === 'collection' || env.kind === 'minion';
@@ -19,7 +22,7 @@ export async function findOwner(pillarenv: string): Promise<string | undefined> 
   return all.find(({ owns }) => owns.some(covers))?.id;
 }
 
-/** A collection and all above it. A repository can own a collection that does not exist yet. */
+/** Returns the IDs of a collection and its ancestors. A repository can own a collection that does not exist yet. */
 async function readBranch(id: string): Promise<string[]> {
   const { parent_id } = await call('GET /collections/:id', { params: { id } }).catch((thrown) =>
     hasStatus(thrown, 404) ? { parent_id: null } : Promise.reject(thrown),

@@ -13,7 +13,10 @@ export function standingOf(version: Version | undefined): Standing {
   return version === undefined || version.op === 'delete' ? 'deleted' : version.clock;
 }
 
-/** One page of versions, the newest first. @throws ApiError */
+/**
+ * Reads one page of versions, newest first.
+ * @throws ApiError
+ */
 export function readVersions(pid: string, cursor?: string, signal?: AbortSignal) {
   return call('GET /pillars/:pid/versions', {
     params: { pid },
@@ -22,7 +25,7 @@ export function readVersions(pid: string, cursor?: string, signal?: AbortSignal)
   });
 }
 
-/** How many minions a pillar reaches. Without a pid, or the right to know, there is no data. */
+/** Loads the number of minions that a pillar reaches. There is no data without a pid or without permission. */
 export function useImpact(pid: string | undefined) {
   return useLoad(
     (signal) =>
@@ -31,7 +34,10 @@ export function useImpact(pid: string | undefined) {
   );
 }
 
-/** Saves a value over exactly this version. @throws as `write`, 412 if there is a newer version */
+/**
+ * Saves a value if this version is still current.
+ * @throws the errors of `write`; 412 if there is a newer version
+ */
 export function saveValue(pillar: PillarView, value: Value, reason: string): Promise<PillarView> {
   const { pid, etag, is_secret } = pillar;
   const request = { params: { pid }, body: { value }, headers: { 'if-match': etag } };
@@ -40,7 +46,10 @@ export function saveValue(pillar: PillarView, value: Value, reason: string): Pro
     : write('PUT /pillars/:pid', request, pillar, reason);
 }
 
-/** Saves an outline over exactly this version. @throws as `write`, 412 if there is a newer version */
+/**
+ * Saves an outline if this version is still current.
+ * @throws the errors of `write`; 412 if there is a newer version
+ */
 export function saveOutline(
   pillar: PillarView,
   outline: Value,
@@ -58,9 +67,9 @@ export function saveOutline(
 }
 
 /**
- * Makes a pillar what it was, if it still is what the user saw.
- * @returns what it is afterwards
- * @throws as `write`, 412 if there is a newer version
+ * Restores a pillar to an earlier state, provided that it has not changed since the user saw it.
+ * @returns the pillar's new state
+ * @throws the errors of `write`; 412 if there is a newer version
  */
 export async function restore(
   pillar: Subject & { pid: string; name: string },
@@ -79,20 +88,20 @@ export async function restore(
   return (await restored.catch(ifTaken(pillar)).catch(ifScopeIsGone(pillar))).clock;
 }
 
-/** A handler for `catch` that names a deleted scope. The API names only its own field. */
+/** Returns a `catch` handler that names the deleted scope, because the API's error names only the `tgt_id` field. */
 function ifScopeIsGone({ pillarenv }: Subject): (thrown: unknown) => never {
   return (thrown) => {
     if (!(thrown instanceof ApiError) || thrown.field !== 'tgt_id') throw thrown;
-    throw new ApiError(
-      thrown.status,
-      `${describeScope(pillarenv).name} no longer exists. Create it again first`,
-    );
+    throw new ApiError(thrown.status, `${describeScope(pillarenv).name} no longer exists. Recreate it first`);
   };
 }
 
 type Seen = Pick<PillarView, 'pid' | 'clock' | 'pillarenv' | 'name'>;
 
-/** Gives a pillar another name, or else another scope, if it still is what the user saw. @throws as `restore` */
+/**
+ * Renames or moves a pillar, provided that it has not changed since the user saw it.
+ * @throws the errors of `restore`
+ */
 export async function relocate(
   pillar: Seen,
   { pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>,
@@ -106,24 +115,33 @@ export async function relocate(
   return await moved.catch(ifTaken({ pillarenv, name }));
 }
 
-/** A handler for `catch` that names the pillar which holds a place. The API gives only its pid. */
+/** Returns a `catch` handler that names the conflicting pillar, because the API's error gives only its pid. */
 export function ifTaken({ pillarenv, name }: Pick<Seen, 'pillarenv' | 'name'>): (thrown: unknown) => never {
   return (thrown) => {
     if (!(thrown instanceof ApiError) || thrown.code !== 'already_exists') throw thrown;
     const scope = describeScope(pillarenv).name;
-    throw new ApiError(409, `${scope} already has a pillar ${showName(name)}, which keeps its value`);
+    throw new ApiError(
+      409,
+      `${scope} already has a pillar named ${showName(name)}, which was left unchanged`,
+    );
   };
 }
 
-/** Makes a plain pillar a secret, if it still is what the user saw. @throws as `restore` */
+/**
+ * Turns a plain pillar into a secret, provided that it has not changed since the user saw it.
+ * @throws the errors of `restore`
+ */
 export async function seal(pillar: Seen, reason: string): Promise<PillarView> {
   const headers = await conditionOf(pillar.pid, pillar.clock);
   return await write('POST /pillars/:pid/seal', { params: { pid: pillar.pid }, headers }, pillar, reason);
 }
 
-/** A version has no ETag, so the pillar is read for it. @throws ApiError, 412 if there is a newer version */
+/**
+ * Reads the pillar to get its ETag, because versions don't have one.
+ * @throws ApiError, 412 if there is a newer version
+ */
 async function conditionOf(pid: string, seen: number): Promise<Record<string, string>> {
   const now = await call('GET /pillars/:pid', { params: { pid } });
-  if (now.clock !== seen) throw new ApiError(412, `${now.updated_by} changed ${now.name} meanwhile`);
+  if (now.clock !== seen) throw new ApiError(412, `${now.updated_by} changed ${now.name} in the meantime`);
   return { 'if-match': now.etag };
 }

@@ -3,14 +3,21 @@ import { call, seesEstate } from './client.ts';
 import { PAGE_ROWS, readPages } from './load.ts';
 import { isUser } from './protections.ts';
 
-/** The waiting proposals, emergencies first. One may be older than many pages of others. @throws ApiError */
+/**
+ * Reads all waiting proposals, emergencies first. It queries by state, because a waiting proposal may be older than
+ * many pages of closed ones.
+ * @throws ApiError
+ */
 export async function readWaiting(signal: AbortSignal): Promise<ProposalView[]> {
   const read = (state: ProposalState) =>
     readPages((cursor) => call('GET /proposals', { query: { state, cursor, limit: PAGE_ROWS }, signal }));
   return (await Promise.all([read('overridden'), read('open')])).flat().filter(({ waiting }) => waiting);
 }
 
-/** The waiting proposals on which the user can act, each with the user's part. It makes no plans. @throws ApiError */
+/**
+ * Reads the waiting proposals that the user can act on, each with the available action. No plans are computed.
+ * @throws ApiError
+ */
 export async function readOwnTurns(signal: AbortSignal): Promise<{ proposal: ProposalView; turn: string }[]> {
   const waiting = await readWaiting(signal);
   const protections =

@@ -2,16 +2,19 @@ import type { ProposalView } from '@colonnade/contracts';
 import { call, isAdmin, seesEstate, user } from './client.ts';
 import { PAGE_ROWS, readPages } from './load.ts';
 
-// What the console offers where the API does not say it. The API still decides.
+// Works out which actions to offer when the API doesn't say. The API still enforces permissions.
 
-/** Whether the user may write in an emergency past all these protections. */
+/** Whether the user may bypass all of these protections with an emergency change. */
 export async function mayOverride(ids: readonly string[]): Promise<boolean> {
   if (isAdmin()) return true;
   const found = await readProtections(ids);
   return found.length > 0 && found.every((one) => one?.on_call.some(isUser));
 }
 
-/** The approvers at the time of the emergency count. They are unknown if its protection is gone, or if it changed one. */
+/**
+ * The API goes by who the approvers were at the time of the emergency. The console can't know them if a protection was
+ * deleted or the emergency changed one, so it offers the action in those cases.
+ */
 export async function mayAcknowledge({ author, protections, changes }: ProposalView): Promise<boolean> {
   if (protections.length === 0) return isAdmin();
   if (isUser(author) || !seesEstate()) return false;
@@ -23,7 +26,7 @@ export function isUser(sub: string): boolean {
   return sub === user.value?.sub;
 }
 
-/** One that cannot be read is undefined. */
+/** Returns undefined in place of each protection that cannot be read. */
 async function readProtections(ids: readonly string[]) {
   const all = await readPages((cursor) =>
     call('GET /protections', { query: { cursor, limit: PAGE_ROWS } }),

@@ -1,4 +1,5 @@
-// What the user's roles cover, so that the console offers only that. The API still decides.
+// Works out what the user's roles cover, so that the console offers only those actions. The API still enforces
+// permissions.
 import type { Permission } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { isInScope, isSaltControlName, permissionsOf, type ScopeTarget } from '@colonnade/contracts/roles';
@@ -6,12 +7,14 @@ import { signal } from '@preact/signals';
 import { call, type Item, user } from './client.ts';
 import { PAGE_ROWS, readPages, useLoad } from './load.ts';
 
-/** These need a grant for crypto-kms, which a bearer token of the issuer cannot make. */
+/** These permissions require a grant for crypto-kms, which cannot be derived from an issuer's bearer token. */
 const NEED_OWN_TOKEN: readonly Permission[] = ['secret:reveal', 'token:write'];
-/** No collection or minion has this id, so only a role for all of them covers it. */
+/** No collection or minion has this ID, so only a role that covers all of them matches it. */
 const ANY_ID = '';
 
-/** The parent of each collection that a role for some collections shows. */
+/**
+ * Maps each collection that the user can see to its parent, for checking roles that are limited to some collections.
+ */
 const parents = signal<ReadonlyMap<string, string | null>>(new Map());
 
 /** The collections that the user's scoped roles name. */
@@ -19,7 +22,10 @@ export function ownCollections(): string[] {
   return user.value?.scoped_roles.flatMap(({ collections }) => collections ?? []) ?? [];
 }
 
-/** Reads the collections that the user may see. Rights follow that tree from then on. @throws ApiError */
+/**
+ * Reads the collections that the user may see, and updates the tree used for permission checks.
+ * @throws ApiError
+ */
 export async function readCollections(signal: AbortSignal): Promise<Item<'GET /collections'>[]> {
   const all = await readPages((cursor) =>
     call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
@@ -28,7 +34,7 @@ export async function readCollections(signal: AbortSignal): Promise<Item<'GET /c
   return all;
 }
 
-/** Keeps the tree that `mayOn` needs. It asks only for a user whose roles name collections. */
+/** Loads the collection tree that `mayOn` needs, but only if the user's roles name collections. */
 export function useRoleTree(): void {
   useLoad((signal) => (ownCollections().length > 0 ? readCollections(signal) : undefined), []);
 }
@@ -38,7 +44,7 @@ export function mayEverywhere(permission: Permission): boolean {
   return isUsable(permission) && permissionsOf(user.value?.roles ?? []).has(permission);
 }
 
-/** Whether the user has a permission on a pillar, or without a name on its collection, minion or scope. */
+/** Whether the user has a permission on a pillar or, if no name is given, on the collection, minion or scope itself. */
 export function mayOn(
   permission: Permission,
   { pillarenv, name }: { pillarenv: string; name?: string },
@@ -48,7 +54,7 @@ export function mayOn(
   return mayOnTarget(permission, { ...targetOfScope(pillarenv), name });
 }
 
-/** Whether the user has a permission on a collection, or without an id on every collection. */
+/** Whether the user has a permission on a collection or, if no ID is given, on every collection. */
 export function mayOnCollection(permission: Permission, id = ANY_ID): boolean {
   return mayOnTarget(permission, { tgtType: 'collection', tgtId: id });
 }
@@ -58,7 +64,7 @@ export function mayOnMinions(permission: Permission): boolean {
   return mayOnTarget(permission, { tgtType: 'minion', tgtId: ANY_ID });
 }
 
-/** Whether the user may write a pillar of some name in a scope. */
+/** Whether the user may write at least one pillar name in a scope. */
 export function mayWriteIn(pillarenv: string): boolean {
   const prefixes = user.value?.scoped_roles.flatMap(({ name_prefixes }) => name_prefixes ?? []) ?? [];
   return ['', ...prefixes].some((name) => mayOn('pillar:write', { pillarenv, name }));

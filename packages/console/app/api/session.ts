@@ -1,30 +1,31 @@
-// How the console signs in and out. All tabs share one cookie, which holds a short sign-in.
+// Signing in and out. All tabs share one cookie, which holds a short-lived sign-in.
 import { call, forgetToken, forgetUser, hasStatus, send, setUser, signInNote } from './client.ts';
 
 const COOKIE = '/console/cookie';
 
-/** Tells the other tabs that the cookie has changed, so that none shows one user and acts as another. */
+/** Tells other tabs that the cookie has changed, so that no tab shows one user while acting as another. */
 const tabs = new BroadcastChannel('colonnade-sign-in');
 tabs.onmessage = () => {
   forgetUser();
   void resume();
 };
 
-/** Goes on with the sign-in of the cookie, if there is one. */
+/** Resumes the sign-in stored in the cookie, if there is one. */
 export async function resume(): Promise<void> {
   try {
     const { present } = await (await send(COOKIE, {})).json();
     if (present) setUser(await call('GET /whoami'));
   } catch (error) {
-    // An older pillar-api has no cookie, and a refused origin shows when the user signs in.
+    // An older pillar-api has no cookie route, and a rejected origin is reported later, when the user signs in.
     if (hasStatus(error, 404) || hasStatus(error, 401)) return;
     signInNote.value = `Could not check your sign-in: ${(error as Error).message}.`;
   }
 }
 
 /**
- * Signs in with a token. This tab goes on using the token itself, which every process of an upgrade understands.
- * @returns why the sign-in will not outlive this tab, if so
+ * Signs in with a token. This tab keeps using the token rather than the cookie, because both old and new processes
+ * accept it during an upgrade.
+ * @returns a warning if the sign-in will not survive a reload
  * @throws ApiError
  */
 export async function signIn(token: string): Promise<string | undefined> {
@@ -35,10 +36,10 @@ export async function signIn(token: string): Promise<string | undefined> {
     (error: Error) => error,
   );
   setUser(who, token);
-  return fault ? `A reload will ask you to sign in again: ${fault.message}.` : undefined;
+  return fault ? `You will have to sign in again after a reload: ${fault.message}.` : undefined;
 }
 
-/** Ends the sign-in of the cookie, in all tabs. An API token that was pasted stays valid. */
+/** Ends the cookie's sign-in in all tabs. A pasted API token stays valid. */
 export async function signOut(): Promise<void> {
   forgetToken();
   const ending = await failureOf(call('DELETE /sign-in'));
@@ -48,7 +49,7 @@ export async function signOut(): Promise<void> {
   forgetUser(fault && `Your sign-in may still be valid: ${fault.message}. Reload, and sign out again.`);
 }
 
-/** A sign-in that has ended already, or that an older pillar-api never began, is no failure. */
+/** Ignores a sign-in that has already ended (401) or that an older pillar-api never created (404). */
 function failureOf(request: Promise<unknown>): Promise<Error | undefined> {
   return request.then(
     () => undefined,

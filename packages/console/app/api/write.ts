@@ -1,4 +1,4 @@
-// The one way of every write that a protection can hold, or that a repository owns.
+// The common path for all writes that a protection may hold or that affect a scope owned by a repository.
 import type { Request } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView } from '@colonnade/contracts';
 import { signal } from '@preact/signals';
@@ -6,41 +6,44 @@ import { type Answer, call, detailsOf, withReason } from './client.ts';
 import { findOwner } from './owner.ts';
 import { mayOverride } from './protections.ts';
 
-/** What a write changes: a pillar, or without a name a whole scope. `what` names anything else: `the collection web`. */
+/**
+ * The target of a write: a pillar or, without `name`, a whole scope. `what` describes any other target, such as `the
+ * collection web`.
+ */
 export type Subject = { pillarenv: string; name?: string; what?: string };
 export type Reply = { way: 'write' | 'propose' | 'emergency'; reason: string };
 export type Question = {
   subject: Subject;
   repository: string | undefined;
   held?: { protections: string[]; mayOverride: boolean };
-  /** What the field begins with. */
+  /** The initial text of the reason field. */
   reason: string;
-  /** Without a reply, the write ends. */
+  /** Calling this without a reply cancels the write. */
   settle: (reply?: Reply) => void;
 };
 
-/** The writes that wait for the user. */
+/** Writes that are waiting for the user's reply. */
 export const questions = signal<readonly Question[]>([]);
 
-/** Ends a write that has become a proposal, so that no caller goes on as if it were saved. */
+/** Thrown when a write becomes a proposal, so that callers don't continue as if it had been saved. */
 export class Proposed extends Error {
   readonly id: string;
-  /** A sentence about what was saved on the way. */
+  /** A sentence that describes anything saved before the proposal was created. */
   readonly saved: string | undefined;
 
   constructor(id: string, saved?: string) {
-    super(`the proposal ${id} waits`);
+    super(`proposal ${id} is waiting for approval`);
     this.id = id;
     this.saved = saved;
   }
 }
 
-/** The last reason, while `writeEach` runs. */
+/** Holds the most recent reason while `writeEach` is running. */
 let series: { reason: string } | undefined;
 
 /**
- * Calls an operation that takes `propose` and `emergency`. It asks the user for a reason if a repository owns the
- * scope, and how to go on if a protection holds the write.
+ * Calls an operation that accepts `propose` and `emergency`. It asks the user for a reason if a repository owns the
+ * scope, and how to proceed if a protection holds the write.
  * @throws Proposed; ApiError; Error if the user cancels
  */
 export async function write<N extends OperationName>(
@@ -53,12 +56,12 @@ export async function write<N extends OperationName>(
     const query = { ...(request.query as object), ...(way !== 'write' && { [way]: 'true' }) };
     return call(name, { ...request, query, headers: withReason(reason, request.headers) } as Request<N>);
   };
-  // An earlier pillar-api has no repositories, and no failure here may keep anybody from mending a value.
+  // An older pillar-api has no repositories, and a failed lookup must never stop someone from fixing a value.
   const repository = await findOwner(subject.pillarenv).catch(() => undefined);
   const first: Reply =
     repository === undefined
       ? { way: 'write', reason }
-      : await ask({ subject, repository, reason }, `a change of the repository ${repository} needs a reason`);
+      : await ask({ subject, repository, reason }, `a change to the repository ${repository} needs a reason`);
   try {
     return await send(first);
   } catch (thrown) {
@@ -74,9 +77,10 @@ export async function write<N extends OperationName>(
 }
 
 /**
- * Writes one after the other, and offers each the reason of the one before. A proposal does not stop the others.
- * @returns the ids of the proposals
- * @throws what a write throws
+ * Runs writes in sequence, suggesting the previous reason for each. A write that becomes a proposal does not stop the
+ * rest.
+ * @returns the IDs of the proposals
+ * @throws any other error from a write
  */
 export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Promise<string[]> {
   const proposals: string[] = [];
@@ -89,7 +93,7 @@ export async function writeEach(writes: readonly (() => Promise<unknown>)[]): Pr
   }
 }
 
-/** A handler for `catch` that throws everything but `Proposed` again. */
+/** Returns a `catch` handler that handles `Proposed` and rethrows everything else. */
 export function ifProposed(act: (id: string, saved?: string) => unknown): (thrown: unknown) => void {
   return (thrown) => {
     if (!(thrown instanceof Proposed)) throw thrown;
@@ -97,7 +101,7 @@ export function ifProposed(act: (id: string, saved?: string) => unknown): (throw
   };
 }
 
-/** @throws Error with the text `refusal` if the user cancels */
+/** @throws Error with the message `refusal` if the user cancels */
 async function ask(asked: Omit<Question, 'settle'>, refusal: string): Promise<Reply> {
   const reply = await new Promise<Reply | undefined>((settle) => {
     const reason = asked.reason || (series?.reason ?? '');

@@ -10,19 +10,25 @@ import {
 } from '@colonnade/value/json';
 import { isMarker, sealedIn } from '@colonnade/value/outline';
 
-/** Undefined: the field is not set. */
+/** Undefined means that the field is not set. */
 type Field = Value | undefined;
 
-/** Both sides changed a value or the order of its fields, or they deleted what I changed. */
+/**
+ * A conflict: both sides changed a value or its field order, or the other side deleted something that this user
+ * changed.
+ */
 export type Clash = { path: string[]; kind: 'value' | 'order' | 'deleted' };
 export type Combined = { outline: Value; clashes: Clash[] };
 
-/** Whether an outline is a mapping that a merge goes into. */
+/** Whether an outline is a mapping whose fields are merged individually. */
 export function hasFields(outline: Field): outline is ValueObject {
   return isMapping(outline) && !isMarker(outline);
 }
 
-/** `base` with the changes of both sides. Mine wins a clash. Undefined: that needs a secret which they replaced. */
+/**
+ * Applies both sides' changes to `base`, with `mine` winning conflicts. Returns undefined if the result needs a secret
+ * that the other side replaced.
+ */
 export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | undefined {
   const clashes: Clash[] = [];
   const outline = mergeField(base, mine, theirs, [], clashes) ?? null;
@@ -34,7 +40,7 @@ export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | un
 function mergeField(base: Field, mine: Field, theirs: Field, path: string[], clashes: Clash[]): Field {
   if (isIdentical(mine, base) || isIdentical(mine, theirs)) return theirs;
   if (isIdentical(theirs, base)) return mine;
-  // Two new mappings of one name may hold different fields.
+  // If both sides added a mapping under the same key, merge their fields.
   const old = base === undefined ? objectOf([]) : base;
   if (!hasFields(old) || !hasFields(mine) || !hasFields(theirs)) {
     clashes.push({ path, kind: theirs === undefined ? 'deleted' : 'value' });
@@ -59,7 +65,10 @@ function hasTwoNewOrders(base: string[], mine: string[], theirs: string[]): bool
   return !isInSameOrder(base, mine) && !isInSameOrder(base, theirs) && !isInSameOrder(mine, theirs);
 }
 
-/** The keys of both sides, in my order if I moved some, or else in theirs. The other side's keys follow their neighbours. */
+/**
+ * Returns the keys of both sides, in the order of `mine` if it reordered any and otherwise in the order of `theirs`.
+ * The remaining keys are inserted after their neighbors.
+ */
 function mergeOrder(base: string[], mine: string[], theirs: string[]): string[] {
   const [leading, following] = isInSameOrder(base, mine) ? [theirs, mine] : [mine, theirs];
   const order = [...leading];
@@ -80,7 +89,8 @@ function isInSameOrder(left: string[], right: string[]): boolean {
 }
 
 /**
- * What a merge must add to `inherited` to come nearest to `wanted`. Undefined: nothing.
+ * Returns what must be merged into `inherited` to get as close as possible to `wanted`, or undefined if nothing is
+ * needed.
  * @param appends whether the merge appends lists
  */
 export function changedFields(inherited: Field, wanted: Value, appends = false): Value | undefined {
@@ -96,7 +106,7 @@ export function changedFields(inherited: Field, wanted: Value, appends = false):
   return members.length === 0 ? undefined : objectOf(members);
 }
 
-/** The paths of what a merge keeps although `wanted` lacks it: fields, and lists that lost an item. */
+/** Returns the paths of the fields and lists from which `wanted` removes something that a merge would keep. */
 export function keptFields(inherited: Field, wanted: Field, appends: boolean): string[][] {
   return findPaths(inherited, wanted, (old, now) =>
     Array.isArray(old) && Array.isArray(now)
@@ -105,7 +115,7 @@ export function keptFields(inherited: Field, wanted: Field, appends: boolean): s
   );
 }
 
-/** The paths of the lists that lost no item, but whose order appending cannot give. */
+/** Returns the paths of the lists that keep all inherited items, but in an order that appending cannot produce. */
 export function reorderedLists(inherited: Field, wanted: Field): string[][] {
   return findPaths(
     inherited,
@@ -118,7 +128,7 @@ export function reorderedLists(inherited: Field, wanted: Field): string[][] {
   );
 }
 
-/** The paths of the inherited fields that pass a test. It goes into the mappings that both sides have. */
+/** Returns the paths of the inherited fields that pass a test, descending into mappings that both sides have. */
 function findPaths(inherited: Field, wanted: Field, test: (old: Field, now: Field) => boolean): string[][] {
   if (!hasFields(inherited) || !hasFields(wanted)) return test(inherited, wanted) ? [[]] : [];
   return entriesOf(inherited).flatMap(([key, member]) =>
@@ -126,7 +136,7 @@ function findPaths(inherited: Field, wanted: Field, test: (old: Field, now: Fiel
   );
 }
 
-/** The items of a list that are left when each item of `other` has taken one equal item away. */
+/** Returns the items of `list` that remain after removing one match for each item of `other`. */
 function itemsBeyond(list: Value[], other: Value[]): Value[] {
   const unmatched = Map.groupBy(other, (item) => orderedText(item));
   return list.filter((item) => unmatched.get(orderedText(item))?.pop() === undefined);

@@ -36,14 +36,14 @@ import { describeDraft } from './waiting.tsx';
 
 type Content = { outline: Value; hidden: boolean };
 
-/** Edits the value of a pillar, with the difference as one types. It never saves over a version that it has not shown. */
+/** Edits a pillar's value and shows the diff as the user types. It never overwrites a version that it has not shown. */
 export function ChangeForm({ task, minion }: Opening<ChangeTask>) {
   const loaded = useLoad(async (signal) => {
     const pillar = await call('GET /pillars/:pid', { params: { pid: task.pid }, signal });
     if (isWholeSecret(pillar)) keepInMemory(pillar.name);
     return pillar;
   }, []);
-  // The text of a draft must be in reach also if its pillar is gone, or pillar-api does not answer.
+  // A draft must stay accessible even if its pillar was deleted or pillar-api is down.
   const data = loaded.data ?? (loaded.error && findDraft(task)?.base);
   return (
     <Await loaded={data ? { ...loaded, data, error: undefined } : loaded} what="the pillar">
@@ -92,9 +92,9 @@ function Form({
     try {
       const { clock } = await saveChange(sent, reason);
       const what = isSecret ? `: ${describeValue(sent.value)}` : '';
-      // Sealing a field may have purged the version before.
+      // Encrypting a field may have purged the previous version, so there is no undo.
       const undo = sealsField ? undefined : () => restore(pillar, clock, pillar.clock);
-      announce(`${showName(pillar.name)} is saved${what}.`, undo);
+      announce(`${showName(pillar.name)} was saved${what}.`, undo);
       endDraft(task);
     } catch (thrown) {
       if (!hasStatus(thrown, 412)) throw thrown;
@@ -109,7 +109,7 @@ function Form({
   };
   const offersPreview = minion !== undefined && !isSecret;
   const keepAction = clashes.length > 0 ? 'Keep their other changes' : 'Keep both';
-  const conflictAction = both && !overwrites ? keepAction : 'Save mine over it';
+  const conflictAction = both && !overwrites ? keepAction : 'Overwrite with mine';
   return (
     <DraftForm
       draft={draft}
@@ -133,12 +133,13 @@ function Form({
           <div class="alarm" role="alert">
             <b>Not saved:</b> {describeConflict(pillar, move, hasTheirValue)}{' '}
             {move && <Reach key={pillar.clock} pid={pillar.pid} pillarenv={pillar.pillarenv} />}
-            {isResealed && 'The pillar was sealed or unsealed, so discard this draft and begin again.'}
+            {isResealed &&
+              'The pillar was changed to or from a secret, so discard this draft and start again.'}
             {describeClashes(pillar.name, clashes)}
             {both &&
               (clashes.length > 0
-                ? ' Their other changes can stay.'
-                : 'You changed different fields, so both changes can stay.')}
+                ? ' Their other changes can be kept.'
+                : 'You changed different fields, so both changes can be kept.')}
             {both && (
               <Check isOn={overwrites} onChange={setOverwrites}>
                 Drop their change
@@ -179,17 +180,17 @@ function describeConflict(pillar: PillarView, move: string, hasTheirValue: boole
   const [who, when] = [pillar.updated_by, formatAgo(pillar.updated_at)];
   if (move === '')
     return hasTheirValue
-      ? `${who} saved another value ${when}.`
-      : `${who} saved it ${when}, with the value that you began with.`;
+      ? `${who} saved a different value ${when}.`
+      : `${who} saved it ${when}, with the same value that you started from.`;
   const value = isWholeSecret(pillar) ? ' Its value may have changed too.' : ' Its value changed too.';
-  // The last change need not be the move.
-  return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} changed it last, ${when}.`;
+  // The move is not necessarily the most recent change.
+  return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} last changed it ${when}.`;
 }
 
 function beginDraft(task: ChangeTask, pillar: PillarView): Draft {
   const { outline, hidden } = contentOf(pillar);
   const { name, pillarenv } = pillar;
-  // Whatever is typed into a pillar with secret fields may be the next secret.
+  // Anything typed into a pillar with secret fields could be a new secret.
   const isSecret = isWholeSecret(pillar) || hasSecretFields(outline);
   const entry = toEntry(isWholeSecret(pillar) ? '' : outline);
   return { task, name, pillarenv, entry, hidden, isSecret, base: pillar };
@@ -199,7 +200,7 @@ function contentOf({ outline, value, hidden = false }: PillarView): Content {
   return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
 }
 
-/** Undefined: as for `keepBoth`. */
+/** Returns undefined when `keepBoth` does. */
 function combine(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
   const combined = keepBoth(base.outline, mine.outline, theirs.outline);
   return combined && { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };
@@ -209,7 +210,7 @@ function isSameContent(a: Content, b: Content): boolean {
   return isSame(a.outline, b.outline) && a.hidden === b.hidden;
 }
 
-/** A plain pillar that stays plain is saved as a value, which also tasks and policy definitions take. */
+/** A plain pillar that stays plain is saved as a value, because tasks and policy definitions also accept that form. */
 function toChange(pillar: PillarView, { outline, hidden }: Content): Change {
   if (isWholeSecret(pillar)) return { pillar, value: outline };
   const value = pillar.outline === undefined && !hidden ? plainOf(outline) : undefined;

@@ -3,13 +3,13 @@ import { useId, useState } from 'preact/hooks';
 
 type ChoiceProps<T extends string> = {
   label: string;
-  /** The word for each choice. */
+  /** The label of each choice. */
   options: Partial<Record<T, string>>;
   chosen: T;
   onChoose: (chosen: T) => void;
 };
 
-/** One of a few choices, side by side. */
+/** A horizontal group of radio buttons. */
 export function Choice<T extends string>({ label, options, chosen, onChoose }: ChoiceProps<T>) {
   const name = useId();
   return (
@@ -35,7 +35,7 @@ export function Check({ isOn, onChange, children }: CheckProps) {
   );
 }
 
-/** A doubt, and the box that settles it. Another doubt clears the box. */
+/** Shows a warning with a checkbox to acknowledge it. The checkbox is cleared when the warning changes. */
 export function useDoubt(doubt: string | undefined, answer: string) {
   const [agreed, setAgreed] = useState<string>();
   const notice = doubt && (

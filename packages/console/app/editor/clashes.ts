@@ -4,12 +4,12 @@ import type { Clash } from './by-field.ts';
 const PATHS_SHOWN = 3;
 
 const SENTENCES: Record<Clash['kind'], (paths: string) => string> = {
-  value: (paths) => `You both changed ${paths}. Yours wins there.`,
+  value: (paths) => `You both changed ${paths}. Your version wins.`,
   order: (paths) => `You both changed the order of the fields in ${paths}. Your order wins.`,
-  deleted: (paths) => `They deleted ${paths}. Saving brings back all that you have there.`,
+  deleted: (paths) => `They deleted ${paths}. Saving restores everything that your draft has there.`,
 };
 
-/** Says what saving does where two changes of the pillar `name` meet. */
+/** Explains what saving will do where two changes to the pillar `name` conflict. */
 export function describeClashes(name: string, clashes: readonly Clash[]): string {
   return [...Map.groupBy(clashes, ({ kind }) => kind)]
     .map(([kind, group]) => SENTENCES[kind](listPaths(name, group)))

@@ -14,7 +14,7 @@ type CodeProps = {
   takesFocus: boolean;
   /** The lines that have a remark. */
   lines: number[];
-  /** Gets the view of CodeMirror. */
+  /** Receives the CodeMirror view. */
   view: RefObject<EditorView | null>;
   getPaths: () => Promise<string[]>;
   onChange: (entry: Entry) => void;
@@ -22,14 +22,17 @@ type CodeProps = {
 
 const remarked = new Compartment();
 
-/** CodeMirror, in a shadow root: only there it styles itself in a way that the content policy allows. */
+/**
+ * Renders CodeMirror in a shadow root, the only place where its way of adding styles satisfies the content security
+ * policy.
+ */
 export function Code(props: CodeProps) {
   const { entry, isSecret, lines, view } = props;
   const host = useRef<HTMLDivElement>(null);
   const latest = useRef(props);
   const wantsFocus = useRef(props.takesFocus);
   latest.current = props;
-  // Each syntax has a view of its own, so that Ctrl-Z brings no YAML into JSON.
+  // Each syntax gets its own view, so that Ctrl-Z cannot bring YAML back into a JSON document.
   useLayoutEffect(() => {
     const element = host.current as HTMLDivElement;
     const root = element.shadowRoot ?? element.attachShadow({ mode: 'open' });
@@ -77,12 +80,12 @@ function setUp(get: () => CodeProps): Extension {
       class: isSecret ? 'masked' : '',
     }),
     isSecret ? [] : invisibles,
-    // JSON is YAML too.
+    // The YAML mode also handles JSON.
     isOutline
       ? [yaml(), highlights]
       : keymap.of([{ key: 'Enter', run: insertNewline, shift: insertNewline }]),
     isOutline ? completions(() => get().getPaths()) : [],
-    // Ctrl-Enter and Escape are for the form around it. Tab is not bound, so it leaves.
+    // Leave Ctrl-Enter and Escape to the surrounding form. Tab is unbound, so it moves the focus out of the editor.
     keymap.of([
       { key: 'Mod-Enter', run: () => true },
       ...defaultKeymap.filter(({ key }) => key !== 'Escape'),
@@ -103,7 +106,10 @@ function setUp(get: () => CodeProps): Extension {
   ];
 }
 
-/** The first lines that come into a text decide its line ends. Later lines take those. @returns whether it inserted them */
+/**
+ * The first multi-line input sets the line endings of a string, and later input follows them.
+ * @returns whether this function inserted the text
+ */
 function keepLineEnds(
   { entry, onChange }: CodeProps,
   { state }: EditorView,
@@ -117,7 +123,7 @@ function keepLineEnds(
   return true;
 }
 
-/** Chromium may tell of input before it tells of the selection that the input replaces. */
+/** Chromium may report input before it reports the selection that the input replaces. */
 function catchUpWithSelection(view: EditorView): void {
   // Only in Chromium does a shadow root have a selection.
   const { anchorNode, anchorOffset, focusNode, focusOffset } = (view.root as Document).getSelection?.() ?? {};
@@ -126,7 +132,10 @@ function catchUpWithSelection(view: EditorView): void {
   if (anchor !== head) view.dispatch({ selection: { anchor, head } });
 }
 
-/** Chromium would carry the look of a selection over in an inline style, which the content policy refuses. */
+/**
+ * Replaces the selection directly. Chromium would copy its formatting into an inline style, which the content security
+ * policy blocks.
+ */
 function typeOver(view: EditorView, typed: string | null): boolean {
   if (typed === null || view.state.selection.main.empty) return false;
   view.dispatch(view.state.replaceSelection(typed), { userEvent: 'input.type', scrollIntoView: true });

@@ -12,25 +12,25 @@ import { type EditorView, keymap } from '@codemirror/view';
 import { escapeInvisible } from '@colonnade/value/json';
 
 const MARKERS: Completion[] = [
-  { label: '!secret', detail: 'a text that is stored encrypted', boost: 1 },
+  { label: '!secret', detail: 'a string that is stored encrypted', boost: 1 },
   { label: '!ref', detail: 'the value at a path' },
-  { label: '!text', detail: 'a text with paths filled in' },
+  { label: '!text', detail: 'a string with paths filled in' },
   { label: '!secret-ref', detail: 'a reference to a secret' },
-  { label: '!secret-text', detail: 'a text with secrets filled in' },
+  { label: '!secret-text', detail: 'a string with secrets filled in' },
   { label: '!generate', detail: 'a password, SSH key or certificate' },
   { label: '!remove', detail: 'drops an inherited key' },
 ];
 const FACTS = ['colonnade:minion', 'colonnade:host', 'colonnade:master'];
 const RECIPES = ['password', 'ssh-key'];
 
-// What stands before the cursor, in YAML or JSON. The group is the word that is being typed.
+// These patterns match the YAML or JSON before the cursor, and capture the word being typed.
 const TAG = /(?:^|[\s"[{,])(![\w-]*)$/u;
 const PATH = /(?:!(?:secret-)?ref(?:":\s*"|\s+["']?)|(?<!\$)\$\{)([^\s"'}]*)$/u;
 const RECIPE = /!generate\s+([\w-]*)$/u;
 
 /** Completes markers, and the paths of references. */
 export function completions(getPaths: () => Promise<string[]>): Extension {
-  // CodeMirror would also take the Escape that follows typing closely, when no list is open.
+  // By default, CodeMirror also swallows an Escape pressed right after typing, even if no list is open.
   const closeList = (view: EditorView) => completionStatus(view.state) === 'active' && closeCompletion(view);
   const keys = completionKeymap.map((one) => (one.key === 'Escape' ? { ...one, run: closeList } : one));
   return [
@@ -49,7 +49,7 @@ function completeOutline(getPaths: () => Promise<string[]>): CompletionSource {
       tag === undefined
         ? (path === undefined ? RECIPES : [...(await getPaths()), ...FACTS]).map(toOption)
         : MARKERS;
-    // After a whole word, Enter begins the next line.
+    // Offer nothing once the word is complete, so that Enter starts a new line.
     return options.some(({ label }) => label === word) ? null : { from: pos - word.length, options };
   };
 }

@@ -49,7 +49,7 @@ const PLAIN: Choices = { sort: 'plain', recipe: {} };
 /** Creates a pillar: one with a new name, or one that overrides what a scope inherits. */
 export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) {
   const [draft, update] = useDraft(asked, () => beginDraft(asked));
-  // A waiting draft is compared with what it began with, or it would undo what others have changed since.
+  // Compare a saved draft with the value it started from, or it would undo changes that others have made since.
   const task = draft.task as CreateTask;
   const { name, pillarenv, entry, hidden, choices = PLAIN } = draft;
   const start = useMemo(() => startOf(task), []);
@@ -73,7 +73,7 @@ export function CreateForm({ task: asked, minion: shown }: Opening<CreateTask>) 
   const save = async (wanted: Creation, reason: string) => {
     const undo = await create(wanted, reason);
     const what = isSecret ? `: ${describeValue(value ?? null)}` : '';
-    announce(`${showName(name)} is created for ${describeScope(pillarenv).name}${what}.`, undo);
+    announce(`${showName(name)} was created for ${describeScope(pillarenv).name}${what}.`, undo);
     endDraft(task);
   };
   return (
@@ -195,7 +195,7 @@ function beginDraft(task: CreateTask): Draft {
   return { task, name, pillarenv, entry, hidden, isSecret, choices: { ...PLAIN, sort } };
 }
 
-/** The stored secrets of another pillar cannot be taken over, so each becomes an empty `!secret`. */
+/** Stored secrets cannot be copied from another pillar, so each becomes an empty `!secret`. */
 function startOf({ start }: CreateTask): Value | undefined {
   if (start === undefined) return undefined;
   return mapMarkers(withoutState(start), ({ tag, marker }) =>
@@ -208,12 +208,12 @@ function firstEntry(task: CreateTask): Entry {
   return start === undefined ? { text: '', syntax: 'yaml' } : toEntry(start);
 }
 
-/** What was typed can become a secret. What was typed as a secret is never unmasked. */
+/** Plain text can become a secret, but text that was typed as a secret is never unmasked. */
 function entryFor(sort: Choices['sort'], { entry, choices }: Draft, task: CreateTask): Entry {
   if (sort !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? firstEntry(task)) : entry;
   if (entry.text === firstEntry(task).text) return toEntry('');
   if (entry.syntax !== 'yaml') return entry;
-  // A secret is never read as YAML. A mapping or a list must stay one.
+  // A secret is never parsed as YAML, so convert a mapping or list to JSON to preserve its type.
   const value = plainOf(readEntry(entry, false).value ?? null);
   return typeof value === 'object' && value !== null ? writeAs('json', value) : { ...entry, syntax: 'text' };
 }
@@ -225,27 +225,30 @@ function toBody(value: Value, isSecret: boolean, hidden: boolean): Body {
   return plain === undefined ? { outline: value, hidden } : { value: plain };
 }
 
-/** A hidden secret is stored as one `!secret`, which holds no more than a scalar. */
+/** A hidden secret is stored as a single `!secret`, which can hold only a scalar. */
 function faultsOfSecret(value: Value | undefined, hidden: boolean): Remark[] {
   const text =
-    'A hidden secret is one text, number or boolean. Clear “Hidden”, or choose “Plain” and mark each field with !secret';
+    'A hidden secret must be a single string, number or boolean. Uncheck “Hidden”, or choose “Plain” and mark each field with !secret';
   return hidden && typeof value === 'object' ? [{ text }] : [];
 }
 
 function missingSecrets(outline: Value): Remark[] {
   return markersIn(outline)
     .filter(({ tag, marker }) => tag === '!secret' && contentOf(marker) === null)
-    .map(({ path }) => ({ text: `Type the secret of ${showPath(path)} after its !secret` }));
+    .map(({ path }) => ({ text: `Type the secret for ${showPath(path)} after its !secret` }));
 }
 
 function findNameFault({ name, pillarenv }: Draft, task: CreateTask): string | undefined {
   if (name === '' || task.name !== undefined) return undefined;
   if (showName(name) !== name)
-    return `The name ${showName(name)} has a blank at an end, or an invisible character.`;
+    return `The name ${showName(name)} starts or ends with a space, or contains an invisible character.`;
   return mayOn('pillar:write', { pillarenv, name }) ? undefined : 'Your role does not cover this name.';
 }
 
-/** `Save for 24 minions`. Some of them may have a nearer layer than an override. */
+/**
+ * Returns a label such as `Save for 24 minions`. For an override the count is an upper bound, because some minions may
+ * have a more specific layer.
+ */
 function useCreateLabel(pillarenv: string, isOverride: boolean): string {
   const { data, isStale } = useLoad((signal) => countMinions(pillarenv, signal), [pillarenv]);
   if (data === undefined || isStale) return 'Save';

@@ -1,4 +1,4 @@
-// Creates a pillar, and first lets its scope merge the name if the pillar holds only some fields.
+// Creates a pillar. For a partial override, it first turns on merging for that name in the scope.
 import type { PillarView } from '@colonnade/contracts';
 import { entriesOf, isMapping, objectOf, showName, type Value } from '@colonnade/value/json';
 import { isPassing } from '../api/load.ts';
@@ -12,7 +12,10 @@ export type Body = { value: Value; is_secret?: boolean } | { outline: Value; hid
 export type Creation = { pillarenv: string; name: string; body: Body; merges: boolean };
 type Undo = () => Promise<unknown>;
 
-/** `options` is what the scope's `colonnade_merge` must become for a name to be merged. Undefined: it is merged. */
+/**
+ * `options` is the value that the scope's `colonnade_merge` needs in order to merge a name. It is undefined if the name
+ * is already merged.
+ */
 export type Merging = { own?: PillarView; options?: Value; appends: boolean };
 
 /** @throws ApiError */
@@ -28,15 +31,19 @@ function strategiesOf({ value }: PillarView): [string, Value][] {
   return isMapping(value) ? entriesOf(value) : [];
 }
 
-/** Never overwrites a pillar. @returns what takes it back @throws as `write` */
+/**
+ * Never overwrites an existing pillar.
+ * @returns a function that undoes the creation
+ * @throws the errors of `write`
+ */
 export async function create({ pillarenv, name, body, merges }: Creation, reason: string): Promise<Undo> {
-  // In the other order, minions would for a moment get only the changed fields.
+  // Turn on merging first, or minions would briefly get only the changed fields.
   const unmerge = merges ? await startMerging(pillarenv, name, reason) : undefined;
   const made = await post(pillarenv, name, body, reason).catch(async (thrown) => {
     if (unmerge === undefined) throw thrown;
-    const saved = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} merges ${showName(name)} now`;
+    const saved = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} now merges ${showName(name)}`;
     if (thrown instanceof Proposed) throw new Proposed(thrown.id, `${saved}.`);
-    // Without an answer the pillar may exist, and then it needs the merge.
+    // If there was no response, the pillar may have been created, in which case it needs the merge.
     const isTakenBack =
       !isPassing(thrown) &&
       (await unmerge().then(
@@ -62,9 +69,11 @@ async function startMerging(pillarenv: string, name: string, reason: string): Pr
     return () => restore(saved, saved.clock, own?.clock ?? 'deleted');
   } catch (thrown) {
     if (!(thrown instanceof Proposed)) throw thrown;
-    // A second proposal could be applied without the first.
+    // Stop here, because a second proposal could be applied without the first.
     announceProposed([thrown.id]);
-    throw new Error(`the change of ${MERGE_OPTIONS} is proposed. Save this draft again once that is applied`);
+    throw new Error(
+      `the change to ${MERGE_OPTIONS} has been proposed. Save this draft again once the proposal is applied`,
+    );
   }
 }
 

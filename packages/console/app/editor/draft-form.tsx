@@ -1,4 +1,4 @@
-// What the editor's forms share: a draft, and the frame around it.
+// The draft state and the layout that all editor forms share.
 import type { Value } from '@colonnade/value/json';
 import { plainOf } from '@colonnade/value/outline';
 import { tagsIn } from '@colonnade/value/yaml';
@@ -15,12 +15,12 @@ import { closeEditor, keyOf, opening, type Task } from './task.ts';
 
 export type Update = (change: Partial<Draft>) => void;
 
-/** The waiting draft of a task, or else a fresh one. It waits for as long as it differs from the fresh one. */
+/** Returns the task's existing draft, or a new one. A draft is kept only while it differs from a new one. */
 export function useDraft(task: Task, begin: () => Draft): [Draft, Update] {
   const [fresh] = useState(begin);
   const [draft, setDraft] = useState(() => findDraft(task) ?? fresh);
   const update: Update = (change) => {
-    // A preview shows the text of its time, and "Save all" would save that.
+    // Drop the preview: it holds the text from before this edit, which "Save all" would save.
     const next = { ...draft, preview: undefined, ...change };
     next.isSecret ||= draft.isSecret || hasSecretTag(next.entry.text);
     setDraft(next);
@@ -34,14 +34,14 @@ function contentOf({ name, entry, hidden, choices }: Draft): string {
   return JSON.stringify([name, entry.text, entry.isCrlf, hidden, choices]);
 }
 
-/** Drops a draft that is saved, proposed or discarded, and closes its editor. */
+/** Drops a draft that was saved, proposed or discarded, and closes its editor. */
 export function endDraft(task: Task): void {
   dropDraft(task);
-  // The user may have opened another one while this was saved.
+  // The user may have opened another draft while this one was being saved.
   if (opening.value && keyOf(opening.value.task) === keyOf(task)) closeEditor();
 }
 
-/** An outline as a difference shows it: as a plain value, if it is one. */
+/** Prepares an outline for the diff, as a plain value if it has no markers. */
 export function toHolder({ outline, hidden }: { outline: Value; hidden: boolean }): Holder {
   const value = plainOf(outline);
   return value === undefined ? { outline, hidden } : { value, hidden };
@@ -51,17 +51,17 @@ type FormProps = {
   draft: Draft;
   title: string;
   action: string;
-  /** Undefined: the draft cannot be saved. */
+  /** Undefined if the draft cannot be saved. */
   onSave: ((reason: string) => Promise<void>) | undefined;
   otherButton?: ComponentChildren;
-  /** Stands above the field and the outcome. */
+  /** Shown above the field and the outcome. */
   head?: ComponentChildren;
-  /** What saving would do. */
+  /** A description of what saving would do. */
   outcome: ComponentChildren;
   children: ComponentChildren;
 };
 
-/** The field beside its outcome, above the buttons. */
+/** Lays out the field and its outcome side by side, above the buttons. */
 export function DraftForm({ draft, title, action, onSave, otherButton, head, outcome, children }: FormProps) {
   const hasDraft = findDraft(draft.task) !== undefined;
   const end = () => endDraft(draft.task);
@@ -107,13 +107,18 @@ export function HiddenCheck({ draft, update }: { draft: Draft; update: Update })
   );
 }
 
-/** Asks before a new `!secret` is saved as readable text. @param stored what the pillar holds */
+/**
+ * Asks for confirmation before a new `!secret` is saved as readable text.
+ * @param stored the pillar's current value
+ */
 export function useReadableSecret({ text, syntax }: Entry, isPlain: boolean, stored?: Value) {
   const count = (typed: Value | undefined) => (typeof typed === 'string' ? typed.split('!secret').length : 1);
   const isNew =
     isPlain && syntax === 'text' && count(text) > count(stored) && tagsIn(text).includes('!secret');
   return useDoubt(
-    isNew ? 'As Text, the secret after !secret stays readable. To encrypt it, choose “YAML”.' : undefined,
+    isNew
+      ? 'In Text mode, the secret after !secret stays readable. To encrypt it, choose “YAML”.'
+      : undefined,
     'Save it as readable text',
   );
 }

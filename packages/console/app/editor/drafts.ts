@@ -1,4 +1,4 @@
-// What the user has typed and not saved. It lives in memory, and passes through sessionStorage only between two pages.
+// Unsaved edits. They live in memory, and are written to sessionStorage only between page loads.
 import type { PillarView } from '@colonnade/contracts';
 import { orderedText, parseValue } from '@colonnade/value/json';
 import { effect, signal } from '@preact/signals';
@@ -14,31 +14,31 @@ export type Draft = {
   pillarenv: string;
   entry: Entry;
   hidden: boolean;
-  /** It holds a secret, or did so. It never turns false again. */
+  /** Whether the draft has ever held a secret. Once true, it stays true. */
   isSecret: boolean;
-  /** The version that a change began with. */
+  /** The version that the edit started from. */
   base?: PillarView;
-  /** The choices for a new pillar. Without `onlyChanges`, the form decides. */
+  /** The choices for a new pillar. If `onlyChanges` is unset, the form picks a default. */
   choices?: {
     sort: 'plain' | 'secret' | 'generated';
     recipe: Record<string, string>;
     onlyChanges?: boolean;
-    /** What was typed before the pillar became a secret. */
+    /** The text that was typed before the user switched to Secret. */
     plain?: Entry;
   };
-  /** The screen of this minion shows the draft as if it were saved. */
+  /** If set, this minion's screen shows the draft as if it were saved. */
   preview?: { minion: MinionId; change: Change };
 };
 
 type Kept = { owner: string | undefined; all: readonly Draft[] };
 
 const STORED = 'colonnade-drafts';
-/** Fields that hold a user's value, whose integers, floats and order of keys must stay exact. */
+/** Fields that hold user data, whose integers, floats and key order must be preserved exactly. */
 const EXACT = new Set(['value', 'outline', 'start']);
 
 const kept = signal<Kept>({ owner: undefined, all: [] });
 
-/** The drafts of the user who is signed in, the oldest first. */
+/** Returns the signed-in user's drafts, oldest first. */
 export function allDrafts(): readonly Draft[] {
   return kept.value.owner === user.value?.sub ? kept.value.all : [];
 }
@@ -59,7 +59,10 @@ function draftsBut(task: Task): Draft[] {
   return kept.value.all.filter((draft) => keyOf(draft.task) !== keyOf(task));
 }
 
-/** The drafts of a pillar that was sealed hold its old value, and so do those of its overrides. */
+/**
+ * Keeps drafts with this name out of sessionStorage. After a pillar is sealed, its drafts and those of its overrides
+ * still contain the old value.
+ */
 export function keepInMemory(name: string): void {
   const all = kept.value.all.map((draft) => (draft.name === name ? { ...draft, isSecret: true } : draft));
   kept.value = { ...kept.value, all };
@@ -70,23 +73,26 @@ export function mayHoldSecret({ isSecret, entry }: Draft): boolean {
   return isSecret || hasDoubtfulTag(entry.text);
 }
 
-/** Takes over the drafts of the page before, and hands them to the next one. Another user's sign-in ends them. */
+/**
+ * Restores drafts from the previous page load and stores them for the next. They are discarded when a different user
+ * signs in.
+ */
 export function keepDrafts(): void {
   try {
     takeStored();
   } catch (thrown) {
-    // A browser that refuses storage must still show the console.
+    // The console must still load if the browser blocks storage.
     reportError(thrown);
   }
   effect(() => {
     const owner = user.value?.sub;
     if (owner !== undefined && owner !== kept.peek().owner) kept.value = { owner, all: [] };
   });
-  // Not earlier: a password is often typed before its tag.
+  // Don't store drafts any earlier, because people often type a password before adding its tag.
   addEventListener('pagehide', store);
   addEventListener('pageshow', ({ persisted }) => persisted && sessionStorage.removeItem(STORED));
   addEventListener('beforeunload', (event) => {
-    // A closed tab loses all drafts. The way to the issuer loses only those that stay in memory.
+    // Closing the tab loses all drafts, but the redirect to the issuer loses only those that are kept in memory.
     if (kept.value.all.some((draft) => user.value !== undefined || mayHoldSecret(draft)))
       event.preventDefault();
   });

@@ -1,20 +1,20 @@
-// The way from a value to the editor's text, and back.
+// Converts between values and the editor's text.
 import { asExactText, asJson, asText, readTyped, type Typed, type Value } from '@colonnade/value/json';
 import { checkOutline, markersIn, showPath } from '@colonnade/value/outline';
 import { asOutlineYaml, createKeyFinder, outlineToYaml } from '@colonnade/value/yaml';
 import { isSame, writeJson } from '../lib/values.ts';
 
 export type Syntax = 'text' | 'yaml' | 'json';
-/** What the editor holds. It turns CRLF into LF, so `isCrlf` remembers the line ends of a text. */
+/** The editor's content. The editor turns CRLF into LF, so `isCrlf` records the original line endings. */
 export type Entry = { text: string; syntax: Syntax; isCrlf?: boolean };
-/** Something to tell the user. Lines count from 1. */
+/** A message for the user. Line numbers start at 1. */
 export type Remark = { text: string; line?: number };
 export type Reading = Partial<Typed> & { fault?: Remark };
 
-/** The levels that pillar-api allows. */
+/** The maximum nesting depth that pillar-api allows. */
 const MAX_DEPTH = 32;
 
-/** A text whose line ends are mixed is edited as JSON, where each of them is visible. */
+/** A string with mixed line endings is edited as JSON, where each line ending is visible. */
 export function toEntry(value: Value): Entry {
   if (typeof value !== 'string') return writeAs('yaml', value);
   if (!value.includes('\r')) return { text: value, syntax: 'text' };
@@ -27,8 +27,8 @@ export function writeAs(syntax: 'yaml' | 'json', value: Value): Entry {
 }
 
 /**
- * Translates between YAML and JSON, and also the value that the editor began with. Other text stays as it is, because
- * its author is saying how it was meant.
+ * Converts the text when switching between YAML and JSON, or when the value is still the one that the editor started
+ * with. Otherwise the text is left alone, because the user is choosing how to interpret it.
  */
 export function switchSyntax(entry: Entry, syntax: Syntax, first: Value | undefined): Entry {
   const { value, isEmpty } = readEntry(entry, false);
@@ -42,8 +42,8 @@ export function switchSyntax(entry: Entry, syntax: Syntax, first: Value | undefi
 }
 
 /**
- * Reads an outline, or the value of a secret. Nobody sees the line break after a secret of one line, so it is left
- * out, as on the command line.
+ * Parses an outline or the value of a secret. As in the CLI, a single-line secret loses its trailing newline, which the
+ * user cannot see.
  */
 export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): Reading {
   const exact = (isCrlf && syntax === 'text' ? text.replaceAll('\n', '\r\n') : text).toWellFormed();
@@ -60,7 +60,9 @@ export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): R
   }
 }
 
-/** The line of the marker whose path begins a message. For a marker in a list, it is the line of the list. */
+/**
+ * Finds the line of the marker whose path starts the message. For a marker inside a list, it returns the list's line.
+ */
 function findMarker(text: string, outline: Value, message: string): number | undefined {
   const found = markersIn(outline).find(({ path }) => message.startsWith(`${showPath(path)}: `));
   if (found === undefined) return undefined;
@@ -68,12 +70,15 @@ function findMarker(text: string, outline: Value, message: string): number | und
   try {
     return createKeyFinder(text)(found.path.slice(0, inList === -1 ? undefined : inList).map(String));
   } catch {
-    // Some JSON is no YAML. The message still names the path.
+    // Not all JSON parses as YAML. The message still names the path.
     return undefined;
   }
 }
 
-/** What a file holds. Its name says whether it is YAML or JSON. Text is read as on the command line. @throws Error */
+/**
+ * Reads a file into an entry. The extension selects YAML or JSON, and other files are read as text, as in the CLI.
+ * @throws Error
+ */
 export async function readFile(file: File, isSecret: boolean): Promise<Entry> {
   const text = decode(await file.arrayBuffer());
   const lines = text.replace(/^\ufeff/u, '').replaceAll(/\r\n?/gu, '\n');
@@ -87,6 +92,6 @@ function decode(bytes: ArrayBuffer): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
-    throw new Error('the file is not text in UTF-8');
+    throw new Error('the file is not UTF-8 text');
   }
 }

@@ -18,7 +18,7 @@ import type { FieldTask } from './task.ts';
 import { ValueField } from './value-field.tsx';
 import { describeDraft } from './waiting.tsx';
 
-/** Gives one secret field a new value, if it is still the field that the user saw. */
+/** Replaces one secret field, provided that it has not changed since the user saw it. */
 export function FieldForm({ task }: { task: FieldTask }) {
   const [waiting] = useState(findDraft(task));
   const loaded = useLoad(async (signal): Promise<Place> => {
@@ -56,11 +56,11 @@ function Form({ task, ...opened }: Place & { task: FieldTask }) {
     const pillar = await call('GET /pillars/:pid', { params: { pid } });
     const [outline, keys] = [pillar.outline ?? null, parsePath(field)];
     if (!isSame(findField(outline, keys)?.value, marker))
-      throw new ApiError(412, `${pillar.updated_by} changed this field meanwhile`);
-    // The user must see a new place before the secret goes there.
+      throw new ApiError(412, `${pillar.updated_by} changed this field in the meantime`);
+    // If the pillar has moved, the user must see its new location before the secret is saved there.
     if (describeMove(place, placeOf(pillar, field)) !== '') return setPlace(placeOf(pillar, field));
     await saveOutline(pillar, setField(outline, keys, markerOf('!secret', value ?? null)), reason);
-    announce(`${escapeInvisible(field) || 'the value'} is saved: ${describeValue(value ?? null)}.`);
+    announce(`${escapeInvisible(field) || 'The value'} was saved: ${describeValue(value ?? null)}.`);
     endDraft(task);
   };
   return (

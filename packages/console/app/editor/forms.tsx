@@ -1,4 +1,4 @@
-// The part of the editor that a browser loads when somebody opens it.
+// The entry point of the editor code that is loaded on demand.
 import { ChangeForm } from './change-form.tsx';
 import { CreateForm } from './create-form.tsx';
 import { FieldForm } from './field-form.tsx';

@@ -7,23 +7,23 @@ import { Icon } from '../parts/icon.tsx';
 import { Await } from '../parts/states.tsx';
 import { closeEditor, keyOf, type Opening, opening } from './task.ts';
 
-/** The editor's place over the page. It is outside the screens, so a screen that fails to load does not take it along. */
+/** Hosts the editor dialog. It sits outside the screens, so the editor stays open if a screen fails to load. */
 export function EditorHost() {
   const opened = opening.value;
   const screen = linkTo(address.value.path);
-  // Another screen or a sign-out closes the editor.
+  // Switching screens or signing out closes the editor.
   useLayoutEffect(() => closeEditor, [screen]);
   return opened ? <Dialog key={keyOf(opened.task)} opened={opened} /> : null;
 }
 
 function Dialog({ opened }: { opened: Opening }) {
   const dialog = useRef<HTMLDialogElement>(null);
-  // CodeMirror and the reader of YAML are larger than the rest of the console.
+  // Load on demand, because CodeMirror and the YAML parser are larger than the rest of the console.
   const loaded = useLoad(() => import('./forms.tsx'), []);
   useLayoutEffect(() => {
     const element = dialog.current;
     element?.showModal();
-    // Closing gives the focus back.
+    // Closing the dialog restores the focus.
     return () => element?.close();
   }, []);
   useEffect(() => () => void setTimeout(rescueFocus), []);

@@ -1,4 +1,4 @@
-// How text looks in CodeMirror. The colours are the page's variables, which reach into a shadow root.
+// CodeMirror styling. Colors come from the page's CSS variables, which a shadow root inherits.
 import { HighlightStyle, syntaxHighlighting } from '@codemirror/language';
 import { type EditorState, type Extension, RangeSet } from '@codemirror/state';
 import {
@@ -42,7 +42,7 @@ export const theme = EditorView.theme({
   '.cm-completionDetail': { fontFamily: 'var(--sans)', fontStyle: 'normal', color: 'var(--muted)' },
 });
 
-/** Shows invisible characters as `explain` does. Tabs stay. */
+/** Shows invisible characters, except tabs, the way `explain` does. */
 export const invisibles = highlightSpecialChars({
   specialChars: /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\u2065\u{e0000}-\u{e007f}]/gu,
   render(code) {
@@ -58,7 +58,7 @@ const markers = new MatchDecorator({
   decoration: Decoration.mark({ class: 'marker' }),
 });
 
-/** Sets off the names of fields, comments and markers. */
+/** Highlights field names, comments and markers. */
 export const highlights: Extension = [
   syntaxHighlighting(
     HighlightStyle.define([
@@ -82,7 +82,7 @@ const REMARKED_NUMBER = new (class extends GutterMarker {
   override elementClass = 'remarked';
 })();
 
-/** Marks lines and their numbers. Lines count from 1. */
+/** Highlights lines and their gutter numbers. Line numbers start at 1. */
 export function markLines(lines: readonly number[]): Extension {
   const startsIn = ({ doc }: EditorState) => [
     ...new Set(lines.map((line) => doc.line(Math.min(line, doc.lines)).from)),

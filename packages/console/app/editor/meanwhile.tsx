@@ -1,4 +1,4 @@
-// Says what became of a pillar while somebody edited it.
+// Reports what happened to a pillar while it was being edited.
 import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { hasStatus } from '../api/client.ts';
@@ -12,7 +12,7 @@ import { closeEditor } from './task.ts';
 
 export type Place = Pick<Draft, 'name' | 'pillarenv'>;
 
-/** `moved from db to base`. Empty: the pillar is where it was. */
+/** Returns a phrase such as `moved from db to base`, or an empty string if the pillar was neither moved nor renamed. */
 export function describeMove(from: Place, to: Place): string {
   const [old, now] = [from, to].map(({ pillarenv }) => describeScope(pillarenv).name);
   return [
@@ -21,7 +21,10 @@ export function describeMove(from: Place, to: Place): string {
   ].join(' and ');
 }
 
-/** Shows how many minions a save reaches after a move. It asks again, because the form counted the old place. */
+/**
+ * Shows how many minions a save affects after a move. It fetches the count again, because the form's count is for the
+ * old location.
+ */
 export function Reach({ pid, pillarenv }: { pid: string; pillarenv: string }) {
   const { data } = useImpact(pid);
   const minions =
@@ -34,7 +37,10 @@ export function Reach({ pid, pillarenv }: { pid: string; pillarenv: string }) {
   );
 }
 
-/** Learns from a failed save that the pillar is gone. Then there is a `notice`. `onFailure` throws all else again. */
+/**
+ * Detects from a failed save that the pillar was deleted, and then returns a `notice`. `onFailure` rethrows all other
+ * errors.
+ */
 export function useGone(pid: string, isGoneAtFirst = false) {
   const [isGone, setIsGone] = useState(isGoneAtFirst);
   const onFailure = (thrown: unknown) => {
@@ -49,7 +55,7 @@ function Gone({ pid }: { pid: string }) {
   if (data === undefined && error === undefined) return null;
   const last = data?.items[0];
   const leave = () => {
-    // The pillar's screen may be the one under the editor, and still show the pillar.
+    // The screen behind the editor may still be showing the deleted pillar.
     closeEditor();
     refresh();
   };

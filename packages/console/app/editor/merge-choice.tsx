@@ -12,8 +12,9 @@ import { MERGE_OPTIONS, minionOf } from './scope.ts';
 import type { CreateTask } from './task.ts';
 
 /**
- * Offers to override only some fields of an inherited mapping. `isOn`: only the changed fields are saved. `options` is
- * the `colonnade_merge` that this needs. `isMerged`: the new pillar would be merged with the inherited one.
+ * Offers to override only some fields of an inherited mapping. In the result, `isOn` means that only the changed fields
+ * are saved, `options` is the `colonnade_merge` value that this requires, and `isMerged` means that the new pillar
+ * would be merged with the inherited one.
  */
 export function useMerge(
   { task, name, pillarenv, choices }: Draft,
@@ -45,7 +46,7 @@ export function useMerge(
   if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return off;
   const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreateTask);
   const isHarmless = secretsBelow.length === 0 && hiddenBelow.length === 0;
-  // In a collection, merging also changes what the overrides of its minions mean.
+  // Merging is off by default in a collection, because it also changes the meaning of its minions' overrides.
   const isOn = choices.onlyChanges ?? (isMerged || (minionOf(pillarenv) !== undefined && isHarmless));
   const notice = (
     <>
@@ -59,12 +60,12 @@ export function useMerge(
       )}
       {secretsBelow.length > 0 && (
         <p class={isOn ? 'alarm' : 'faint'}>
-          With this box, minions can also get the overridden secrets of {nameScopes(secretsBelow)}.
+          If this is checked, minions may also get the overridden secrets of {nameScopes(secretsBelow)}.
         </p>
       )}
       {hiddenBelow.length > 0 && (
         <p class={isOn ? 'alarm' : 'faint'}>
-          With this box, minions get {showName(name)} only through references, because it is hidden in{' '}
+          If this is checked, minions get {showName(name)} only through references, because it is hidden in{' '}
           {nameScopes(hiddenBelow)}.
         </p>
       )}

@@ -2,16 +2,19 @@ import { objectOf, type Value } from '@colonnade/value/json';
 import { markerOf } from '@colonnade/value/outline';
 import { Check, Choice } from './choices.tsx';
 
-/** What the form holds, by the names of a recipe's options. */
+/** The form's values, keyed by recipe option. */
 type Recipe = Record<string, string>;
 type Option = { id: string; label: string; hint?: string; form?: Form };
-/** The browser shows `title` when a text does not fit `pattern`. */
+/** The browser shows `title` when the input does not match `pattern`. */
 type Form = { pattern: string; title: string };
 
 const TYPES = { password: 'Password', 'ssh-key': 'SSH key', certificate: 'Certificate' };
-const DURATION: Form = { pattern: '[1-9][0-9]*[smhd]', title: 'A number with s, m, h or d, such as 90d' };
+const DURATION: Form = {
+  pattern: '[1-9][0-9]*[smhd]',
+  title: 'A number followed by s, m, h or d, such as 90d',
+};
 const NUMBER: Form = { pattern: '[0-9]+', title: 'A whole number' };
-const EVERY: Option = { id: 'every', label: 'Rotate every', hint: 'never; such as 90d', form: DURATION };
+const EVERY: Option = { id: 'every', label: 'Rotate every', hint: 'never, or e.g. 90d', form: DURATION };
 const OPTIONS: Record<string, Option[]> = {
   password: [{ id: 'length', label: 'Length, 16 to 128', hint: '32', form: NUMBER }, EVERY],
   'ssh-key': [EVERY],
@@ -23,7 +26,7 @@ const OPTIONS: Record<string, Option[]> = {
   ],
 };
 
-/** The `!generate` that the form says. pillar-api checks its options. */
+/** Builds the `!generate` marker from the form. pillar-api validates its options. */
 export function toMarker({ type = 'password', per, previous, ...given }: Recipe): Value {
   const members: [string, Value][] = [['type', type]];
   for (const { id } of OPTIONS[type] ?? []) {

@@ -1,9 +1,9 @@
-// What may surprise the author of a value that can be saved.
+// Warnings about values that can be saved but may not mean what the user intended.
 import { describeOmission, describeRespelling, type Value } from '@colonnade/value/json';
 import { contentOf, findField, isInSecret, markersIn, plainOf, showPath } from '@colonnade/value/outline';
 import type { Entry, Reading, Remark } from './entry.ts';
 
-/** The fault of a text, or where it is not read as it is written. */
+/** Returns the parse error, or warnings about places where the parsed value differs from what was typed. */
 export function remarkOnText({ text, syntax }: Entry, reading: Reading, isSecret: boolean): Remark[] {
   const { value = null, fault, respellings = [], omissions = [] } = reading;
   if (fault !== undefined) return [{ ...fault, text: `This cannot be saved: ${fault.text}` }];
@@ -20,7 +20,7 @@ export function remarkOnText({ text, syntax }: Entry, reading: Reading, isSecret
   ];
 }
 
-/** The secrets and generated values that a change gives up. */
+/** Warns about secrets and generated values that a change would lose. */
 export function remarkOnChange(before: Value, after: Value): Remark[] {
   return [
     ...unsealedFields(before, after).map((path) => `${path} is no longer secret`),
@@ -36,7 +36,7 @@ export function hasSecretFields(outline: Value): boolean {
   return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!secret' || tag === '!generate');
 }
 
-/** Items of lists may have moved, so they are not compared. */
+/** List items are not compared, because they may have moved. */
 export function unsealedFields(before: Value, after: Value): string[] {
   return markersIn(before).flatMap(({ tag, path }) => {
     const keys = path.filter((step) => typeof step === 'string');
@@ -46,7 +46,7 @@ export function unsealedFields(before: Value, after: Value): string[] {
   });
 }
 
-/** A recipe keeps its value only at its path. */
+/** A generated value is lost when its recipe moves to another path. */
 function droppedRecipes(before: Value, after: Value): string[] {
   const [old = [], kept = []] = [before, after].map((outline) =>
     markersIn(outline)

@@ -16,7 +16,10 @@ type Key = Explained['keys'][number];
 
 const TYPING_PAUSE_MS = 300;
 
-/** What a minion would get of a new pillar, as the merge itself says. @param options a new `colonnade_merge` */
+/**
+ * Shows what a minion would get from a new pillar, according to the server's merge.
+ * @param options a new `colonnade_merge`
+ */
 export function Result({ minion, creation: { pillarenv, name, body }, options }: ResultProps) {
   const place = { op: 'set', ...targetOf(pillarenv) } as const;
   const changes = [
@@ -33,7 +36,7 @@ export function Result({ minion, creation: { pillarenv, name, body }, options }:
     [orderedText([withoutSecrets(body), options ?? null])],
   );
   const error = now.error ?? then.error;
-  if (error !== undefined) return <p class="alarm">The result is not known: {error.message}.</p>;
+  if (error !== undefined) return <p class="alarm">Could not preview the result: {error.message}.</p>;
   const [before, after] = [now.data && find(now.data), then.data && find(then.data)];
   return (
     <div class="result" aria-busy={then.isStale}>
@@ -73,7 +76,7 @@ function withoutSecrets(body: Body): Body {
 function holderOf({ fields, value, is_secret, hidden = false }: Key): Holder {
   if (fields === undefined) return { value, is_secret, hidden };
   let outline: Value = objectOf([]);
-  // The mask of an unsaved secret must differ from that of the stored one.
+  // The placeholder for an unsaved secret must differ from the one for the stored secret.
   for (const { path, value: given, marker = null } of fields)
     outline = setField(
       outline,

@@ -3,10 +3,10 @@ import { showName, type Value } from '@colonnade/value/json';
 import { ApiError, hasStatus } from '../api/client.ts';
 import { saveOutline, saveValue } from '../api/pillars.ts';
 
-/** A value that is not saved, and the version it is meant to replace. */
+/** An unsaved value and the version that it is meant to replace. */
 export type Change = { pillar: PillarView; value: Value; asOutline?: { hidden: boolean } };
 
-/** @throws as `write`, 412 if there is a newer version, 404 if the pillar is gone */
+/** @throws the errors of `write`; 412 if there is a newer version; 404 if the pillar was deleted */
 export async function saveChange({ pillar, value, asOutline }: Change, reason: string): Promise<PillarView> {
   try {
     return await (asOutline

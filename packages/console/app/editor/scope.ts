@@ -1,4 +1,4 @@
-// What a scope sees of the estate.
+// Looks up the pillars and minions that are visible from a scope.
 import type { PillarView } from '@colonnade/contracts';
 import { collectionEnv, minionEnv, parseEnv } from '@colonnade/contracts/pillarenv';
 import { entriesOf, type Value } from '@colonnade/value/json';
@@ -9,20 +9,23 @@ import { definitionOf } from '../lib/policies.ts';
 import { hasFields } from './by-field.ts';
 import type { MinionId } from './task.ts';
 
-/** The pillar that says how others are merged. */
+/** The name of the pillar that configures how other pillars are merged. */
 export const MERGE_OPTIONS = 'colonnade_merge';
 
 const PILLARS_READ = 2000;
-/** The most that a search takes. */
+/** The maximum number of scopes that a search accepts. */
 const MAX_SCOPES = 100;
 
-/** Undefined: the scope is not that of one minion. */
+/** Returns undefined unless the scope belongs to a single minion. */
 export function minionOf(pillarenv: string): MinionId | undefined {
   const env = parseEnv(pillarenv);
   return env.kind === 'minion' ? { master: env.master, minion_id: env.minionId } : undefined;
 }
 
-/** The pillars that every minion of a scope gets, the most general first. @throws ApiError */
+/**
+ * Reads the pillars that every minion in a scope gets, most general first.
+ * @throws ApiError
+ */
 export async function readSeen(pillarenv: string, name?: string): Promise<PillarView[]> {
   const scopes = (await readScopes(pillarenv)).slice(-MAX_SCOPES);
   const found = await readPages(
@@ -45,7 +48,10 @@ async function readScopes(pillarenv: string): Promise<string[]> {
   return ['base', ...ancestors.map(({ id }) => collectionEnv(id, owner)), pillarenv];
 }
 
-/** What a reference can name for a minion, or else in a scope. @throws ApiError */
+/**
+ * Lists the paths that a reference can use, for the minion if one is given and otherwise for the scope.
+ * @throws ApiError
+ */
 export async function readPaths(pillarenv: string, minion?: MinionId): Promise<string[]> {
   const seen = await readSeen(minion ? minionEnv(minion.minion_id, minion.master) : pillarenv);
   const paths = seen
@@ -62,7 +68,10 @@ function pathsIn(name: string, outline: Value, steps: string[]): string[] {
   ];
 }
 
-/** How many minions a scope has. Undefined: the API cannot say. @throws ApiError */
+/**
+ * Counts the minions in a scope. Returns undefined if the API has no count for it.
+ * @throws ApiError
+ */
 export async function countMinions(pillarenv: string, signal: AbortSignal): Promise<number | undefined> {
   const env = parseEnv(pillarenv);
   if (env.kind === 'minion') return 1;

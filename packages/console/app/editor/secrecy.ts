@@ -1,14 +1,15 @@
-// Whether text may hold a secret. These rules read no syntax, so they also hold for text that does not parse.
+// Detects text that may contain a secret. These checks don't parse the text, so they also work when it has syntax
+// errors.
 
 const SECRET_TAG = /(?:!|\\u0021)sec/iu;
 const OTHER_THAN_HARMLESS_TAG = /(?:^|[\s"'[{,:])!(?!(?:ref|text|generate|int|!?binary|!str)\b)|\\u0021/u;
 
-/** Whether a text has `!secret`, or its beginning. */
+/** Whether the text contains `!secret`, even if only partly typed. */
 export function hasSecretTag(text: string): boolean {
   return SECRET_TAG.test(text);
 }
 
-/** Whether a text has any tag that is not known to be harmless, such as a misspelled `!secret`. */
+/** Whether the text contains a tag that is not known to be harmless, such as a misspelled `!secret`. */
 export function hasDoubtfulTag(text: string): boolean {
   return hasSecretTag(text) || OTHER_THAN_HARMLESS_TAG.test(text);
 }

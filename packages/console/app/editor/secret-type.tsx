@@ -13,8 +13,8 @@ import { useDoubt } from './choices.tsx';
 import { readEntry } from './entry.ts';
 
 /**
- * Keeps a secret from changing its type unnoticed. `isSettled`: it may be saved. `notice` says what would be saved,
- * and asks where the type is in doubt. A new secret has no pid.
+ * Prevents a secret's type from changing unnoticed. `notice` describes what would be saved and asks for confirmation if
+ * the type is in doubt, and `isSettled` is true once saving is allowed. A new secret has no pid.
  */
 export function useSecretType(
   { pid, clock, is_secret }: Pick<PillarView, 'clock' | 'is_secret'> & { pid: string | undefined },
@@ -22,7 +22,7 @@ export function useSecretType(
   field?: string,
 ) {
   const loaded = useLoad(
-    // An earlier pillar-api has no such route.
+    // An older pillar-api does not have this route.
     (signal) =>
       is_secret && pid !== undefined
         ? call('GET /pillars/:pid/type', { params: { pid }, query: { field }, signal }).catch(() => ({
@@ -54,10 +54,10 @@ function doubtOf(value: Value, old: ValueType | null): string | undefined {
   const hint = spelled && ` For ${nameType(spelled)}, choose “JSON”.`;
   if (old !== null)
     return `The secret is ${nameType(old)}, and would become ${nameType(type)}.${spelled === old ? hint : jsonFaultOf(value)}`;
-  return spelled === 'mapping' || spelled === 'list' ? `This text reads as JSON.${hint}` : undefined;
+  return spelled === 'mapping' || spelled === 'list' ? `This text looks like JSON.${hint}` : undefined;
 }
 
-/** Why a text that begins as JSON is none. Empty for every other value. */
+/** Explains why a string that starts like JSON is not valid JSON. Returns an empty string for any other value. */
 function jsonFaultOf(text: Value): string {
   if (typeof text !== 'string' || !/^\s*[[{]/u.test(text)) return '';
   const { fault } = readEntry({ text, syntax: 'json' }, true);

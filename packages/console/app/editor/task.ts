@@ -8,25 +8,25 @@ export type CreateTask = {
   pillarenv: string;
   /** Other scopes that the user may choose. */
   scopes?: readonly string[];
-  /** Given for an override, whose name is fixed. */
+  /** Set for an override, whose name is fixed. */
   name?: string;
   /** The outline that the scope inherits. */
   start?: Value;
-  /** What the scope inherits is secret, in whole or in part. */
+  /** Set if the inherited value is wholly or partly secret. */
   inherits?: 'secret' | 'secret fields';
-  /** What the scope inherits is hidden. */
+  /** Whether the inherited pillar is hidden. */
   hidden?: boolean;
-  /** The scopes of overridden layers that hold a secret. A merge would give it out. */
+  /** The scopes of overridden layers that hold a secret, which merging would expose. */
   secretsBelow?: readonly string[];
   /** The scopes of overridden layers that are hidden. A merge would hide the whole pillar. */
   hiddenBelow?: readonly string[];
 };
 
-/** What the editor is opened for. */
+/** The task that the editor was opened for. */
 export type Task = ChangeTask | FieldTask | CreateTask;
 export type MinionId = { master: string; minion_id: string };
 
-/** `minion` is given where the editor is opened from a minion's screen. */
+/** `minion` is set when the editor is opened from a minion's screen. */
 export type Opening<T extends Task = Task> = { task: T; minion?: MinionId; onClose?: () => void };
 
 export const opening = signal<Opening | undefined>(undefined);
@@ -35,7 +35,7 @@ export function openEditor(wanted: Opening): void {
   opening.value = wanted;
 }
 
-/** Closes the editor. Its draft stays. */
+/** Closes the editor and keeps its draft. */
 export function closeEditor(): void {
   const closed = opening.peek();
   opening.value = undefined;

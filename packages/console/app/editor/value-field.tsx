@@ -12,10 +12,10 @@ import type { MinionId } from './task.ts';
 
 type FieldProps = {
   entry: Entry;
-  /** The whole text is a secret, and is masked. */
+  /** Whether the whole text is a secret and must be masked. */
   isSecret: boolean;
   remarks: Remark[];
-  /** The value that the editor began with. */
+  /** The value that the editor started with. */
   first?: Value;
   /** References can name the pillars of this pillarenv. */
   pillarenv: string;
@@ -26,10 +26,10 @@ type FieldProps = {
 
 const REMARKS_SHOWN = 3;
 const SYNTAXES = { text: 'Text', yaml: 'YAML', json: 'JSON' };
-/** YAML would take parts of a masked password for its own syntax, and nobody could see that. */
+/** YAML is not offered, because it could treat parts of a masked password as syntax without the user noticing. */
 const SECRET_SYNTAXES = { text: 'Text', json: 'JSON' };
 
-/** The field for a value, with its remarks below it. Text that is pasted, or read from a file, keeps its line ends. */
+/** The input for a value, with remarks below it. Text that is pasted or read from a file keeps its line endings. */
 export function ValueField({
   entry,
   isSecret,
@@ -81,7 +81,7 @@ export function ValueField({
         onChange={onChange}
       />
       <ActionError error={error} />
-      {fault && <p class="faint">Paths are not completed: {fault.message}.</p>}
+      {fault && <p class="faint">Could not load path suggestions: {fault.message}.</p>}
       <div class="remarks" role="status">
         {remarks.slice(0, REMARKS_SHOWN).map(({ text, line }) => (
           <p class="alarm">
@@ -99,7 +99,7 @@ export function ValueField({
   );
 }
 
-/** Reads the paths once, when somebody begins a reference. */
+/** Loads the paths once, when the user starts typing a reference. */
 function usePaths(pillarenv: string, minion: MinionId | undefined) {
   const [fault, setFault] = useState<Error>();
   const getPaths = useMemo(() => {

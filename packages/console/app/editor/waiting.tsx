@@ -6,7 +6,7 @@ import { Icon } from '../parts/icon.tsx';
 import { allDrafts, type Draft, dropDraft, mayHoldSecret } from './drafts.ts';
 import { keyOf, openEditor } from './task.ts';
 
-/** Says on every screen that drafts wait, and leads back to each. */
+/** Shows the number of unsaved drafts on every screen, with a link to each. */
 export function WaitingDrafts() {
   const all = allDrafts();
   if (all.length === 0) return null;
@@ -34,7 +34,9 @@ export function WaitingDrafts() {
             >
               <Icon name="close" />
             </Button>
-            {mayHoldSecret(draft) && <small class="faint">May hold a secret, so a reload loses it.</small>}
+            {mayHoldSecret(draft) && (
+              <small class="faint">May contain a secret, so it will be lost on reload.</small>
+            )}
           </li>
         ))}
       </ul>
@@ -42,7 +44,7 @@ export function WaitingDrafts() {
   );
 }
 
-/** `nginx for shops` */
+/** Returns a label such as `nginx for shops`. */
 export function describeDraft({ name, pillarenv }: Pick<Draft, 'name' | 'pillarenv'>): string {
   return `${showName(name) || 'a new pillar'} for ${describeScope(pillarenv).name}`;
 }

@@ -63,14 +63,14 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   const [fault, reset] = useErrorBoundary(reportError);
   if (fault) {
     return (
-      <Instead kind="error" title="The console could not draw this screen">
+      <Instead kind="error" title="The console could not display this screen">
         <p>{String(fault)}</p>
         <Button onClick={reset}>Try again</Button>
       </Instead>
     );
   }
   if (screen === 'health' && !seesEstate()) return <NotCovered what="the health of the installation" />;
-  if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="all that a minion gets" />;
+  if (screen === 'minions' && second && !seesEstate()) return <NotCovered what="everything a minion gets" />;
   if (screen === 'overview') return <Overview health={health} />;
   if (screen === 'minions')
     return first && second ? <Minion key={linkTo(path)} master={first} id={second} /> : <Minions />;

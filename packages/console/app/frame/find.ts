@@ -18,8 +18,9 @@ const TYPING_PAUSE_MS = 100;
 export type Hit = { icon: IconName; kind: string; name: string; note: string; link: string };
 
 /**
- * Finds screens, minions, collections and pillars by name, exact names first. After `=` it finds plain values instead.
- * Such a text may be a secret, so it travels only in a body, where the audit masks it.
+ * Finds screens, minions, collections and pillars by name, with exact matches first. A query that starts with `=`
+ * searches plain values instead. Such a query may be a secret, so it is sent only in the request body, which the audit
+ * log masks.
  * @throws ApiError
  */
 export async function findEverything(text: string, signal: AbortSignal): Promise<Hit[]> {
@@ -89,7 +90,10 @@ async function findPillars(
     });
 }
 
-/** The field of a value that holds a text, or else the part of its JSON. Undefined: the value's start shows it. */
+/**
+ * Returns the field that contains the search text, or else the matching part of the JSON. Returns undefined if the
+ * match is already visible at the start of the value.
+ */
 function showMatch(value: Value, wanted: string): string | undefined {
   const fields = leavesOfOutline(outlineOf(value), []).map(
     ({ field }) => `${field.path}: ${orderedText(field.value)}`,

@@ -10,7 +10,10 @@ const SCREENS = [
   { id: 'tokens', title: 'Tokens', isOffered: () => may('token:read') },
 ] as const;
 
-/** The screens of the top bar that the user's roles cover. `g` and the first letter of its id opens one. */
+/**
+ * Returns the top bar's screens that the user's roles cover. Pressing `g` and the first letter of a screen's ID opens
+ * it.
+ */
 export function offeredScreens() {
   return SCREENS.filter((screen) => !('isOffered' in screen) || screen.isOffered());
 }

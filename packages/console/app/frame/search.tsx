@@ -6,7 +6,7 @@ import { Button } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { findEverything, type Hit } from './find.ts';
 
-/** The button and the dialog of Ctrl-K. */
+/** The search button and the Ctrl-K dialog. */
 export function Search() {
   const [isOpen, setOpen] = useState(false);
   useLayoutEffect(() => {
@@ -44,7 +44,7 @@ function Palette({ onClose }: { onClose: () => void }) {
     () => void document.getElementById(`hit-${index}`)?.scrollIntoView({ block: 'nearest' }),
     [index],
   );
-  // Enter may come before the answer.
+  // The user may press Enter before the results arrive.
   useLayoutEffect(() => {
     if (!isChosen || isStale || hit === undefined) return;
     go(hit.link);
@@ -58,8 +58,8 @@ function Palette({ onClose }: { onClose: () => void }) {
   };
   const hint =
     hits.length === 0 && !isStale
-      ? 'Nothing found. Pillars are found by how their name begins.'
-      : 'Begin with = to search in plain values.';
+      ? 'Nothing found. Pillars are matched by the start of their name.'
+      : 'Start with = to search plain values.';
   return (
     <dialog ref={dialog} class="palette" aria-label="Search everything" closedby="any" onClose={onClose}>
       <div class="ask">

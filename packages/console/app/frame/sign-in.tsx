@@ -6,7 +6,7 @@ import { address, setQuery } from '../lib/address.ts';
 import { useFocus } from '../lib/keyboard.ts';
 import { announce } from '../parts/toast.tsx';
 
-/** Signs in by the issuer's answer, the cookie, or the link of `npm start`. */
+/** Signs in with the issuer's response, the cookie, or the link that `npm start` prints. */
 export async function signInAtStart(): Promise<void> {
   try {
     const token = await returnFromIssuer();
@@ -26,7 +26,7 @@ function showFailure({ message }: Error): void {
   signInNote.value = `Could not sign in: ${message}.`;
 }
 
-/** Whether people sign in at an issuer. An older pillar-api refuses the question. */
+/** Whether sign-in through an issuer is available. An older pillar-api rejects this request. */
 function useHasIssuer(): boolean {
   const [hasIssuer, setHasIssuer] = useState(false);
   useEffect(() => {
@@ -38,7 +38,7 @@ function useHasIssuer(): boolean {
   return hasIssuer;
 }
 
-/** Takes the single-use code of `npm start` out of the address, and trades it for a token. */
+/** Removes the single-use code of the `npm start` link from the URL, and exchanges it for a token. */
 export async function signInByLink(): Promise<void> {
   const { code } = address.value.query;
   if (code === undefined) return;
@@ -52,7 +52,7 @@ export async function signInByLink(): Promise<void> {
     await signInWith((await answer.json()).token);
   } catch {
     signInNote.value =
-      'This link works once, for an hour, on the host of npm start. Use the admin token that it printed.';
+      'This link works once, within an hour, and only on the host running npm start. Use the admin token that it printed.';
   }
 }
 
@@ -63,7 +63,7 @@ export function SignIn() {
     event.preventDefault();
     const token = field.current?.value.trim().replace(/^Bearer\s+/iu, '') ?? '';
     signInWith(encodeURI(token.toWellFormed())).catch((error: Error) => {
-      if (hasStatus(error, 401)) signInNote.value = 'This token is not valid, or has ended.';
+      if (hasStatus(error, 401)) signInNote.value = 'This token is invalid or has expired.';
       else showFailure(error);
     });
   };
@@ -78,7 +78,7 @@ export function SignIn() {
           <i />
         </div>
         <h1>Colonnade</h1>
-        <p class="faint">See why a minion has a value, who changed it, and put it back.</p>
+        <p class="faint">See why a minion has a value, find out who changed it, and put it back.</p>
         {hasIssuer && (
           <button type="button" class="main" onClick={() => goToIssuer().catch(showFailure)}>
             Sign in
@@ -97,7 +97,7 @@ export function SignIn() {
           {hasIssuer ? 'Use the token' : 'Sign in'}
         </button>
         <small class="faint">
-          An admin creates a token with <code>colonnade token create</code>. You stay signed in for some
+          An admin creates a token with <code>colonnade token create</code>. You stay signed in for several
           hours, or until you sign out.
         </small>
       </form>

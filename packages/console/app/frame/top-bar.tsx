@@ -73,12 +73,12 @@ function Account() {
             ),
           )}
         </ul>
-        <Button onClick={switchTheme}>Switch dark and light</Button>
+        <Button onClick={switchTheme}>Toggle dark mode</Button>
         <a href="../docs" target="_blank" rel="noopener">
           HTTP API
         </a>
         <a href="licences.txt" target="_blank" rel="noopener">
-          Licences
+          Licenses
         </a>
         <Button onClick={signOut}>Sign out</Button>
       </div>

@@ -7,10 +7,13 @@ import { Confirm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
 import { useReason } from '../parts/reason.tsx';
 
-/** Asks what a write has to know. The form that began the write stays behind it, with its draft. */
+/**
+ * Asks the user how a write should proceed. The form that started the write stays open behind the dialog, with its
+ * draft.
+ */
 export function WriteDialog() {
   const [question] = questions.value;
-  // The next user of this tab must not get the writes of the last one.
+  // Cancel pending writes, so that the next user of this tab does not inherit them.
   useEffect(
     () => () => {
       for (const { settle } of questions.value) settle();
@@ -27,7 +30,7 @@ function Dialog({ question }: { question: Question }) {
   const { reason, field } = useReason('Reason', question.reason);
   useLayoutEffect(() => dialog.current?.showModal(), []);
   const end = (way?: Reply['way']) => {
-    // Closing gives the focus back.
+    // Closing the dialog restores the focus.
     dialog.current?.close();
     questions.value = questions.value.filter((one) => one !== question);
     question.settle(way && reason ? { way, reason } : undefined);
@@ -52,16 +55,18 @@ function Dialog({ question }: { question: Question }) {
       >
         <div id="asked">
           <p>
-            Your change of <SubjectName {...subject} /> is not saved yet.
+            Your change to <SubjectName {...subject} /> is not saved yet.
           </p>
           {repository && (
             <p>
-              The repository {repository} holds this scope in git. Nothing reverts your change, and{' '}
+              The repository {repository} manages this scope in git. Your change will not be reverted, and{' '}
               <code>colonnade pull</code> brings it into the files.
             </p>
           )}
-          {held && <p>Propose it, and it can be applied once it has its approvals.</p>}
-          {emergency && <p>Emergency saves it at once. An alert lasts until an approver acknowledges it.</p>}
+          {held && <p>If you propose it, it can be applied once it has enough approvals.</p>}
+          {emergency && (
+            <p>Emergency saves it immediately and raises an alert until an approver acknowledges it.</p>
+          )}
         </div>
         {field}
       </Confirm>

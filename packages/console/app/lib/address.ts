@@ -2,14 +2,14 @@ import { signal } from '@preact/signals';
 
 type Query = Record<string, string | undefined>;
 
-/** The part of the address after `#`: screen, key, time and filters. It never holds a value. */
+/** The URL fragment, which holds the screen, key, time and filters. It never contains a pillar's value. */
 export const address = signal(readAddress());
 
 addEventListener('hashchange', () => {
   address.value = readAddress();
 });
 
-/** The address of a screen. Empty fields of the query are left out. */
+/** Builds the URL of a screen, omitting empty query fields. */
 export function linkTo(path: readonly string[], query: Query = {}): string {
   const fields = Object.entries(query).filter((field): field is [string, string] => Boolean(field[1]));
   return `#/${path.map(encodeURIComponent).join('/')}${fields.length > 0 ? `?${new URLSearchParams(fields)}` : ''}`;
@@ -19,7 +19,7 @@ export function go(link: string): void {
   location.hash = link;
 }
 
-/** Changes fields of the query, without a new entry in the browser's history. */
+/** Updates query fields without adding an entry to the browser's history. */
 export function setQuery(change: Query): void {
   const { path, query } = readAddress();
   history.replaceState(null, '', linkTo(path, { ...query, ...change }));
@@ -34,7 +34,7 @@ function readAddress(): { path: string[]; query: Query } {
   };
 }
 
-/** A link that was cut off may end in half an escape. */
+/** A truncated link may end in the middle of an escape sequence. */
 function decodePart(part: string): string {
   try {
     return decodeURIComponent(part);

@@ -1,17 +1,19 @@
-// What differs between two values, by path.
+// Describes the differences between two values, path by path.
 import { type Difference, findDifferences } from '@colonnade/value/diff';
 import { escapeInvisible, isMapping, type Value } from '@colonnade/value/json';
 import { isMarker, outlineOf, showPath } from '@colonnade/value/outline';
 import { type Holder, holderOf, isWholeSecret, showBriefly, showField } from './values.ts';
 
-/** So many changes fit a line. */
+/** The number of changes that fit on one line. */
 const CHANGES_IN_LINE = 3;
 const NOT_SET = 'not set';
 
-/** A change as texts. */
+/** A change, formatted for display. */
 type Shown = { path: string; before: string; after: string };
 
-/** The first changes below the top of two values. Undefined: the values can only be compared whole. */
+/**
+ * Returns up to `limit` nested changes between two values, or undefined if the values can only be compared as a whole.
+ */
 export function changesOf(before: Holder, after: Holder, limit: number): Difference[] | undefined {
   const [old, fresh] = [readableOf(before), readableOf(after)];
   if (old === undefined || fresh === undefined) return undefined;
@@ -20,27 +22,30 @@ export function changesOf(before: Holder, after: Holder, limit: number): Differe
   return changes.some((one) => one.steps.length === 0 && !isReordering(one)) ? undefined : changes;
 }
 
-/** Whether only the order of the fields differs here. Other changes of a mapping have longer paths. */
+/** Whether only the order of the fields differs. Any other change to a mapping is reported at a longer path. */
 export function isReordering({ before, after }: Difference): boolean {
   return [before, after].every((side) => isMapping(side) && !isMarker(side));
 }
 
-/** Names another value beside the one shown: `was 30`, or `site9:port was 30` if one field differs. */
+/** Describes another value relative to the one shown: `was 30`, or `site9:port was 30` if one field differs. */
 export function contrast(shown: Holder, verb: 'was' | 'is now', other: Holder): string {
-  if (other.purged) return `${verb} a value that is purged`;
-  if (isWholeSecret(other)) return `${verb} another secret`;
+  if (other.purged) return `${verb} a purged value`;
+  if (isWholeSecret(other)) return `${verb} a different secret`;
   const told = tell(other, shown, (one) => `${one.path} ${verb} ${one.before}`);
   return told ?? `${verb} ${showBriefly(other)}`;
 }
 
-/** `16 → 32`, or `workers: 16 → 32` if one field differs. */
+/** Formats a change as `16 → 32`, or as `workers: 16 → 32` if one field differs. */
 export function showChange(before: Holder, after: Holder): string {
-  if (isWholeSecret(before) && isWholeSecret(after)) return 'another secret';
+  if (isWholeSecret(before) && isWholeSecret(after)) return 'a different secret';
   const told = tell(before, after, (one) => `${one.path}: ${one.before} → ${one.after}`);
   return told ?? `${showBriefly(before)} → ${showBriefly(after)}`;
 }
 
-/** One line for one of the versions, which are given newest first. It has the fields that differ from a neighbour. */
+/**
+ * Summarizes a version on one line, showing the fields that differ from an adjacent version. `versions` must be newest
+ * first.
+ */
 export function showVersion(versions: readonly Holder[], index: number): string {
   const version = versions[index] ?? {};
   const neighbour = versions[index + 1] ?? versions[index - 1] ?? {};
@@ -51,7 +56,7 @@ export function showVersion(versions: readonly Holder[], index: number): string 
 function tell(before: Holder, after: Holder, say: (change: Shown) => string): string | undefined {
   const written = (changesOf(before, after, CHANGES_IN_LINE + 1) ?? []).map((one) =>
     isReordering(one)
-      ? 'another order'
+      ? 'reordered'
       : say({ path: showPath(one.steps), before: showSide(one.before), after: showSide(one.after) }),
   );
   const parts = written.length > 0 ? written : resolvedChanges(before, after).map(say);
@@ -59,7 +64,10 @@ function tell(before: Holder, after: Holder, say: (change: Shown) => string): st
   return [...parts.slice(0, CHANGES_IN_LINE), ...(parts.length > CHANGES_IN_LINE ? ['…'] : [])].join(', ');
 }
 
-/** The fields of which a minion gets another value. A reference changes with its target, though its text stays. */
+/**
+ * Returns the fields whose resolved values differ. A reference changes when its target does, even though its own text
+ * stays the same.
+ */
 function resolvedChanges(before: Holder, after: Holder): Shown[] {
   if (before.fields === undefined || after.fields === undefined) return [];
   const old = new Map(before.fields.map((field) => [field.path, showField(field)]));
@@ -78,7 +86,7 @@ export function showSide(side: Value | undefined): string {
   return side === undefined ? NOT_SET : showBriefly(holderOf(side));
 }
 
-/** What can be compared of a value, as an outline. */
+/** Returns the value as an outline, or undefined if it cannot be compared. */
 function readableOf(holder: Holder): Value | undefined {
   const { outline, value, purged, op } = holder;
   if (purged || op === 'delete' || isWholeSecret(holder)) return undefined;

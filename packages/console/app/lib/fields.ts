@@ -1,4 +1,4 @@
-// A value as its innermost fields, and those as a tree.
+// Flattens a value into its leaf fields, and groups those into a tree.
 import type { ExplainedField } from '@colonnade/contracts';
 import { entriesOf, type Value } from '@colonnade/value/json';
 import {
@@ -14,15 +14,18 @@ import {
 } from '@colonnade/value/outline';
 
 export type Leaf = { steps: readonly Step[]; field: ExplainedField };
-/** The environments that give a part of a merged value. The path has plain keys. */
+/** The environments that contribute one part of a merged value. The path consists of plain keys. */
 export type Origin = { path: readonly string[]; from: string[] };
 
-/** The fields that `explain` has resolved for a minion. */
+/** Converts the fields that `explain` resolved for a minion into leaves. */
 export function leavesOfFields(fields: readonly ExplainedField[]): Leaf[] {
   return fields.map((field) => ({ steps: parsePath(field.path), field }));
 }
 
-/** The fields of one outline. Nothing is resolved. A field has the origin of the nearest path at or above it. */
+/**
+ * Returns the leaves of an outline without resolving anything. Each takes its origin from the nearest path at or above
+ * it.
+ */
 export function leavesOfOutline(outline: Value, origins: readonly Origin[], pid?: string): Leaf[] {
   const byPath = new Map(origins.map(({ path, from }) => [JSON.stringify(path), from]));
   const walk = (value: Value, steps: Step[], above: string[]): Leaf[] => {
@@ -35,7 +38,7 @@ export function leavesOfOutline(outline: Value, origins: readonly Origin[], pid?
   return walk(outline, [], []);
 }
 
-/** The leaves below each member at a depth, in their order. */
+/** Groups leaves by their path step at the given depth, preserving their order. */
 export function branchesOf(leaves: readonly Leaf[], depth: number): [Step, Leaf[]][] {
   return [...Map.groupBy(leaves, ({ steps }) => steps[depth] ?? '')];
 }

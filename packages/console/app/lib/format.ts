@@ -5,7 +5,7 @@ export const DAY_MS = 24 * HOUR_MS;
 
 type Time = string | number;
 
-/** Formats in the browser's time zone. A text that is no time is shown as it is. */
+/** Formats times in the browser's time zone. A string that is not a valid time is shown unchanged. */
 function timeFormat(options: Intl.DateTimeFormatOptions): (time: Time) => string {
   const { format } = new Intl.DateTimeFormat('en-GB', options);
   return (time) => (Number.isNaN(new Date(time).getTime()) ? String(time) : format(new Date(time)));
@@ -18,14 +18,14 @@ export const formatExact = timeFormat({ dateStyle: 'medium', timeStyle: 'medium'
 const formatMonth = timeFormat({ month: 'short', year: 'numeric' });
 export const formatNumber = new Intl.NumberFormat('en-GB').format;
 
-/** As short as is clear: `02:41`, `3 Mar` or `Aug 2025`. */
+/** Formats a time in the shortest unambiguous form: `02:41`, `3 Mar` or `Aug 2025`. */
 export function formatWhen(time: Time): string {
   const distanceMs = Math.abs(Date.now() - new Date(time).getTime());
   if (distanceMs < 20 * HOUR_MS) return formatClock(time);
   return distanceMs < 300 * DAY_MS ? formatDay(time) : formatMonth(time);
 }
 
-/** `26 min ago` */
+/** Formats a relative time, such as `26 min ago`. */
 export function formatAgo(time: Time): string {
   const ms = Date.now() - new Date(time).getTime();
   if (ms < 60_000) return 'just now';
@@ -35,19 +35,19 @@ export function formatAgo(time: Time): string {
     : `${formatCount(Math.floor(ms / DAY_MS), 'day')} ago`;
 }
 
-/** `1 minion`, `1,200 minions` */
+/** Formats a count, such as `1 minion` or `1,200 minions`. */
 export function formatCount(count: number, noun: string): string {
   return `${formatNumber(count)} ${plural(count, noun)}`;
 }
 
-/** A time as `<input type="datetime-local">` has it. */
+/** Formats a time for `<input type="datetime-local">`. */
 export function toLocalInput(time: Time | undefined): string {
   const date = new Date(time ?? Number.NaN);
   if (Number.isNaN(date.getTime())) return '';
   return new Date(date.getTime() - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
 }
 
-/** The reverse, as the API takes it. Undefined for an empty field. */
+/** Converts the value of a `datetime-local` input to the API's format. Returns undefined if the input is empty. */
 export function fromLocalInput(text: string): string | undefined {
   return new Date(text).toJSON() ?? undefined;
 }

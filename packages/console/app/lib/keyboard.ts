@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef } from 'preact/hooks';
 
-/** Hears keys that are pressed outside of fields and dialogs, without Ctrl or Command. */
+/** Listens for keys pressed outside fields and dialogs, without Ctrl or Command. */
 export function useShortcuts(hear: (event: KeyboardEvent) => void): void {
   useLayoutEffect(() => {
     const listener = (event: KeyboardEvent) => {
@@ -13,7 +13,7 @@ export function useShortcuts(hear: (event: KeyboardEvent) => void): void {
   });
 }
 
-/** A ref whose element takes the focus when it appears. */
+/** Returns a ref whose element is focused when it mounts. */
 export function useFocus<T extends HTMLElement>() {
   const ref = useRef<T>(null);
   useLayoutEffect(() => ref.current?.focus(), []);
@@ -24,13 +24,13 @@ export function focusOn(selector: string): void {
   document.querySelector<HTMLElement>(selector)?.focus();
 }
 
-/** A handler of `keydown` that acts on Escape, and keeps the key from what is around it. */
+/** Returns a `keydown` handler that acts on Escape and stops the event from propagating. */
 export function onEscape(act: () => void): (event: KeyboardEvent) => void {
   return (event) => {
     // The editor uses Escape to close its list of completions.
     if (event.key !== 'Escape' || event.defaultPrevented) return;
     event.stopPropagation();
-    // Else the browser would also close the dialog below the one that `act` closes.
+    // Otherwise the browser would also close the dialog underneath the one that `act` closes.
     event.preventDefault();
     act();
   };

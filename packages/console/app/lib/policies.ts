@@ -9,10 +9,10 @@ const RUNS: Record<string, string> = {
   merged: 'merges its directives',
 };
 
-/** `summary` is undefined while the value is not known. */
+/** `summary` is undefined until the value is loaded. */
 export type Definition = { kind: Kind; id: string; summary?: string };
 
-/** The rule, directive or technique that a pillar defines. Undefined for an ordinary key. */
+/** Returns the rule, directive or technique that a pillar defines, or undefined for an ordinary pillar. */
 export function definitionOf(name: string, { value, is_secret }: Holder = {}): Definition | undefined {
   const kind = kindOf(name);
   if (kind === undefined || is_secret) return undefined;

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'preact/hooks';
 
 const TYPING_PAUSE_MS = 300;
 
-/** A value as it was when the user last paused, so that not every key starts a costly request. */
+/** Debounces a value, so that typing does not start an expensive request on every keystroke. */
 export function useRested<T>(value: T): T {
   const [rested, setRested] = useState(value);
   useEffect(() => {

@@ -4,7 +4,7 @@ import { TARGET_WORDS } from './scopes.ts';
 
 type Holder = { roles: readonly Role[]; scoped_roles: readonly ScopedRole[] };
 
-/** `viewer; editor for web, limited to pillars that begin with app_` */
+/** Describes roles, for example as `viewer; editor for web, limited to pillars that begin with app_`. */
 export function listRoles({ roles, scoped_roles }: Holder): string {
   return [...roles, ...scoped_roles.map(describeScopedRole)].join('; ');
 }

@@ -2,7 +2,7 @@ import type { TgtType } from '@colonnade/contracts';
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { linkTo } from './address.ts';
 
-/** What people call each kind of target. The API's `root` is the scope `base`. */
+/** The display name of each target type. The API's `root` is the scope `base`. */
 export const TARGET_WORDS: Record<TgtType, string> = {
   root: 'base',
   collection: 'collections',
@@ -11,7 +11,7 @@ export const TARGET_WORDS: Record<TgtType, string> = {
   task_tpl: 'task templates',
 };
 
-/** What people call a scope, and its screen if it has one. */
+/** Returns a scope's display name, and a link to its screen if it has one. */
 export function describeScope(pillarenv: string): { name: string; short: string; link?: string } {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection')
@@ -33,12 +33,12 @@ export function describeScope(pillarenv: string): { name: string; short: string;
   };
 }
 
-/** `shop-1` of `shop-1.example`. An IP address stays whole. */
+/** Shortens `shop-1.example` to `shop-1`. IP addresses are not shortened. */
 export function hostOf(minionId: string): string {
   return /^[^.]*[^\d.][^.]*/u.exec(minionId)?.[0] ?? minionId;
 }
 
-/** A scope as the target of a change. */
+/** Converts a scope to the target fields of an API request. */
 export function targetOf(pillarenv: string) {
   const env = parseEnv(pillarenv);
   if (env.kind === 'collection') return { tgt_type: 'collection', collection_id: env.collectionId } as const;

@@ -12,7 +12,7 @@ import { contentOf, readKey, recipeOf, stateOf, tagOf } from '@colonnade/value/o
 
 export const MASK = '••••••••';
 const LINE_CHARS = 200;
-/** Text that could be taken for another kind of value, or that has something invisible. */
+/** Matches strings that could be mistaken for another type or that contain invisible characters. */
 const NEEDS_QUOTES = /^(?:[-+]?[\d.]*\d(?:e[-+]?\d+)?|true|false|null|)$|^[\s"[{•]|\s$|\s\s|\p{C}/iu;
 
 /** Anything that holds a value: a pillar, a version or a layer. */
@@ -23,16 +23,16 @@ export type Holder = {
   op?: string;
   outline?: Value;
   hidden?: boolean;
-  /** What a minion gets of a key with an outline. */
+  /** The resolved fields that a minion gets from a pillar with an outline. */
   fields?: readonly ExplainedField[];
 };
 
-/** Whether nothing of a value can be shown. */
+/** Whether the entire value is secret, so that no part of it can be shown. */
 export function isWholeSecret({ is_secret, outline, fields }: Holder): boolean {
   return is_secret === true && outline === undefined && fields === undefined;
 }
 
-/** What a minion gets at one field, on one line. */
+/** Formats the value that a minion gets for one field, on one line. */
 export function showField({ value, is_secret, marker, fault }: ExplainedField): string {
   if (tagOf(marker) === '!remove') return '(removed)';
   if (fault !== undefined) return '(broken)';
@@ -40,7 +40,7 @@ export function showField({ value, is_secret, marker, fault }: ExplainedField): 
   return escapeInvisible(writeOutline(value)).replaceAll('"*******"', MASK).slice(0, LINE_CHARS);
 }
 
-/** A value on one short line. A secret is masked. */
+/** Formats a value on one short line, with secrets masked. */
 export function showBriefly(holder: Holder): string {
   const { fields } = holder;
   const text = fields
@@ -52,14 +52,14 @@ export function showBriefly(holder: Holder): string {
   return text.length > LINE_CHARS ? `${text.slice(0, LINE_CHARS)}…` : text;
 }
 
-/** A whole value, on as many lines as it takes. A secret is masked. */
+/** Formats a value in full, with secrets masked. */
 export function showFully(holder: Holder): string {
   return show(holder, '\n', (value) =>
     escapeInLines(typeof value === 'string' && /\n./su.test(value) ? value : writeJson(value, '\n')),
   );
 }
 
-/** Line ends and tabs stay. */
+/** Escapes invisible characters, except line endings and tabs. */
 export function escapeInLines(text: string): string {
   return text.replaceAll(/[^\t\r\n]+|\r(?!\n)/gu, escapeInvisible);
 }
@@ -78,12 +78,12 @@ function show(
   return typeof value === 'string' && (isVersionNumber || !NEEDS_QUOTES.test(value)) ? value : write(value);
 }
 
-/** JSON with exact numbers and the keys in their order. With `\n` as `lineStart` it is indented. */
+/** Writes JSON with exact numbers and the original key order. Pass `\n` as `lineStart` to indent it. */
 export function writeJson(value: Value, lineStart = ''): string {
   return writeTree(value, lineStart, false);
 }
 
-/** As `writeJson`, with each marker as its tag. */
+/** Like `writeJson`, but writes each marker as its tag. */
 function writeOutline(outline: Value, lineStart = ''): string {
   return writeTree(outline, lineStart, true);
 }
@@ -102,7 +102,7 @@ function writeTree(value: Value, lineStart: string, isOutline: boolean): string 
   return Array.isArray(value) ? `[${body}]` : `{${body}}`;
 }
 
-/** The text of a new secret is never written. */
+/** The content of a new secret is always masked. */
 function writeMarker(marker: ValueObject): string {
   const [tag, content] = [tagOf(marker), contentOf(marker)];
   if (tag === '!secret') return content === null ? tag : `${tag} ${MASK}`;
@@ -113,17 +113,17 @@ function writeMarker(marker: ValueObject): string {
   return `${tag} ${writeJson(recipeOf(marker))}${madeAt === undefined ? '' : ` made ${madeAt}`}`;
 }
 
-/** Whether two values are both there and identical, the order of keys included. */
+/** Whether both values are defined and identical, including their key order. */
 export function isSame(a: Value | undefined, b: Value | undefined): boolean {
   return a !== undefined && b !== undefined && valuesIdentical(a, b);
 }
 
-/** A part of an outline, for the functions above. A text or a number is shown without quotes where it can be. */
+/** Wraps part of an outline for the functions above. Scalars are shown without quotes where possible. */
 export function holderOf(part: Value): Holder {
   return typeof part === 'object' && part !== null ? { outline: part } : { value: part };
 }
 
-/** What a copy of a value holds: a text exactly, and everything else as JSON. */
+/** Returns the text to copy to the clipboard: strings verbatim, and everything else as JSON. */
 export function toCopied(value: Value): string {
   return typeof value === 'string' ? value : writeJson(value, '\n');
 }

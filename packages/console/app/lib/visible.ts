@@ -2,8 +2,8 @@ import { options } from 'preact';
 import { escapeInLines } from './values.ts';
 
 /**
- * Writes the invisible characters of every text on the page as escapes, as `explain` does. Names of users, minions and
- * collections may hold a change of direction too, and no screen can forget it here.
+ * Escapes invisible characters in all text on the page, as `explain` does. The names of users, minions and collections
+ * can also contain bidirectional controls, and handling them here means that no screen can forget to.
  */
 export function escapeAllText(): void {
   const next = options.vnode;

@@ -14,20 +14,20 @@ type ConfirmProps = {
   title: string;
   /** The text of the main button. */
   action: string;
-  /** Undefined: the main button is disabled. The reason is empty if the user gives none. */
+  /** If this is undefined, the main button is disabled. The reason is empty if the user gives none. */
   onConfirm: ((reason: string) => Promise<unknown>) | undefined;
-  /** False for a box that changes nothing, or that has a field of its own. */
+  /** False for a form that changes nothing or has its own reason field. */
   asksReason?: boolean;
-  /** Also closes the box after its write has become a proposal. */
+  /** Also called to close the form after its write becomes a proposal. */
   onCancel: () => void;
   onProposed?: () => void;
-  /** What the box holds outlives it, so leaving it cancels nothing. */
+  /** Whether the form's content is kept as a draft, so that closing the form cancels nothing. */
   hasDraft?: boolean;
   otherButton?: ComponentChildren;
   children: ComponentChildren;
 };
 
-/** A dashed box: what would be, and the button that makes it so. */
+/** A confirmation form that previews a change and has a button to make it. */
 export function Confirm({
   title,
   action,
@@ -44,7 +44,7 @@ export function Confirm({
   const { reason, field } = useReason('Reason (optional)');
   const isReady = onConfirm !== undefined && reason !== undefined;
   useLayoutEffect(() => {
-    // A part of the box may have taken the focus itself.
+    // A child may already have taken the focus.
     if (form.current?.contains(document.activeElement)) return;
     form.current?.querySelector<HTMLElement>('textarea, input, select, .main')?.focus();
   }, []);
@@ -58,7 +58,7 @@ export function Confirm({
     if (isReady) run(() => onConfirm(reason).catch(closeProposed));
   };
   const onKeyDown = (event: KeyboardEvent) => {
-    // The Enter that opened the box must not confirm it by being held down.
+    // Holding down the Enter key that opened the form must not also confirm it.
     if (event.key === 'Enter' && event.repeat) event.preventDefault();
     else if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) onSubmit(event);
     onEscape(onCancel)(event);
@@ -76,7 +76,7 @@ export function Confirm({
       {children}
       {asksReason && field}
       <ActionError error={error} />
-      {hasDraft && isPassing(error) && <p>Your text is kept. Save again when it is back.</p>}
+      {hasDraft && isPassing(error) && <p>Your text is kept. Save again when the server is back.</p>}
       <div class="row">
         <button type="submit" class="main" disabled={!isReady}>
           {action}
@@ -88,7 +88,7 @@ export function Confirm({
   );
 }
 
-/** `Save for 209 minions`, as soon as the number is known. */
+/** Returns a label such as `Save for 209 minions` once the count has loaded. */
 export function useSaveLabel(pid: string | undefined): string {
   const { data } = useImpact(pid);
   return data === undefined ? 'Save' : `Save for ${formatCount(data.reached - data.overridden, 'minion')}`;

@@ -18,7 +18,7 @@ export function Button({ label, onClick, ...rest }: ButtonProps) {
   return <button type="button" aria-label={label} title={label} onClick={() => onClick()} {...rest} />;
 }
 
-/** A filter whose text is `q` of the address. Enter or the down arrow goes to the list. */
+/** A filter input bound to `q` in the URL. Enter or the down arrow moves the focus to the list. */
 export function Filter({ label, isOff }: { label: string; isOff?: boolean }) {
   return (
     <input
@@ -39,7 +39,7 @@ export function Filter({ label, isOff }: { label: string; isOff?: boolean }) {
   );
 }
 
-/** One choice of several, kept as `show` of the address. The default has no id. */
+/** One of several views, selected by `show` in the URL. The default view has no ID. */
 export function Chip({ id, label, count }: { id?: string; label: string; count?: number }) {
   return (
     <button
@@ -53,7 +53,7 @@ export function Chip({ id, label, count }: { id?: string; label: string; count?:
   );
 }
 
-/** Formatting is slow, so a time gets its tooltip only under the pointer. */
+/** Formatting is slow, so the tooltip is built only on hover. */
 function showExact({ currentTarget }: { currentTarget: HTMLTimeElement }): void {
   currentTarget.title = formatExact(currentTarget.dateTime);
 }
@@ -66,7 +66,7 @@ export function Time({ at, format = formatWhen }: { at: string; format?: (time: 
   );
 }
 
-/** The name of a key. A rule, directive or technique has its kind as a label. */
+/** Shows a pillar's name. Rules, directives and techniques are labeled with their kind. */
 export function KeyName({ name, definition }: { name: string; definition: Definition | undefined }) {
   if (definition === undefined) return showName(name);
   return (
@@ -90,7 +90,7 @@ export function CollectionLinks({ ids }: { ids: readonly string[] }) {
   ));
 }
 
-/** Offers what is new. It floats, so nothing moves under the pointer. */
+/** A button that offers to show updates. It floats, so that nothing shifts under the pointer. */
 export function News({ text, onShow }: { text: string | false; onShow: () => void }) {
   return (
     <div class="news" role="status">

@@ -7,15 +7,15 @@ import { ActionError } from './states.tsx';
 const CONFIRMED_MS = 2000;
 
 type CopyProps = {
-  /** Asked only after the click, so that a secret is fetched for the clipboard alone. */
+  /** Called only on click, so that a secret is fetched only when it is copied. */
   text: () => string | Promise<string>;
-  /** Names the button, such as `Copy the token`. */
+  /** The button's accessible name, such as `Copy the token`. */
   label: string;
   /** Shows only the icon. */
   isBare?: boolean;
 };
 
-/** Puts a text on the clipboard, exactly as it is. */
+/** Copies a string to the clipboard verbatim. */
 export function CopyButton({ text, label, isBare }: CopyProps) {
   const { run, error } = useAction();
   const [isCopied, setCopied] = useState(false);

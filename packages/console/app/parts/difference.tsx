@@ -7,19 +7,19 @@ import { type Holder, holderOf, isWholeSecret, showFully } from '../lib/values.t
 import { Button } from './controls.tsx';
 
 const CONTEXT_LINES = 3;
-/** Comparing takes square time. Beyond this many changed lines, both values are shown whole. */
+/** Diffing takes quadratic time, so both values are shown in full if more lines than this have changed. */
 const MAX_EDITS = 500;
 const CHANGES_SHOWN = 20;
-/** A longer value gets lines of its own. */
+/** Values longer than this are shown on their own lines. */
 const INLINE_CHARS = 60;
 
 type Sides = { before: Holder | undefined; after: Holder | undefined };
 
-/** What differs between two values: ochre is what goes, blue is what comes. Mappings and lists are compared by path. */
+/** Shows a diff, with removals in ochre and additions in blue. Mappings and lists are compared by path. */
 export function Difference({ before, after }: Sides) {
   const [limit, setLimit] = useState(CHANGES_SHOWN);
   if (isWholeSecret(before ?? {}) || isWholeSecret(after ?? {}))
-    return <p class="faint">The difference of a secret is not shown.</p>;
+    return <p class="faint">Changes to a secret are not shown.</p>;
   const changes = before && after && changesOf(before, after, limit + 1);
   if (changes === undefined) return <Lines before={before} after={after} />;
   const hides = Boolean(after?.hidden);
@@ -45,7 +45,7 @@ export function Difference({ before, after }: Sides) {
 function ChangeLine(change: Change) {
   const { steps, before, after } = change;
   const path = <b class="mono">{showPath(steps)}</b>;
-  if (isReordering(change)) return <li>{path}: its fields have another order</li>;
+  if (isReordering(change)) return <li>{path}: its fields are reordered</li>;
   const [old, fresh] = [showSide(before), showSide(after)];
   if (Math.max(old.length, fresh.length) > INLINE_CHARS) {
     const [oldHolder, freshHolder] = [before, after].map((side) =>
@@ -66,7 +66,7 @@ function ChangeLine(change: Change) {
   );
 }
 
-/** A missing side has no lines. */
+/** A missing side is treated as having no lines. */
 function Lines({ before, after }: Sides) {
   const [old, fresh] = [linesOf(before), linesOf(after)];
   const parts = diffArrays(old, fresh, { maxEditLength: MAX_EDITS }) ?? [

@@ -10,12 +10,14 @@ import { announce } from './toast.tsx';
 /** A marker in a stored pillar. `field` is its path. */
 export type FieldProps = { pid: string; field: string; marker: ValueObject; onClose: () => void };
 
-/** Gives one secret field a new value. */
 export function ReplaceField({ pid, field, marker, onClose }: FieldProps) {
   return <Opener task={{ kind: 'field', pid, field, marker }} onClose={onClose} />;
 }
 
-/** Has crypto-kms make a generated value anew. @param minion `MASTER/ID`, if a minion is shown */
+/**
+ * Asks crypto-kms to regenerate a value.
+ * @param minion `MASTER/ID`, if a minion is being shown
+ */
 export function RotateField({ pid, field, marker, minion, onClose }: FieldProps & { minion?: string }) {
   const { per, previous } = recipeOf(marker);
   const [dropsPrevious, setDropsPrevious] = useState(false);
@@ -26,7 +28,7 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
     const pillar = await call('GET /pillars/:pid', { params });
     await write('POST /pillars/:pid/rotate', { params, body }, pillar, reason);
     const name = escapeInvisible(field) || showName(pillar.name);
-    announce(`${name} ${per === 'minion' && only === undefined ? 'is being rotated' : 'is rotated'}.`);
+    announce(`${name} ${per === 'minion' && only === undefined ? 'is being rotated' : 'was rotated'}.`);
     onClose();
   };
   return (
@@ -36,11 +38,11 @@ export function RotateField({ pid, field, marker, minion, onClose }: FieldProps 
       onConfirm={rotate}
       onCancel={onClose}
     >
-      <p>Minions get a new value. Their states must apply it.</p>
+      <p>Minions get a new value, which their states then have to apply.</p>
       {previous === true && (
         <label class="check">
           <input type="checkbox" checked={dropsPrevious} onChange={() => setDropsPrevious(!dropsPrevious)} />
-          Do not keep the present value as the previous one
+          Do not keep the current value as the previous one
         </label>
       )}
     </Confirm>

@@ -14,15 +14,18 @@ import { Secret } from './secret.tsx';
 
 type Target = NonNullable<ExplainedField['refers_to']>[number];
 export type FieldContext = {
-  /** The link to the target of a reference. */
+  /** Renders a link to the target of a reference. */
   linkTarget: (target: Target) => ComponentChildren;
   /** `MASTER/ID`, if the fields are resolved for a minion. */
   minion?: string;
-  /** Where the pillar of a secret field stands. Undefined in the past, whose secrets cannot be revealed or changed. */
+  /**
+   * Returns the scope and name of a secret field's pillar. It is undefined when viewing the past, where secrets cannot
+   * be revealed or changed.
+   */
   placeOf?: (pid: string) => { pillarenv: string; name: string } | undefined;
 };
 
-/** One innermost field: a lock and its actions on a secret, and a link on a reference. */
+/** Shows a leaf field. A secret gets a lock icon and actions, and a reference gets a link. */
 export function Field({
   name,
   field: row,

@@ -5,11 +5,10 @@ type Props<T extends string> = {
   label: string;
   value: T;
   onChange: (value: T) => void;
-  /** Stands below the field. */
+  /** Shown below the field. */
   hint?: ComponentChildren;
 };
 
-/** A field for one line of text, under its label. */
 export function TextField({ label, value, onChange, hint }: Props<string>) {
   const id = useId();
   return (
@@ -31,10 +30,10 @@ export function TextField({ label, value, onChange, hint }: Props<string>) {
 
 type Options<T> = { options: readonly (readonly [value: T, text: string])[] };
 
-/** A choice of one option, under its label. */
+/** A labeled dropdown. */
 export function Choice<T extends string>({ label, value, onChange, hint, options }: Props<T> & Options<T>) {
   const id = useId();
-  // Thousands of options are not drawn again for each key in another field.
+  // Avoid rerendering thousands of options on every keystroke in another field.
   const drawn = useMemo(
     () =>
       options.map(([one, text]) => (
@@ -62,7 +61,7 @@ export function Choice<T extends string>({ label, value, onChange, hint, options
 
 type ChecksProps<T> = Options<T> & { label: string; value: readonly T[]; onChange: (value: T[]) => void };
 
-/** A choice of any options. */
+/** A labeled group of checkboxes. */
 export function Checks<T extends string>({ label, value, onChange, options }: ChecksProps<T>) {
   const toggle = (one: T) => (value.includes(one) ? value.filter((other) => other !== one) : [...value, one]);
   return (

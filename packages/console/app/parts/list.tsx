@@ -25,20 +25,20 @@ type ListProps<T> = {
   label: string;
   rows: readonly T[];
   children: (row: T) => ComponentChildren;
-  /** A click, or Enter. */
+  /** Called on click or Enter. */
   onOpen: (row: T, byKeyboard: boolean) => void;
-  /** The list that the keys of the screen go to. */
+  /** Whether the screen's keyboard shortcuts go to this list. */
   isPrimary?: boolean;
-  /** How tall a row is on a phone. */
+  /** The row height on a phone. */
   onPhone?: 'oneLine' | 'twoLines';
   isHeading?: (row: T) => boolean;
-  /** For a list whose selection is kept elsewhere. */
+  /** Set this if the caller controls the selection. */
   selection?: { index: number; set: (row: T) => void };
-  /** Loads the next page, when the end comes into sight. */
+  /** Called to load the next page when the end of the list scrolls into view. */
   more?: () => void;
 };
 
-/** A list of any length. Only the rows in sight exist. */
+/** A virtualized list: only the visible rows are rendered. */
 export function List<T>(props: ListProps<T>) {
   const { label, rows, onOpen, isPrimary, onPhone = 'twoLines', isHeading, selection, more } = props;
   const id = useId();
@@ -60,7 +60,7 @@ export function List<T>(props: ListProps<T>) {
     if (step === 0) onOpen(rows[next] as T, true);
     else selection?.set(rows[next] as T);
   };
-  // A row that leaves hands its elements to the row that comes: new text costs far less than new elements.
+  // Reuse the elements of rows that scroll out of view, because updating text is much cheaper than creating elements.
   const indexes = Array.from({ length: count }, (_, slot) => to - 1 - ((to - 1 - slot) % count));
   return (
     <div
@@ -88,7 +88,7 @@ export function List<T>(props: ListProps<T>) {
 
 type SlotProps<T> = { list: ListProps<T>; listId: string; index: number; rowPx: number; isSelected: boolean };
 
-/** The place of one row. Scrolling draws it again only when it gets another row. */
+/** A reusable slot for one row. Scrolling rerenders it only when it is assigned a different row. */
 class Slot<T> extends Component<SlotProps<T>> {
   override shouldComponentUpdate(next: SlotProps<T>): boolean {
     const { list, index, rowPx, isSelected } = this.props;
@@ -116,14 +116,14 @@ class Slot<T> extends Component<SlotProps<T>> {
   }
 }
 
-/** Which rows are in sight. It scrolls to the selected row when that changes. */
+/** Tracks which rows are visible, and scrolls to the selected row when the selection changes. */
 function useWindow(selected: number, rowPx: number) {
   const ref = useRef<HTMLDivElement>(null);
   const [from, setFrom] = useState(0);
   const [count, setCount] = useState(0);
   const onScroll = () => {
     setFrom(Math.max(0, Math.floor((ref.current?.scrollTop ?? 0) / rowPx) - SPARE_ROWS));
-    // Rows that pass under a resting pointer do not light up.
+    // Don't highlight rows that scroll under a stationary pointer.
     ref.current?.removeAttribute('data-pointed');
   };
   const measure = () => {

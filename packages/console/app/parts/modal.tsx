@@ -5,14 +5,14 @@ import { Button } from './controls.tsx';
 
 type ModalProps = { label: string; onClose: () => void; children: ComponentChildren };
 
-/** A dialog that is open as long as it is drawn. Its first field takes the focus. */
+/** A dialog that stays open while it is mounted. Its first field gets the focus. */
 export function Modal({ label, onClose, children }: ModalProps) {
   const ref = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => {
     const dialog = ref.current as HTMLDialogElement;
     dialog.showModal();
     dialog.querySelector<HTMLElement>('input, select, .main:enabled')?.focus();
-    // Closing gives the focus back.
+    // Closing the dialog restores the focus.
     return () => dialog.close();
   }, []);
   return (
@@ -29,7 +29,7 @@ type NoticeProps = {
   children: ComponentChildren;
 };
 
-/** The content of a dialog that changes nothing. */
+/** The content of a read-only dialog. */
 export function Notice({ title, onClose, otherButton, children }: NoticeProps) {
   return (
     <div class="confirm">
@@ -43,7 +43,7 @@ export function Notice({ title, onClose, otherButton, children }: NoticeProps) {
   );
 }
 
-/** The fields of a record. Empty ones are left out. */
+/** Lists the fields of a record, omitting empty ones. */
 export function Details({ rows }: { rows: Record<string, string | undefined> }) {
   return (
     <dl class="details">

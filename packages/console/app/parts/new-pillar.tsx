@@ -9,7 +9,7 @@ type NewPillarProps = {
   pillarenv: string;
   /** Other scopes that the user may choose. */
   scopes?: readonly string[];
-  /** Given for an override, whose name is fixed. */
+  /** Set for an override, whose name is fixed. */
   name?: string;
   /** The outline that the scope inherits. */
   start?: Value;
@@ -21,7 +21,9 @@ export function NewPillar({ onClose, ...task }: NewPillarProps) {
   return <Opener task={{ kind: 'create', ...task }} onClose={onClose} />;
 }
 
-/** Offers the scopes that the user may write in. It begins with `pillarenv`, or else with the last of the others. */
+/**
+ * Offers the scopes that the user may write to. The default is `pillarenv` or, failing that, the last of the others.
+ */
 export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps, 'pillarenv' | 'scopes'>) {
   const [isOpen, setOpen] = useState(false);
   const allowed = [...new Set([pillarenv, ...scopes.toReversed()])].filter(
@@ -37,7 +39,7 @@ export function NewPillarButton({ pillarenv, scopes = [] }: Pick<NewPillarProps,
   );
 }
 
-/** The pillars of tasks and templates come with those. */
+/** Pillars of tasks and templates are created along with the task or template. */
 export function takesNewPillars(pillarenv: string): boolean {
   return ['plain', 'collection', 'minion'].includes(parseEnv(pillarenv).kind);
 }

@@ -1,6 +1,6 @@
 import { useId, useLayoutEffect, useState } from 'preact/hooks';
 
-/** The most options that a picker shows. */
+/** The maximum number of options that a picker shows. */
 const PICKER_ROWS = 6;
 
 const STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };
@@ -9,22 +9,22 @@ type PickerProps<T> = {
   label: string;
   text: string;
   onText: (text: string) => void;
-  /** What fits the text. Undefined while that is not known. */
+  /** The options that match the text, or undefined while they are loading. */
   options: readonly T[] | undefined;
   describe: (option: T) => { name: string; note?: string };
   onPick: (option: T) => void;
-  /** Stands in place of no options. */
+  /** Shown when there are no options. */
   empty: string;
   opensAtOnce?: boolean;
 };
 
-/** A search field with the best options below it. Typing or an arrow key shows them, and Enter picks one. */
+/** A search field with the best matches below it. Typing or an arrow key opens the list, and Enter picks a match. */
 export function Picker<T>(props: PickerProps<T>) {
   const { label, text, onText, options, describe, onPick, empty, opensAtOnce = false } = props;
   const id = useId();
   const [isOpen, setOpen] = useState(opensAtOnce);
   const [active, setActive] = useState(0);
-  /** Enter came before the options. */
+  /** Whether Enter was pressed before the options loaded. */
   const [isWaiting, setWaiting] = useState(false);
   const shown = isOpen ? (options?.slice(0, PICKER_ROWS) ?? []) : [];
   const pick = (option: T | undefined) => {
@@ -79,7 +79,7 @@ export function Picker<T>(props: PickerProps<T>) {
               role="option"
               tabIndex={-1}
               aria-selected={index === active}
-              // The field keeps the focus.
+              // Keep the focus in the search field.
               onMouseDown={(event) => event.preventDefault()}
               onClick={() => pick(option)}
             >

@@ -10,15 +10,18 @@ import { announce } from './toast.tsx';
 
 export type Reversal = {
   pid: string;
-  /** The version that the user sees as the present one. */
+  /** The version that the user sees as current. */
   seen: Version;
-  /** Undefined: the pillar did not exist. */
+  /** Undefined if the pillar did not exist. */
   wanted: Version | undefined;
-  /** What the minion gets without this pillar. */
+  /** The value that the minion would get without this pillar. */
   inherited?: Holder;
 };
 
-/** Whether the API can bring a version back: its value is kept, and it is as secret as the pillar is now. */
+/**
+ * Whether the API can restore a version. Its value must still be stored, and it must be a whole secret exactly when the
+ * current version is.
+ */
 export function canRestore(seen: Version, wanted: Version): boolean {
   return (
     wanted.op !== 'delete' &&
@@ -28,7 +31,7 @@ export function canRestore(seen: Version, wanted: Version): boolean {
   );
 }
 
-/** Shows what putting a version back changes, and saves it. */
+/** Previews and saves the restore of a version. */
 export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (isSaved?: boolean) => void }) {
   const [{ pid, seen, wanted, inherited }] = useState(reversal);
   const [from, to] = [standingOf(seen), standingOf(wanted)];
@@ -38,7 +41,7 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
   const save = async (reason: string) => {
     const pillar = { pid, name: seen.name, pillarenv: seen.pillarenv };
     const now = await restore(pillar, from, to, reason);
-    announce(`${name} is ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
+    announce(`${name} was ${to === 'deleted' ? 'removed from' : 'put back for'} ${scope}.`, () =>
       restore(pillar, now, from),
     );
     onClose(true);
@@ -51,7 +54,9 @@ export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (i
         after={to === 'deleted' ? inherited : wanted}
       />
       {bringsSecretsBack(seen, wanted) && (
-        <p class="alarm">This brings back an earlier secret, which may be exposed or overdue.</p>
+        <p class="alarm">
+          This restores an earlier secret, which may have been exposed or be overdue for rotation.
+        </p>
       )}
     </Confirm>
   );

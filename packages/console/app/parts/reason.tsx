@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
 
-/** The most that pillar-api takes. */
+/** The longest reason that pillar-api accepts. */
 const MAX_BYTES = 1000;
 
-/** A field for a reason. `reason` is undefined while it is too long. */
+/** Renders the reason field. `reason` is undefined while the text is too long. */
 export function useReason(label: string, first = '') {
   const [text, setText] = useState(first);
   const reason = text.replaceAll(/\p{Cc}/gu, ' ').trim();
@@ -20,7 +20,7 @@ export function useReason(label: string, first = '') {
       </label>
       {!fits && (
         <p class="alarm" role="alert">
-          A reason has at most {MAX_BYTES} bytes. Shorten it.
+          A reason can be at most {MAX_BYTES} bytes. Shorten it.
         </p>
       )}
     </>

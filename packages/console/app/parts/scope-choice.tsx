@@ -8,7 +8,9 @@ const OFFERED = 20;
 
 type Scope = { text: string; kind: string; pillarenv: string };
 
-/** A field that finds `base`, a collection or a minion by name. `pillarenv` is undefined until the text names one. */
+/**
+ * A field for choosing `base`, a collection or a minion by name. `pillarenv` is undefined until the text matches one.
+ */
 export function useScopeChoice(label: string) {
   const id = useId();
   const [typed, setTyped] = useState('');
@@ -41,10 +43,10 @@ export function useScopeChoice(label: string) {
       {text && !chosen && !minions.isStale && !shared.isStale && (
         <p class="faint">
           {offered[0]
-            ? `Choose a whole name, such as ${offered[0].text}.`
+            ? `Enter a full name, such as ${offered[0].text}.`
             : seesEstate()
               ? 'No collection or minion has this name.'
-              : 'Your role covers no collection or minion of this name.'}
+              : 'Your role does not cover any collection or minion with this name.'}
         </p>
       )}
       <ActionError error={shared.error ?? minions.error} />
@@ -58,7 +60,7 @@ async function readShared(signal: AbortSignal): Promise<Scope[]> {
     call('GET /collections', { query: { cursor, limit: PAGE_ROWS }, signal }),
   );
   const collections = all.map(({ id, owner }) => ({
-    // A collection may be named like the scope of all minions.
+    // A collection may itself be named `base`.
     text: id === 'base' ? collectionEnv(id) : id,
     kind: 'collection',
     pillarenv: collectionEnv(id, owner),

@@ -16,13 +16,16 @@ const SHOWN_MS = 30_000;
 type SecretProps = {
   pid: string;
   field?: string;
-  /** Where its pillar stands. */
+  /** The scope and name of the secret's pillar. */
   place: { pillarenv: string; name: string };
-  /** Further buttons. */
+  /** Additional buttons. */
   children?: ComponentChildren;
 };
 
-/** A masked secret. Revealed, its value lives in one element and in no state. Give it its version as `key`. */
+/**
+ * A masked secret. When revealed, its value is held in a single DOM element and never in component state. Pass the
+ * version as `key`.
+ */
 export function Secret({ pid, field, place, children }: SecretProps) {
   const holder = useRef<HTMLSpanElement>(null);
   const [isShown, setShown] = useState(false);
@@ -70,7 +73,7 @@ export function Secret({ pid, field, place, children }: SecretProps) {
   );
 }
 
-/** The parts of a generated value stand one below the other, so that a key can be copied. */
+/** Lists the parts of a generated value on separate lines, so that a key can be copied. */
 function showParts(value: Value): string {
   if (!isMapping(value)) return showFully({ value });
   return entriesOf(value)

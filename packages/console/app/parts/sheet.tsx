@@ -7,7 +7,6 @@ type SheetProps<T> = {
   empty?: ComponentChildren;
 };
 
-/** A short table under a title. */
 export function Sheet<T>({ title, rows, columns, empty = 'None.' }: SheetProps<T>) {
   return (
     <section class="sheet">

@@ -8,7 +8,7 @@ import { Button } from './controls.tsx';
 
 const SKELETON_WIDTHS = [62, 48, 71, 40, 55, 66, 44, 58];
 
-/** Shows loaded data, or what stands in its place: grey rows, an error, or a missing permission. */
+/** Shows the loaded data, or else a loading skeleton, an error or a missing permission. */
 export function Await<T>({
   loaded,
   what,
@@ -29,7 +29,7 @@ export function Await<T>({
   );
 }
 
-/** Stands where there is nothing to show, and says why. */
+/** An empty state that explains why there is nothing to show. */
 export function Instead({
   kind = 'empty',
   title,
@@ -54,7 +54,7 @@ export function Instead({
   );
 }
 
-/** Stands in place of a screen that the user's roles do not cover. */
+/** Shown instead of a screen that the user's roles do not cover. */
 export function NotCovered({ what, children }: { what: string; children?: ComponentChildren }) {
   return (
     <Instead kind="denied" title={`Your role does not cover ${what}`}>
@@ -68,16 +68,16 @@ function Failure({ error, what, retry }: { error: Error; what: string; retry: ()
   if (hasStatus(error, 403)) {
     return (
       <NotCovered what={what}>
-        <p class="faint">The cause: {causeOf(error)}.</p>
+        <p class="faint">Cause: {causeOf(error)}.</p>
         <RequestId error={error} />
       </NotCovered>
     );
   }
   return (
     <Instead kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
-      <p>The cause: {causeOf(error)}.</p>
+      <p>Cause: {causeOf(error)}.</p>
       <p class="faint">
-        Nothing was changed. {isPassing(error) && `The console tries again every ${RETRY_S} seconds.`}
+        Nothing was changed. {isPassing(error) && `The console retries every ${RETRY_S} seconds.`}
       </p>
       <RequestId error={error} />
       <Button onClick={retry}>Try again now</Button>
@@ -85,10 +85,10 @@ function Failure({ error, what, retry }: { error: Error; what: string; retry: ()
   );
 }
 
-/** The error of a button. Without a clear refusal, nobody knows whether the request took effect. */
+/** Shows an action's error. Unless the server clearly refused the request, it may still have taken effect. */
 export function ActionError({ error }: { error: Error | undefined }) {
   const box = useRef<HTMLDivElement>(null);
-  // In a long form, the button may be in sight while this place is not.
+  // In a long form, the button may be visible while the error is off screen.
   useLayoutEffect(() => void box.current?.scrollIntoView({ block: 'nearest' }), [error]);
   if (error === undefined) return null;
   return (
@@ -101,7 +101,10 @@ export function ActionError({ error }: { error: Error | undefined }) {
   );
 }
 
-/** The API lists the roles that have a permission. To an editor of one collection, that reads as if they had it. */
+/**
+ * Rewords permission errors. The API's message lists the roles that have the permission, which would suggest to an
+ * editor of one collection that they already have it.
+ */
 function causeOf(error: Error): string {
   const { permission, place } = detailsOf(error, 'needs_right') ?? {};
   // For any other place, the message explains why the permission is needed.
@@ -115,7 +118,7 @@ function RequestId({ error }: { error: Error }) {
   ) : null;
 }
 
-/** `You are viewer; editor for web, limited to pillars that begin with app_` */
+/** Returns a sentence such as `You are viewer; editor for web, limited to pillars that begin with app_`. */
 export function describeRoles(): string {
   return `You are ${user.value ? listRoles(user.value) : 'not signed in'}`;
 }

@@ -14,13 +14,16 @@ type Message = { text: string; undo?: Write | readonly Write[]; link?: { href: s
 
 const message = signal<Message | undefined>(undefined);
 
-/** Says what was done, offers to undo it, and reads the screen again. */
+/** Shows a confirmation with an optional Undo button, and refreshes the screen. */
 export function announce(text: string, undo?: Message['undo']): void {
   message.value = { text, undo };
   refresh();
 }
 
-/** Says that changes wait as proposals, and links to them. @param saved how many others were saved, or which */
+/**
+ * Reports that changes became proposals, and links to them.
+ * @param saved the number of other changes that were saved, or a sentence describing them
+ */
 export function announceProposed(ids: readonly string[], saved: number | string = 0): void {
   const others =
     typeof saved === 'string' ? saved : saved > 0 ? `${formatCount(saved, 'other change')} saved.` : '';
@@ -39,7 +42,10 @@ function dismiss(): void {
   message.value = undefined;
 }
 
-/** A refused one does not stop the others. @throws the first refusal, after them; Error if the user cancels */
+/**
+ * Runs every undo, even if some are refused.
+ * @throws the first refusal, once all have run; Error if the user cancels
+ */
 async function undoAll(undos: readonly Write[]): Promise<void> {
   dismiss();
   let refusal: ApiError | undefined;
@@ -57,7 +63,7 @@ export function Toast() {
   const { text, undo = [], link } = message.value ?? {};
   const undos = [undo].flat();
   useEffect(() => {
-    // A user who has reached the message needs it longer.
+    // Keep the toast open while it is hovered or focused.
     const timer = setInterval(
       () => document.querySelector('.toast:is(:hover, :focus-within)') ?? dismiss(),
       SHOWN_MS,

@@ -6,13 +6,13 @@ import { Button } from './controls.tsx';
 import { Field, type FieldContext, Origins } from './field.tsx';
 import { Icon } from './icon.tsx';
 
-/** A part with no more fields than this begins unfolded. */
+/** A branch with at most this many fields starts out expanded. */
 const UNFOLDED_FIELDS = 12;
 const MEMBERS_SHOWN = 20;
 
 type TreeProps = FieldContext & { leaves: readonly Leaf[]; depth?: number };
 
-/** A value as a tree that folds, with the origin of each field. Folded parts have no elements. */
+/** Shows a value as a collapsible tree, with the origin of each field. Collapsed branches are not rendered. */
 export function Tree({ leaves, depth = 0, ...context }: TreeProps) {
   const [limit, setLimit] = useState(MEMBERS_SHOWN);
   const branches = useMemo(() => branchesOf(leaves, depth), [leaves]);

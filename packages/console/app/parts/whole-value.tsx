@@ -10,14 +10,14 @@ const LINES_SHOWN = 14;
 
 type WholeValueProps = FieldContext & {
   holder: Holder;
-  /** The pillar of an outline. */
+  /** The ID of the pillar that the outline belongs to. */
   pid?: string;
   origins?: readonly Origin[];
-  /** Colours a text. */
+  /** A CSS class that colors the text. */
   tone?: string;
 };
 
-/** A value that is no whole secret: a tree if it has fields, and else its text. */
+/** Shows a value that is not a whole secret, as a tree if it has fields and otherwise as text. */
 export function WholeValue({ holder, pid, origins = [], tone = '', ...context }: WholeValueProps) {
   const leaves = useMemo(() => leavesOf(holder, origins, pid), [holder]);
   const isPlain =

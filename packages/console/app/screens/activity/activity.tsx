@@ -10,11 +10,14 @@ import { Await } from '../../parts/states.tsx';
 import { type Entry, type EntryFilter, readEntries } from './entries.ts';
 import { EntryLine } from './entry-line.tsx';
 
-/** A record reaches the log a moment after its change. Reveals and refusals are in no stream, and are looked for. */
+/**
+ * An audit record is written shortly after its change. Reveals and denied requests are not in the change stream, so
+ * they are found by polling.
+ */
 const AFTER_CHANGE_MS = 400;
 const EAGER_FOR_MS = 3000;
 const IDLE_MS = 15_000;
-/** So many entries show their values unasked. Each costs a request. */
+/** Only this many entries show their values automatically, because each needs a request. */
 const WITH_VALUES = 15;
 
 const AUDIT_VIEWS = {
@@ -25,7 +28,7 @@ const AUDIT_VIEWS = {
   all: 'Every request',
 };
 
-/** The screen of recent actions. New entries wait behind a button. */
+/** The Activity screen. New entries appear only when the user asks for them. */
 export function Activity() {
   const { show, user, name, since, until } = address.value.query;
   const filter = { show, user, name, since, until };
@@ -61,14 +64,14 @@ export function Activity() {
   );
 }
 
-/** How many entries have come since the ones shown. */
+/** Counts the entries that have arrived since the list was loaded. */
 function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
   const [settledClock, setSettledClock] = useState(latestClock.value);
   useEffect(() => {
     const timer = setTimeout(() => setSettledClock(latestClock.value), EAGER_FOR_MS);
     return () => clearTimeout(timer);
   }, [latestClock.value]);
-  // In the list of all requests, each poll would find the poll before it.
+  // Don't poll the list of all requests, where each poll would find the previous one.
   const isWatched =
     shown !== undefined && filter.show !== 'all' && filter.show !== 'deleted' && filter.until === undefined;
   const { data, isStale } = useLoad(
@@ -111,7 +114,7 @@ function Filters(filter: EntryFilter) {
     return (
       <div class="filters">
         {text('name', 'Pillar')}
-        <p>Open a pillar to restore it. The list has up to 500. Type a name to find any other.</p>
+        <p>Open a pillar to restore it. This list shows up to 500, so type a name to find any others.</p>
       </div>
     );
   }
@@ -123,8 +126,8 @@ function Filters(filter: EntryFilter) {
       {time('until', 'Until')}
       {!mayEverywhere('audit:read') && (
         <p>
-          Your role does not cover the audit log. So this list has only the last change of each pillar, for up
-          to 500 pillars. It covers one day, unless you choose other times.
+          Your role does not cover the audit log, so this list shows only the last change to each pillar, for
+          up to 500 pillars. It covers one day unless you choose a different range.
         </p>
       )}
     </div>
@@ -146,7 +149,7 @@ function Days({ entries, more }: { entries: Entry[]; more?: () => void }) {
         </section>
       ))}
       {entries.length === 0 && (
-        <p class="none">Nothing {more ? 'in the part searched so far' : 'fits. Try fewer filters'}.</p>
+        <p class="none">Nothing {more ? 'found so far' : 'matches. Try fewer filters'}.</p>
       )}
       {more && (
         <Button class="older" onClick={more}>

@@ -1,9 +1,9 @@
-// The words for a record of the audit log.
+// Describes audit records in plain English.
 import type { AuditEntry } from '@colonnade/contracts';
 
 type Deed = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status' | 'notes'>;
 
-/** What people call the verbs of the API. */
+/** Everyday words for the API's verbs. */
 const VERBS = new Map([
   ['update', 'change'],
   ['patch', 'change'],
@@ -11,7 +11,7 @@ const VERBS = new Map([
   ['deletecollection', 'delete'],
   ['restore', 'put back'],
 ]);
-/** The past of those verbs that do not just end in "ed". */
+/** Past tenses that are not formed by simply adding "ed". */
 const PAST = new Map(
   Object.entries({
     read: 'read',
@@ -26,13 +26,13 @@ const PAST = new Map(
     rewrap: 'rewrapped',
   }),
 );
-/** Parts of a path that say what is done to the object. */
+/** Path segments that name an action on the object. */
 const ACTS = new Set([
   ...['acknowledge', 'apply', 'approve', 'close', 'destroy', 'erase', 'export', 'finish', 'import', 'move'],
   ...['plan', 'pull', 'purge', 'rename', 'replace', 'restore', 'reveal', 'rewrap', 'rotate', 'run', 'seal'],
   ...['search', 'unseal'],
 ]);
-/** Resources and parts whose name in the API is not what people say. */
+/** Readable names for resources and subresources whose API names are not everyday words. */
 const NOUNS = new Map(
   Object.entries({
     audit: 'the audit log',
@@ -47,7 +47,10 @@ const NOUNS = new Map(
     'with-defaults': 'defaults',
   }),
 );
-/** Requests that the rules above would put badly, by verb and resource. `*` stands for the record's name. */
+/**
+ * Phrases for requests that the rules above would describe badly, keyed by verb and resource. `*` is replaced by the
+ * record's name.
+ */
 const PHRASES = new Map(
   Object.entries({
     'create inventories': 'send an inventory',
@@ -86,7 +89,7 @@ const PHRASES = new Map(
     'delete services/enrolments': 'delete an enrolment of service *',
     'create services/trusts': 'add a trust to service *',
     'create services/webhook-secret': 'renew the webhook secret of service *',
-    'create shared-files': 'begin to share a file',
+    'create shared-files': 'start sharing a file',
     'create shared-files/open': 'open a shared file',
     'update shared-files/pieces': 'send a piece of shared file *',
     'create tasks/state': 'change the state of task *',
@@ -96,7 +99,7 @@ const PHRASES = new Map(
   }),
 );
 
-/** The words between the user and the object, and the object. Without an object, a summary may follow. */
+/** Returns the action and its object. If there is no object, a summary may follow the action. */
 export function describeDeed(record: Deed): { deed: string; object: string; summary?: string } {
   const { kind, name, uri, notes } = record;
   const summary = notes?.summary || undefined;
@@ -114,11 +117,11 @@ export function describeDeed(record: Deed): { deed: string; object: string; summ
   return { deed, object: '', summary: summary && (phrase === actOf(record) ? summary : `(${summary})`) };
 }
 
-/** What was done or tried, in the form that follows "failed to". */
+/** Returns the action in its base form, as it would follow "failed to". */
 function phraseOf(record: Deed): string {
   const { verb, name, kind, notes } = record;
   const [resource = '', part] = record.resource.split('/');
-  // An import names the minion. A request of its own has only the last word of a path, or nothing.
+  // An import record names the minion, but a direct request has only the last path segment as its name, if any.
   if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))
     return `${actOf(record)} the inventory of *`;
   // crypto-kms records its part of `create keys/undestroy` with the verb `key.undestroy`.

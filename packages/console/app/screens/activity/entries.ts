@@ -11,7 +11,7 @@ const PAGE = '50';
 const MAX_PILLARS = 500;
 const KINDS = ['change', 'reveal', 'refused', 'failed'] as const;
 
-/** One line of the activity: a user, an action and its object. */
+/** One line of the activity feed: a user, an action and its object. */
 export type Entry = {
   id: string;
   at: string;
@@ -21,7 +21,7 @@ export type Entry = {
   object: string;
   link?: string;
   place?: string;
-  /** What the change did, where its object does not say it. */
+  /** A summary of the change, for when the object alone does not explain it. */
   summary?: string;
   reason?: string;
   /** Set when a pillar was changed. */
@@ -32,8 +32,9 @@ export type EntryFilter = Partial<Record<'show' | 'user' | 'name' | 'since' | 'u
 type Page = { items: Entry[]; next_cursor: string | null };
 
 /**
- * One page of entries, the newest first. A user without the audit log gets the last change of each pillar.
- * @param isPoll leaves the deleted pillars out of these, because finding them reads the whole history
+ * Reads one page of entries, newest first. A user who may not read the audit log gets the last change to each pillar
+ * instead.
+ * @param isPoll skips deleted pillars in that fallback, because finding them reads the whole history
  * @throws ApiError
  */
 export async function readEntries(
@@ -51,14 +52,14 @@ export async function readEntries(
   const kind = show === 'all' ? undefined : (KINDS.find((one) => one === show) ?? 'notable');
   const find = (notes?: 'show') =>
     call('GET /audit', { query: { ...filter, ...query, kind, notes }, signal });
-  // During an upgrade, an earlier process refuses the field.
+  // During an upgrade, an older process rejects the `notes` parameter.
   const found = await find('show').catch((thrown) =>
     hasStatus(thrown, 400) || hasStatus(thrown, 422) ? find() : Promise.reject(thrown),
   );
   const page = mapPage(found, fromAudit);
   if (found.unverified === 0) return page;
   const at = page.items[0]?.at ?? new Date().toISOString();
-  const deed = `left out ${formatCount(found.unverified, 'line')} not fitting the hash chain. Run`;
+  const deed = `left out ${formatCount(found.unverified, 'line')} that failed the hash chain check. Run`;
   const warning: Entry = {
     id: `unverified ${cursor}`,
     at,
@@ -78,7 +79,7 @@ function mapPage<T>(
   return { items: items.map(toEntry), next_cursor };
 }
 
-/** The API lists them by pid, so the newest can only be found among those that were read. */
+/** The API lists deleted pillars by pid, so the newest may be missing if there are too many to read. */
 async function readDeleted(name: string | undefined, signal?: AbortSignal): Promise<Page> {
   const all = await readPages(
     (cursor) => call('GET /history/deleted', { query: { name, cursor, limit: PAGE_ROWS }, signal }),
@@ -155,7 +156,7 @@ function fromAudit(record: AuditEntry): Entry {
   };
 }
 
-/** A record names a collection, but only the kind of any other target. */
+/** An audit record names a collection, but gives only the type of any other target. */
 function placeOfPillar(namespace: string): string {
   if (namespace === 'root') return TARGET_WORDS.root;
   const words = Object.entries(TARGET_WORDS).find(([type]) => type === namespace)?.[1];

@@ -10,15 +10,15 @@ import { Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import type { Entry } from './entries.ts';
 
-/** A version belongs to a record if the same user wrote it at most this long before. */
+/** A version matches an audit record if the same user wrote it at most this long before the record. */
 const SAME_REQUEST_MS = 5000;
 
-/** One entry, which opens to its details. */
+/** One activity entry, which expands to show its details. */
 export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boolean }) {
   const { at, kind, user, deed, object, link, summary, details } = entry;
   const [isOpen, setOpen] = useState(false);
   const { version, before } = useVersion(entry, hasValues || isOpen);
-  // A record does not say which minion or environment a pillar belongs to. Its version does.
+  // An audit record does not say which minion or environment a pillar belongs to, but the version does.
   const place = version ? describeScope(version.pillarenv).name : entry.place;
   const reason = entry.reason || version?.reason;
   const rows = Object.entries({ Time: formatExact(at), ...details }).filter(([, text]) => text !== '');
@@ -70,7 +70,7 @@ export function EntryLine({ entry, hasValues }: { entry: Entry; hasValues: boole
   );
 }
 
-/** The version of a pillar that an entry wrote, and the version before. */
+/** Finds the pillar version that an entry wrote, and the version before it. */
 function useVersion({ pid, at: recorded, user }: Entry, isWanted: boolean) {
   const loaded = useLoad(
     (signal) => (pid && isWanted ? readVersions(pid, undefined, signal) : undefined),

@@ -15,9 +15,9 @@ import { branchOf, type Tree } from './tree.ts';
 
 type Props = { tree: Tree; collection: Collection; onClose: () => void };
 
-/** Gives a collection another display name or another parent. */
+/** Changes a collection's display name or parent. */
 export function ChangeCollection({ tree, collection, onClose }: Props) {
-  // Only what the user touched, so that the other field follows a newer version.
+  // Track only the fields that the user edited, so that the others follow a newer version.
   const [draft, setDraft] = useState<Partial<Placement>>({});
   const { name, parent_id: parent } = { ...collection, ...draft };
   const parents = useMemo(() => findPlaces(tree, collection), [tree, collection]);
@@ -31,14 +31,14 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   const isReady = name.trim() !== '' && fault === undefined && (isMoved ? !trial.isStale : isRenamed);
   const shown = showName(collection.id);
   const save = async (reason: string) => {
-    // Naming a parent needs the right on it, also if it stays the same.
+    // Sending a parent requires permission on it, even if it is unchanged.
     const fieldsOf = (one: Placement) => ({ name: one.name, parent_id: isMoved ? one.parent_id : undefined });
     const saved = await changeCollection(
       collection,
       fieldsOf({ name: name.trim(), parent_id: parent }),
       reason,
     );
-    announce(`The collection ${shown} is ${isMoved ? 'moved' : 'renamed'}.`, () =>
+    announce(`The collection ${shown} was ${isMoved ? 'moved' : 'renamed'}.`, () =>
       changeCollection(saved, fieldsOf(collection)),
     );
     onClose();
@@ -51,7 +51,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
           label="Display name"
           value={name}
           onChange={(text) => setDraft({ ...draft, name: text })}
-          hint={`The id ${shown} stays.`}
+          hint={`The ID ${shown} does not change.`}
         />
         {fault && (
           <p class="alarm" role="alert">
@@ -70,7 +70,10 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   );
 }
 
-/** A tree has one owner, and no collection stands below itself. A move to the top leaves every scoped role. */
+/**
+ * Lists the possible parents. A tree has a single owner, and a collection cannot be its own ancestor. Moving to the top
+ * level takes a collection out of every scoped role, so it requires a role for the whole estate.
+ */
 function findPlaces(tree: Tree, { id, owner, parent_id }: Collection): (string | null)[] {
   const others = findParents(tree).filter(
     (one) => tree.get(one)?.owner === owner && !branchOf(tree, one).includes(id),
@@ -89,7 +92,7 @@ function Move({ from, to }: { from: string[]; to: string[] }) {
   return (
     <div role="status">
       {lost && <p class="was">Its minions no longer get the pillars of {lost} through it.</p>}
-      {gained && <p class="is">Its minions get the pillars of {gained}, also the secrets.</p>}
+      {gained && <p class="is">Its minions get the pillars of {gained}, including secrets.</p>}
     </div>
   );
 }

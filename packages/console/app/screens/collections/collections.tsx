@@ -13,7 +13,10 @@ import { CreateCollection, mayCreate } from './create.tsx';
 import { Detail } from './detail.tsx';
 import { type Branch, flatten, type Tree } from './tree.ts';
 
-/** The tree of collections, with the pillars and members of one. Without an id it shows the first row. */
+/**
+ * Shows the collection tree, with the pillars and members of the selected collection. Without an ID, the first row is
+ * selected.
+ */
 export function Collections({ id }: { id: string | undefined }) {
   const loaded = useLoad(async (signal) => {
     const tree: Tree = new Map((await readCollections(signal)).map((one) => [one.id, one]));
@@ -87,7 +90,7 @@ function Missing({ id }: { id: string | undefined }) {
     const coversSome = mayOnCollection('estate:read') || ownCollections().length > 0;
     if (!coversSome) return <NotCovered what="collections" />;
     return (
-      <Instead title="Your role covers no collection that exists">
+      <Instead title="Your role does not cover any existing collection">
         <p>{describeRoles()}.</p>
       </Instead>
     );

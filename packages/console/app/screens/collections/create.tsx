@@ -16,7 +16,7 @@ export function mayCreate(tree: Tree): boolean {
   return mayCreateAtTop(tree) || findParents(tree).length > 0;
 }
 
-/** A role may name a collection that does not exist yet. Its user may create that one. */
+/** A role may name a collection that does not exist yet, in which case the user may create it. */
 function mayCreateAtTop(tree: Tree): boolean {
   const missing = ownCollections().filter((id) => !tree.has(id));
   return [undefined, ...missing].some((id) => mayOnCollection('collection:write', id));
@@ -24,7 +24,7 @@ function mayCreateAtTop(tree: Tree): boolean {
 
 type Props = { tree: Tree; below: string | undefined; onClose: () => void };
 
-/** Creates a collection and opens it. `below` is the parent that the form begins with. */
+/** Creates a collection and opens it. `below` is the initially selected parent. */
 export function CreateCollection({ tree, below, onClose }: Props) {
   const parents = useMemo(() => [...(mayCreateAtTop(tree) ? [null] : []), ...findParents(tree)], [tree]);
   const [typed, setTyped] = useState('');
@@ -34,7 +34,7 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   const fault = (id && findFault(tree, id, parent)) || findNameFault(name);
   const save = async (reason: string) => {
     const created = await createCollection({ id, name: name.trim() || id, parent_id: parent }, reason);
-    announce(`The collection ${showName(id)} is created.`, async () => {
+    announce(`The collection ${showName(id)} was created.`, async () => {
       await deleteCollection(created);
       if (location.hash === linkTo(['collections', id])) go(linkTo(['collections']));
     });
@@ -45,10 +45,10 @@ export function CreateCollection({ tree, below, onClose }: Props) {
     <Modal label={TITLE} onClose={onClose}>
       <Confirm title={TITLE} action="Create" onConfirm={id && !fault ? save : undefined} onCancel={onClose}>
         <TextField
-          label="Id"
+          label="ID"
           value={typed}
           onChange={setTyped}
-          hint="Such as web-eu. It cannot be changed."
+          hint="For example, web-eu. It cannot be changed later."
         />
         {fault && (
           <p class="alarm" role="alert">
@@ -62,18 +62,18 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   );
 }
 
-/** Why a display name cannot be saved. */
+/** Returns the problem with a display name, if there is one. */
 export function findNameFault(typed: string): string | undefined {
   const name = typed.trim();
   return showName(name) === name ? undefined : `This name has an invisible character: ${showName(name)}`;
 }
 
 function findFault(tree: Tree, id: string, parent: string | null): string | undefined {
-  if (tree.has(id)) return `The collection ${showName(id)} exists already.`;
-  if (id === 'base') return 'base is the scope of every minion. Choose another id.';
-  if (/[:;,]/u.test(id)) return 'An id cannot have a colon, a semicolon or a comma.';
-  if (showName(id) !== id) return `This id has an invisible character: ${showName(id)}`;
+  if (tree.has(id)) return `The collection ${showName(id)} already exists.`;
+  if (id === 'base') return 'base is the scope of every minion. Choose another ID.';
+  if (/[:;,]/u.test(id)) return 'An ID cannot contain a colon, a semicolon or a comma.';
+  if (showName(id) !== id) return `This ID has an invisible character: ${showName(id)}`;
   if (!mayOnCollection('collection:write', parent ?? id))
-    return 'Your role does not cover this id at the top.';
+    return 'Your role does not cover this ID at the top level.';
   return undefined;
 }

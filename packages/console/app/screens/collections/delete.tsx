@@ -16,16 +16,16 @@ type Props = { tree: Tree; collection: Collection; onClose: () => void };
 /** Something that keeps a collection from being deleted. */
 type Obstacle = { what: string; names: string[]; remedy: string };
 
-/** Deletes a collection, or says what keeps it. The role must cover minions. */
+/** Deletes a collection, or explains what prevents that. The user's role must cover minions. */
 export function DeleteCollection({ tree, collection, onClose }: Props) {
   const { id, parent_id: parent } = collection;
   const { data: obstacles, error } = useLoad((signal) => findObstacles(tree, id, signal), [tree]);
   const remove = async (reason: string) => {
     await deleteCollection(collection, reason);
-    announce(`The collection ${showName(id)} is deleted.`);
+    announce(`The collection ${showName(id)} was deleted.`);
     go(linkTo(parent !== null && tree.has(parent) ? ['collections', parent] : ['collections']));
     onClose();
-    // The button that had the focus goes with the collection.
+    // The focused button disappears along with the collection.
     requestAnimationFrame(() => focusOn('.tree .list'));
   };
   if (obstacles === undefined && error === undefined) return null;
@@ -34,7 +34,7 @@ export function DeleteCollection({ tree, collection, onClose }: Props) {
     <Modal label={title} onClose={onClose}>
       {obstacles?.length === 0 ? (
         <Confirm title={title} action="Delete" onConfirm={remove} onCancel={onClose}>
-          <p>Its membership rule and its schemas go with it. There is no Undo.</p>
+          <p>Its membership rule and schemas are deleted too. This cannot be undone.</p>
         </Confirm>
       ) : (
         <Notice title={`${showName(id)} cannot be deleted yet`} onClose={onClose}>

@@ -17,7 +17,7 @@ import type { Tree } from './tree.ts';
 
 type Props = { tree: Tree; collection?: Collection; count?: number };
 
-/** One collection, or `base`. */
+/** Shows one collection, or `base`. */
 export function Detail({ tree, collection, count }: Props) {
   const {
     id,
@@ -58,8 +58,8 @@ export function Detail({ tree, collection, count }: Props) {
         </div>
         {mayChange && !mayOnMinions('estate:read') && (
           <p class="rule">
-            Only a collection without members can be deleted, and your role does not cover its members. An
-            editor for the whole estate can delete it.
+            Only a collection without members can be deleted, and your role does not let you see its members.
+            An editor for the whole estate can delete it.
           </p>
         )}
         {rule !== undefined && <p class="rule">Members by rule: {describeRule(rule as CollectionRule)}</p>}
@@ -79,7 +79,7 @@ function Actions({ tree, collection }: { tree: Tree; collection: Collection }) {
   return (
     <>
       <Button onClick={() => setDialog('change')}>Rename or move…</Button>
-      {/* A rule chooses among all minions. */}
+      {/* A rule selects from all minions, so it needs a role for the whole estate. */}
       {mayEverywhere('minion:write') && <Button onClick={() => setDialog('rule')}>Membership rule…</Button>}
       {mayOnMinions('estate:read') && <Button onClick={() => setDialog('delete')}>Delete…</Button>}
       {dialog === 'change' && <ChangeCollection {...props} />}

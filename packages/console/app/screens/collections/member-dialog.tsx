@@ -10,7 +10,7 @@ import { ActionError } from '../../parts/states.tsx';
 import { readMinion, saveAndAnnounce } from '../minions/memberships.tsx';
 import { OutlookList, useOutlook } from '../minions/outlook.tsx';
 
-/** More than a picker shows, so that an exact name is among them. */
+/** Fetch more results than the picker shows, so that an exact match is likely to be among them. */
 const SEARCHED = '100';
 
 const WORDS = {
@@ -31,13 +31,13 @@ const WORDS = {
 export type Deed = keyof typeof WORDS;
 type Props = { collection: string; deed: Deed; onClose: () => void };
 
-/** Adds one minion to a collection, or removes it, after showing what that changes for the minion. */
+/** Adds a minion to a collection or removes it, after previewing the effect on that minion. */
 export function ChangeMember({ collection, deed, onClose }: Props) {
   const words = WORDS[deed];
   const [text, setText] = useState('');
   const [picked, setPicked] = useState<Minion>();
   const found = useMatches(text.trim(), deed === 'remove' ? collection : undefined);
-  // After a conflict, this is the other user's version.
+  // After a conflict, this reloads to show the other user's version.
   const present = useLoad((signal) => picked && readMinion(picked, signal), [picked]);
   const minion = present.isStale ? undefined : present.data;
   const fault = minion && findFault(minion, collection, deed);
@@ -50,7 +50,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
       one,
       collections,
       reason,
-      `${showName(one.id)} is ${words.done} ${showName(collection)}.`,
+      `${showName(one.id)} was ${words.done} ${showName(collection)}.`,
     );
     onClose();
   };
@@ -89,7 +89,7 @@ export function ChangeMember({ collection, deed, onClose }: Props) {
   );
 }
 
-/** The minions whose id has a text. An exact id comes first. */
+/** Loads the minions whose ID contains the search text, with an exact match first. */
 function useMatches(search: string, collection: string | undefined) {
   return useLoad(
     async (signal) => {
@@ -106,14 +106,14 @@ function findFault(
   collection: string,
   deed: Deed,
 ): string | undefined {
-  if (collections.includes(collection)) return deed === 'add' ? 'is a member already.' : undefined;
+  if (collections.includes(collection)) return deed === 'add' ? 'is already a member.' : undefined;
   if (deed === 'add') return undefined;
   return rule_collections?.includes(collection)
     ? 'is a member by rule. To remove it, change the membership rule.'
-    : 'is no member.';
+    : 'is not a member.';
 }
 
 function describeAfter(collections: readonly string[]): string {
-  if (collections.length === 0) return 'will be named by no collection.';
+  if (collections.length === 0) return 'will not be assigned to any collection.';
   return `will be in ${collections.map(showName).join(', ')}.${collections.length > 1 ? ' A later collection wins.' : ''}`;
 }

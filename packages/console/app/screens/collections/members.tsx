@@ -4,7 +4,7 @@ import { Button, Filter } from '../../parts/controls.tsx';
 import { MinionList } from '../minions/minion-list.tsx';
 import { ChangeMember, type Deed } from './member-dialog.tsx';
 
-/** The direct members of a collection, or without one all minions. */
+/** Lists the direct members of a collection, or all minions if no collection is given. */
 export function Members({ collection }: { collection: string | undefined }) {
   const [deed, setDeed] = useState<Deed>();
   const isCovered = mayOnMinions('estate:read');

@@ -4,12 +4,12 @@ import { mayOnCollection } from '../../api/rights.ts';
 import { Choice } from '../../parts/labelled.tsx';
 import type { Tree } from './tree.ts';
 
-/** The collections below which the user may put another. */
+/** Returns the collections that the user may choose as a parent. */
 export function findParents(tree: Tree): string[] {
   return [...tree.keys()].filter((id) => mayOnCollection('collection:write', id));
 }
 
-/** Null stands for the top of the tree. */
+/** Null means the top of the tree. */
 type Parent = string | null;
 type Props = { parents: readonly Parent[]; value: Parent; onChange: (parent: Parent) => void };
 

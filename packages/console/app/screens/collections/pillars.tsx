@@ -11,10 +11,10 @@ import { List } from '../../parts/list.tsx';
 import { NewPillarButton } from '../../parts/new-pillar.tsx';
 import { Await, describeRoles } from '../../parts/states.tsx';
 
-/** The pillars of a collection, or without an id those of `base`. */
+/** Lists the pillars of a collection, or those of `base` if no ID is given. */
 export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
   const target = { tgt_type: id ? 'collection' : 'root', tgt_id: id ?? 'root', pillarenv } as const;
-  // The API lists by pid. Sorting by name needs all pages.
+  // The API lists pillars by pid, so sorting by name requires reading every page.
   const loaded = useLoad(
     async (signal) => {
       const all = await readPages((cursor) =>
@@ -28,7 +28,7 @@ export function Pillars({ id, pillarenv }: { id?: string; pillarenv: string }) {
     () => Object.groupBy(loaded.data ?? [], (one) => (definitionOf(one.name, one) ? 'policies' : 'plain')),
     [loaded.data],
   );
-  // No prefix fits the empty name.
+  // No name prefix matches the empty name, so this tests for a role that covers all names.
   const coversAll = mayOn('estate:read', { pillarenv, name: '' });
   return (
     <section>

@@ -1,4 +1,5 @@
-// Tries a change of a collection on some of its minions, because the API checks no references for such a change.
+// Previews a change to a collection on a sample of its minions, because the API does not check references for such
+// changes.
 import type { Request } from '@colonnade/api-client/operations';
 import type { RulePreview } from '@colonnade/contracts';
 import { showName } from '@colonnade/value/json';
@@ -10,15 +11,18 @@ import { findBroken } from '../minions/compare.ts';
 import { readMinion } from '../minions/memberships.tsx';
 import { branchOf, type Tree } from './tree.ts';
 
-/** Each minion of the sample costs a merge. */
+/** The sample is small because each minion requires a merge. */
 const SAMPLE = 10;
 const PATHS_SHOWN = 5;
 
 type Supposed = NonNullable<Request<'POST /explain/preview'>['body']>;
-/** `tried` of `total` minions were merged. `broken` has those that would get no pillar. */
+/** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
 type Trial = { total: number; tried: number; broken: { minion: string; paths: string[] }[] };
 
-/** Tries the minions that join or leave a collection by a rule. @throws ApiError */
+/**
+ * Checks the minions that a rule would add to or remove from a collection.
+ * @throws ApiError
+ */
 export async function tryRule(
   collection: string,
   { joining, leaving }: RulePreview,
@@ -32,7 +36,7 @@ export async function tryRule(
       rule_collections = [],
     } = await readMinion({ master, id: rest.join('/') }, signal);
     const others = rule_collections.filter((one) => one !== collection);
-    // Memberships by rule come first, in the order of their ids.
+    // Rule-based memberships come first, sorted by ID.
     const byRule = joining.minions.includes(key) ? [...others, collection].sort() : others;
     return { master, minion_id: id, collections: [...new Set([...byRule, ...collections])] };
   };
@@ -40,7 +44,10 @@ export async function tryRule(
   return await tryAll(sample, joining.count + leaving.count, signal);
 }
 
-/** Tries the minions in and below a collection, as if it had another parent. @throws ApiError */
+/**
+ * Checks the minions in and below a collection as if it had a different parent.
+ * @throws ApiError
+ */
 export async function tryMove(
   tree: Tree,
   id: string,
@@ -49,7 +56,7 @@ export async function tryMove(
 ): Promise<Trial> {
   const { collections: counts } = await call('GET /counts', { signal });
   const below = counts.filter((one) => one.minions > 0 && branchOf(tree, one.id).includes(id));
-  // The smallest first: a collection without children has direct members for certain.
+  // Start with the smallest collections, because one without children is certain to have direct members.
   const read = below
     .toSorted((a, b) => a.minions - b.minions)
     .slice(0, SAMPLE)
@@ -64,7 +71,7 @@ function keyOf({ master, id }: Pick<Minion, 'master' | 'id'>): string {
   return `${master}/${id}`;
 }
 
-/** A sample without repeats. The lists take turns, so that a long one does not fill it. */
+/** Draws a sample without duplicates, alternating between the lists so that a long one cannot fill it. */
 function takeTurns<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => string = String): T[] {
   const all = Array.from({ length: SAMPLE }, (_, at) =>
     lists.flatMap((list) => list.slice(at, at + 1)),
@@ -72,7 +79,10 @@ function takeTurns<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => 
   return [...new Map(all.map((item) => [keyOfItem(item), item])).values()].slice(0, SAMPLE);
 }
 
-/** One minion that cannot be tried does not hide the others. @throws ApiError if none can */
+/**
+ * Skips minions whose preview fails.
+ * @throws ApiError if every preview fails
+ */
 async function tryAll(sample: readonly Supposed[], total: number, signal: AbortSignal): Promise<Trial> {
   const outcomes = await Promise.allSettled(
     sample.map((body) => call('POST /explain/preview', { body, signal })),
@@ -85,12 +95,14 @@ async function tryAll(sample: readonly Supposed[], total: number, signal: AbortS
   return { total, tried: merges.length, broken };
 }
 
-/** Warns of minions that would get no pillar, and says how many were tried. */
+/** Warns about minions that would get no pillar, and says how many were checked. */
 export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loaded<Trial> }) {
   if (!seesEstate())
-    return <p class="faint">Your role does not cover whether this breaks a reference for its minions.</p>;
+    return (
+      <p class="faint">Your role does not let you check whether this breaks a reference for its minions.</p>
+    );
   if (isStale) return <p class="faint">Checking references…</p>;
-  if (error) return <p class="alarm">References are not checked: {error.message}.</p>;
+  if (error) return <p class="alarm">Could not check references: {error.message}.</p>;
   if (data === undefined) return null;
   const { total, tried, broken } = data;
   const paths = [...new Set(broken.flatMap((one) => one.paths))];
@@ -106,10 +118,10 @@ export function ReferenceCheck({ trial: { data, error, isStale } }: { trial: Loa
       )}
       {tried < total ? (
         <p class="faint">
-          References are checked for only {formatNumber(tried)} of {formatCount(total, 'minion')}.
+          References were checked for only {formatNumber(tried)} of {formatCount(total, 'minion')}.
         </p>
       ) : (
-        tried > 0 && broken.length === 0 && <p class="faint">No reference breaks.</p>
+        tried > 0 && broken.length === 0 && <p class="faint">No references would break.</p>
       )}
     </>
   );

@@ -17,7 +17,7 @@ import { describeRule, readDraft, toDraft, usesInventory } from './rules.ts';
 
 const NAMED = 12;
 
-/** Edits the membership rule of a collection. It can be saved once the minions that it matches are shown. */
+/** Edits a collection's membership rule. The rule can be saved once its matching minions are shown. */
 export function EditRule({ collection, onClose }: { collection: Collection; onClose: () => void }) {
   const { id } = collection;
   const stored = collection.rule as CollectionRule | undefined;
@@ -39,10 +39,12 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const isChanged = rule !== stored && !isSame(rule as Value, stored as Value);
   const save = async (reason: string) => {
     const saved = await saveRule(collection, rule, reason);
-    announce(`The rule of ${showName(id)} is ${rule ? 'saved' : 'removed'}.`, () => saveRule(saved, stored));
+    announce(`The rule for ${showName(id)} was ${rule ? 'saved' : 'removed'}.`, () =>
+      saveRule(saved, stored),
+    );
     onClose();
   };
-  const title = `Membership rule of ${showName(id)}`;
+  const title = `Membership rule for ${showName(id)}`;
   const clear = stored && draft.parts.length > 0 && (
     <Button onClick={() => setDraft({ ...draft, parts: [] })}>Remove all conditions</Button>
   );
@@ -60,15 +62,15 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
         </p>
         <RuleGroup draft={draft} onChange={setDraft} />
         <small class="faint">
-          In a pattern, * stands for any characters and ? for one.{' '}
+          In a pattern, * matches any number of characters and ? matches one.{' '}
           {usesInventory(draft) &&
-            'Whoever sends inventories decides who joins, and so who gets the secrets.'}
+            'Anyone who can send inventories controls which minions join and get the secrets.'}
         </small>
         <div class="outlook" role="status" aria-busy={!isCurrent}>
           {fault !== undefined ? (
             <p>{fault}</p>
           ) : preview.error ? (
-            <p class="alarm">This rule could not be tried: {preview.error.message}.</p>
+            <p class="alarm">Could not preview this rule: {preview.error.message}.</p>
           ) : (
             preview.data && <Matches {...preview.data} />
           )}

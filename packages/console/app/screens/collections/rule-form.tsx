@@ -18,7 +18,10 @@ const MAX_LINES = 6;
 
 type GroupProps = { draft: GroupDraft; onChange: (draft: GroupDraft) => void; depth?: number };
 
-/** Conditions and groups, of which all, any or none must hold. An inner group goes with its last condition. */
+/**
+ * A group of conditions and subgroups, of which all, any or none must be true. A subgroup is removed along with its
+ * last condition.
+ */
 export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
   const { join, parts } = draft;
   const list = useRef<HTMLUListElement>(null);
@@ -27,7 +30,7 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
     const form = list.current?.closest('form');
     onChange({ join, parts: next });
     if (next.length === parts.length) return;
-    // A new part takes the focus. After a removal, it stays in the group, or in the form if the group is gone.
+    // Focus a newly added part. After a removal, keep the focus in the group, or in the form if the group is gone.
     requestAnimationFrame(() => {
       const place = isGrown ? list.current?.lastElementChild : (list.current?.parentElement ?? form);
       place?.querySelector('select')?.focus();
@@ -44,9 +47,9 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
         value={join}
         onChange={({ currentTarget }) => onChange({ join: currentTarget.value as typeof join, parts })}
       >
-        <option value="all">All of these hold</option>
-        <option value="any">Any of these holds</option>
-        <option value="none">None of these holds</option>
+        <option value="all">All of these are true</option>
+        <option value="any">Any of these is true</option>
+        <option value="none">None of these is true</option>
       </select>
       <ul ref={list}>
         {parts.map((part, index) => (
@@ -63,7 +66,7 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
         <Button class="link" onClick={() => setParts([...parts, NEW_CONDITION])}>
           Add a condition
         </Button>
-        {/* The conditions of a group are a level of their own. */}
+        {/* A group's conditions count as one more level of nesting. */}
         {depth + 1 < MAX_DEPTH && (
           <Button
             class="link"
@@ -79,7 +82,7 @@ export function RuleGroup({ draft, onChange, depth = 1 }: GroupProps) {
   );
 }
 
-/** `onChange` without a draft removes the condition. */
+/** Calling `onChange` without a draft removes the condition. */
 function Condition({
   draft,
   onChange,
@@ -120,7 +123,7 @@ function Condition({
       {op === 'in' ? (
         <textarea
           aria-label="Values"
-          placeholder="One on each line"
+          placeholder="One per line"
           rows={Math.min(MAX_LINES, text.split('\n').length + 1)}
           {...typing('text')}
         />

@@ -1,4 +1,4 @@
-// Membership rules in words, and as the drafts of a form.
+// Converts membership rules to readable text, and to and from form drafts.
 import type { CollectionRule, LIMITS, RULE_FIELDS, RuleCondition, RuleValue } from '@colonnade/contracts';
 import { escapeInvisible, orderedText, showName, tryJson } from '@colonnade/value/json';
 
@@ -9,7 +9,7 @@ const MAX_CONDITIONS: typeof LIMITS.ruleConditions = 64;
 export type Field = (typeof RULE_FIELDS)[number] | 'properties';
 export type Op = RuleCondition['op'];
 
-/** The fields, each with an example of its values. */
+/** The fields that a rule can test, each with an example value. */
 export const FIELDS: Record<Field, string> = {
   minion_id: 'web-*',
   master: 'salt-east',
@@ -21,7 +21,7 @@ export const FIELDS: Record<Field, string> = {
   ips: '192.0.2.*',
   agent_type: 'salt',
   roles: 'database',
-  properties: '4, true or a text',
+  properties: '4, true or a string',
 };
 
 export const OPS: Record<Op, string> = {
@@ -45,7 +45,7 @@ export type RuleDraft = ConditionDraft | GroupDraft;
 
 export const NEW_CONDITION: ConditionDraft = { field: 'minion_id', path: '', op: 'glob', text: '' };
 
-/** `os.name is Debian and (hostname matches db-* or roles is database)` */
+/** Describes a rule, for example as `os.name is Debian and (hostname matches db-* or roles is database)`. */
 export function describeRule(rule: CollectionRule, isInner = false): string {
   if ('field' in rule) {
     const write = isComparison(rule.op) ? String : writeValue;
@@ -58,7 +58,7 @@ export function describeRule(rule: CollectionRule, isInner = false): string {
   return isInner && parts.length > 1 ? `(${text})` : text;
 }
 
-/** The form begins with a group, also for a single condition or none. */
+/** The form always has a top-level group, even for one condition or none. */
 export function toDraft(rule: CollectionRule | undefined): GroupDraft {
   const draft = rule === undefined ? NEW_CONDITION : draftOf(rule);
   return 'join' in draft ? draft : { join: 'all', parts: [draft] };
@@ -75,16 +75,16 @@ function draftOf(rule: CollectionRule): RuleDraft {
   return { field, path: path ?? '', op: rule.op, text: text.join('\n'), stored: rule };
 }
 
-/** The rule of a draft, or the first thing that keeps it from being one. Without conditions there is neither. */
+/** Returns the draft's rule, or its first validation error. A draft without conditions has neither. */
 export function readDraft(draft: GroupDraft): { rule?: CollectionRule; fault?: string } {
   const conditions = conditionsIn(draft);
   if (conditions.length > MAX_CONDITIONS)
-    return { fault: `A rule has at most ${MAX_CONDITIONS} conditions.` };
+    return { fault: `A rule can have at most ${MAX_CONDITIONS} conditions.` };
   const fault = conditions.map(findFault).find((one) => one !== undefined);
   if (fault !== undefined) return { fault };
   if (conditions.length === 0) return {};
   const rule = ruleOf(draft);
-  return depthOf(rule) > MAX_DEPTH ? { fault: `A rule has at most ${MAX_DEPTH} levels.` } : { rule };
+  return depthOf(rule) > MAX_DEPTH ? { fault: `A rule can have at most ${MAX_DEPTH} levels.` } : { rule };
 }
 
 function depthOf(rule: CollectionRule): number {
@@ -101,7 +101,7 @@ export function takesValue(op: Op): boolean {
   return op !== 'exists' && op !== 'absent';
 }
 
-/** Whether a rule trusts what minions say of themselves. */
+/** Whether a rule relies on what minions report about themselves. */
 export function usesInventory(draft: GroupDraft): boolean {
   return conditionsIn(draft).some(({ field }) => field !== 'minion_id' && field !== 'master');
 }
@@ -113,16 +113,16 @@ function conditionsIn(draft: RuleDraft): ConditionDraft[] {
 function findFault({ field, path, op, text, stored }: ConditionDraft): string | undefined {
   if (stored !== undefined) return undefined;
   if (field === 'properties' && !/^[^.]{1,128}(?:\.[^.]{1,128}){0,7}$/u.test(path.trim()))
-    return 'Name the property, such as rack.row. Its path has at most eight parts.';
+    return 'Name the property, such as rack.row. Its path can have at most eight parts.';
   const count = linesOf(text).length;
-  if (takesValue(op) && count === 0) return `Give ${op === 'glob' ? 'a pattern' : 'a value'} for ${field}.`;
+  if (takesValue(op) && count === 0) return `Enter ${op === 'glob' ? 'a pattern' : 'a value'} for ${field}.`;
   if (isComparison(op) && !/^(?:-\d+|\d+(?:\.\d+)*)$/u.test(text.trim()))
-    return `Give an integer or a version for ${field}, such as 13 or 22.04.`;
-  if (op === 'in' && count > MAX_CONDITIONS) return `A condition has at most ${MAX_CONDITIONS} values.`;
+    return `Enter an integer or a version for ${field}, such as 13 or 22.04.`;
+  if (op === 'in' && count > MAX_CONDITIONS) return `A condition can have at most ${MAX_CONDITIONS} values.`;
   return undefined;
 }
 
-/** A group of one part is that part. */
+/** A group with a single part collapses to that part. */
 function ruleOf(draft: RuleDraft): CollectionRule {
   if (!('join' in draft)) return draft.stored ?? conditionOf(draft);
   const parts = draft.parts.map(ruleOf);
@@ -142,7 +142,7 @@ function conditionOf(draft: ConditionDraft): RuleCondition {
   return { field, op, value: text.includes('.') ? text.trim() : readValue(text.trim()) };
 }
 
-/** Only a property can be a number or a boolean. The version `13` of a system is a text. */
+/** Only a property can be a number or a boolean. An OS version such as `13` is a string. */
 function isTyped({ field, op }: Pick<ConditionDraft, 'field' | 'op'>): boolean {
   return field === 'properties' && op !== 'glob' && !isComparison(op);
 }
@@ -160,7 +160,7 @@ function valuesOf(condition: RuleCondition): readonly RuleValue[] {
   return 'value' in condition ? [condition.value] : [];
 }
 
-/** A number, a boolean or a quoted text as in JSON. Everything else is the text itself. */
+/** Parses a number, boolean or quoted string as JSON, and takes anything else literally. */
 function readValue(text: string): RuleValue {
   const value = tryJson(text)?.value;
   return value === undefined || typeof value === 'object' ? text : value;

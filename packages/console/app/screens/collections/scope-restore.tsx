@@ -10,13 +10,13 @@ import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 
 const GROUPS = [
-  ['update', 'Get their old value'],
-  ['create', 'Come back'],
-  ['delete', 'Are deleted'],
+  ['update', 'Will be reverted'],
+  ['create', 'Will be restored'],
+  ['delete', 'Will be deleted'],
   ['conflicts', 'Cannot be put back'],
 ] as const;
 
-/** Puts all pillars of a scope back as they were at a time, after showing which change. */
+/** Restores all pillars of a scope to a point in time, after showing which ones would change. */
 export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClose: () => void }) {
   const [at, setAt] = useState<string>();
   const { data, error, isStale } = useLoad(
@@ -59,8 +59,8 @@ export function ScopeRestore({ pillarenv, onClose }: { pillarenv: string; onClos
       {plan && !isBlocked && (
         <p class="faint">
           {count === 0
-            ? 'The pillars are as they were at that time.'
-            : 'There is no Undo. The history keeps the present values.'}
+            ? 'The pillars already match their state at that time.'
+            : 'There is no Undo, but the current values stay in the history.'}
         </p>
       )}
       {isBlocked && (

@@ -1,12 +1,12 @@
 import type { Collection } from '../../api/fleet.ts';
 
-/** `base` is the top of the tree, and no collection. */
+/** The row for `base`, at the top of the tree, has no collection. */
 export type Branch = { collection?: Collection; depth: number };
 export type Tree = ReadonlyMap<string, Collection>;
 
 /**
- * Parents before their children. A collection whose parent the user may not see stands at the top.
- * @param own these collections, and those above them, come before their siblings
+ * Lists parents before their children. A collection whose parent the user may not see appears at the top level.
+ * @param own collections to list, along with their ancestors, before their siblings
  */
 export function flatten(tree: Tree, own: readonly string[], hasBase: boolean): Branch[] {
   const first = new Set(own.flatMap((id) => branchOf(tree, id)));
@@ -20,7 +20,7 @@ export function flatten(tree: Tree, own: readonly string[], hasBase: boolean): B
   return hasBase ? [{ depth: 0 }, ...below(null, 1)] : below(null, 0);
 }
 
-/** The ids of a collection and of those above it, from the top down. */
+/** Returns the IDs of a collection and its ancestors, from the top down. */
 export function branchOf(tree: Tree, id: string | null): string[] {
   return id === null ? [] : [...branchOf(tree, tree.get(id)?.parent_id ?? null), id];
 }

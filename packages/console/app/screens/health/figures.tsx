@@ -2,10 +2,10 @@ import type { HealthReport } from '@colonnade/contracts';
 import { plural } from '@colonnade/contracts/words';
 import { DAY_MS, formatNumber } from '../../lib/format.ts';
 
-/** `isUrgent`: somebody must act. */
+/** `isUrgent` marks a figure that needs attention. */
 type Figure = { label: string; value: number | string; isUrgent?: boolean };
 
-/** The numbers that the screen begins with. */
+/** The summary figures at the top of the screen. */
 export function Figures({ report }: { report: HealthReport }) {
   return (
     <ul class="figures" aria-label="Figures">
@@ -33,8 +33,8 @@ function figuresOf({ problems, services, streams, readers, ends }: HealthReport)
   return [
     { label: `${plural(now, 'problem')} now`, value: now, isUrgent: now > 0 },
     { label: `${plural(soon, 'problem')} soon`, value: soon, isUrgent: soon > 0 },
-    { label: plural(services.length, 'process answers', 'processes answer'), value: services.length },
-    { label: 'messages wait', value: readers.reduce((sum, { waiting }) => sum + waiting, 0) },
+    { label: plural(services.length, 'process responding', 'processes responding'), value: services.length },
+    { label: 'messages waiting', value: readers.reduce((sum, { waiting }) => sum + waiting, 0) },
     { label: 'of the fullest stream is used', value: `${Math.round(100 * fullest)} %` },
     ...(days === undefined ? [] : [{ label: `${plural(days, 'day')} to the next expiry`, value: days }]),
   ];

@@ -14,7 +14,7 @@ import { RunHooks } from './run-hooks.tsx';
 import { Subscriptions } from './subscriptions.tsx';
 import { Timeline } from './timeline.tsx';
 
-/** The numbers, what needs somebody, then the last day and the next 90 days on one line. */
+/** The Health screen: summary figures, current problems, and a timeline of the last day and the next 90 days. */
 export function Health({ report }: { report: Loaded<HealthReport> }) {
   const count = report.data?.problems.length;
   return (
@@ -23,11 +23,12 @@ export function Health({ report }: { report: Loaded<HealthReport> }) {
         <h1>
           {count === undefined
             ? 'Health'
-            : (['Nothing needs you', 'One thing needs you'][count] ?? `${count} things need you`)}
+            : (['Nothing needs attention', 'One problem needs attention'][count] ??
+              `${count} problems need attention`)}
         </h1>
         {report.data && <p class="facts">checked at {formatClock(report.data.at)}</p>}
       </div>
-      <Await loaded={report} what="the health">
+      <Await loaded={report} what="the health report">
         {(data) => <Report report={data} />}
       </Await>
     </div>

@@ -5,7 +5,7 @@ import { Confirm } from '../../parts/confirm.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 
-/** Runs all hooks of an event by hand. The history keeps no variables, so the user checks them first. */
+/** Runs all hooks of an event manually. The run history does not store variables, so the user reviews them first. */
 export function RunHooks({
   event,
   subject,

@@ -5,7 +5,7 @@ import { Sheet } from '../../parts/sheet.tsx';
 
 const EVERY_MS = 30_000;
 
-/** The services that receive events, and how far behind they are. Without such a service it shows nothing. */
+/** Lists the services that receive events and how far behind each one is. Renders nothing if there are none. */
 export function Subscriptions() {
   const { data = [], error } = useLoad(readSubscriptions, [], EVERY_MS);
   if (data.length === 0 && error === undefined) return null;
@@ -14,7 +14,7 @@ export function Subscriptions() {
       <Sheet
         title="Subscriptions"
         rows={data}
-        empty={`Could not load them: ${error?.message}.`}
+        empty={`Could not load the subscriptions: ${error?.message}.`}
         columns={{
           Service: (one) => one.id,
           Receives: (one) => <code>{one.events.join(', ')}</code>,

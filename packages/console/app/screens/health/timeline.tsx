@@ -5,14 +5,14 @@ import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatClock, formatCount, formatExact, formatWhen, HOUR_MS } from '../../lib/format.ts';
 import { Icon } from '../../parts/icon.tsx';
 
-/** Where now stands on the line, in percent. */
+/** The position of the current time on the timeline, in percent. */
 const NOW = 60;
 const AHEAD_MS = 90 * DAY_MS;
 const EVERY_MS = 30_000;
 
 type Mark = { at: string; text: string; hasFailed?: boolean };
 
-/** The last day and the next 90 days, a lane for each kind of event. */
+/** Shows the last day and the next 90 days, with a lane for each kind of event. */
 export function Timeline({ report, keys }: { report: HealthReport; keys: Item<'GET /keys'>[] | undefined }) {
   const question = [report.problems.length];
   const generations = useLoad((signal) => call('GET /generations', { signal }), question, EVERY_MS).data
@@ -100,7 +100,7 @@ function Lane({
     ? `${next ? 'Next' : 'Last'} ${noun} ${formatWhen(nearest.at)}`
     : marks
       ? 'Nothing to show'
-      : 'Not known';
+      : 'Unknown';
   const inSight = sorted.filter(
     ({ at }) => Date.parse(at) > Date.now() - DAY_MS && Date.parse(at) < Date.now() + AHEAD_MS,
   );

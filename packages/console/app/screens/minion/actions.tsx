@@ -13,7 +13,7 @@ import type { KeyRow } from './rows.ts';
 
 const LABEL_CHARS = 22;
 
-/** Put back and Change, for a user who may write. */
+/** The "Put back" and "Change" buttons, for users with write access. */
 export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Version[]; drafts: Drafts }) {
   const [begun, setBegun] = useState<Reversal>();
   const isPast = address.value.query.at !== undefined;
@@ -48,7 +48,10 @@ export function Actions({ row, versions, drafts }: { row: KeyRow; versions: Vers
   );
 }
 
-/** What takes back the last change of a key: the version before, or removing a new pillar that hides another. */
+/**
+ * Works out how to undo a pillar's last change: by restoring the previous version, or by removing a new pillar that
+ * overrides another.
+ */
 function reverseLastChange({ change, layers, isMerged }: KeyRow, versions: Version[]): Reversal | undefined {
   const index = versions.findIndex(({ clock }) => clock === layers[0]?.version);
   const [seen, wanted] = change ? [change, change.previous] : [versions[index], versions[index + 1]];

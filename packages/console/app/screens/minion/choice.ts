@@ -1,14 +1,14 @@
-// On a narrow screen, the chosen pillar covers the table, unless the address has `front=list`.
+// On a narrow screen, the selected pillar covers the table unless the URL has `front=list`.
 import { address, go, linkTo, setQuery } from '../../lib/address.ts';
 
 const narrow = matchMedia('(max-width: 900px)');
 
-/** Chooses a pillar, and leaves the table in sight. */
+/** Selects a pillar and keeps the table visible. */
 export function choose(name: string): void {
   setQuery({ key: name, front: narrow.matches ? 'list' : undefined });
 }
 
-/** Chooses a pillar and shows it. On a narrow screen, Back then leads to the table. */
+/** Selects a pillar and shows it. On a narrow screen, Back then returns to the table. */
 export function open(name: string): void {
   choose(name);
   const { path, query } = address.value;

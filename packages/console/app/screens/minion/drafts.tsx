@@ -16,11 +16,11 @@ import { useReason } from '../../parts/reason.tsx';
 import { ActionError } from '../../parts/states.tsx';
 import { announce, announceProposed } from '../../parts/toast.tsx';
 
-/** The drafts that the screen of one minion shows as if they were saved. */
+/** The drafts that a minion's screen previews as if they were saved. */
 export type Drafts = { minion: MinionId; all: readonly Change[] };
 
 export function useDrafts(minion: MinionId): Drafts {
-  // Typing in another draft must not ask for the preview again.
+  // Typing in another draft must not reload the preview.
   const shown = useComputed(() =>
     orderedText(previewsOf(minion).map(({ pillar, value }) => [pillar.pid, pillar.etag, value])),
   );
@@ -37,7 +37,7 @@ function drop({ pillar }: Change): void {
   dropDraft({ kind: 'change', pid: pillar.pid });
 }
 
-/** Lists unsaved changes, and saves them one by one. What is not saved stays. */
+/** Lists unsaved changes and saves them one at a time. Any that are not saved remain as drafts. */
 export function Tray({ drafts }: { drafts: Drafts }) {
   const { run, error } = useAction();
   const { reason, field } = useReason('Reason (optional)');
@@ -56,7 +56,7 @@ export function Tray({ drafts }: { drafts: Drafts }) {
           }),
         )
         .catch((thrown) => {
-          const conflict = `somebody changed ${pillar.name} meanwhile. Choose it and press Change to see both values`;
+          const conflict = `someone else changed ${pillar.name} in the meantime. Select it and click Change to see both values`;
           throw hasStatus(thrown, 412) ? new ApiError(412, conflict) : thrown;
         });
       drop(change);
@@ -64,7 +64,7 @@ export function Tray({ drafts }: { drafts: Drafts }) {
     try {
       await writeEach(drafts.all.map((change) => () => saveOne(change)));
     } finally {
-      // What was done before a failure is told too.
+      // Report the writes that succeeded, even if a later one failed.
       if (ids.length > 0) announceProposed(ids, undos.length);
       else if (undos.length > 0) announce(`${formatCount(undos.length, 'change')} saved.`, undos);
       else refresh();

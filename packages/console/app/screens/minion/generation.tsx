@@ -9,7 +9,10 @@ type Generation = Explained['generation'];
 
 const ASK_AGAIN_MS = 3000;
 
-/** The minion's generation, and the keys that wait for the next. No stream tells of generations, so it asks while keys wait. */
+/**
+ * Returns the minion's generation and the pillars waiting for the next one. Generations are not in the change stream,
+ * so this polls while any pillars are waiting.
+ */
 export function useGeneration(now: Explained | undefined) {
   const [later, setLater] = useState<{ of: Explained; generation: Generation }>();
   const generation = (later?.of === now ? later : now)?.generation;
@@ -30,7 +33,7 @@ export function useGeneration(now: Explained | undefined) {
   return { generation, waiting };
 }
 
-/** A master that serves generations may give a minion older values than the screen shows. This line says why. */
+/** Explains why a master that serves generations may give the minion older values than the screen shows. */
 export function GenerationLine({ generation }: { generation: NonNullable<Generation> }) {
   if ('error' in generation)
     return (
@@ -44,12 +47,12 @@ export function GenerationLine({ generation }: { generation: NonNullable<Generat
       <b>
         {waiting.length > 0
           ? `${formatCount(waiting.length, 'pillar')} not accepted yet.`
-          : 'No pillar waits.'}
+          : 'No pillars are waiting.'}
       </b>{' '}
       The minion {waiting.length > 0 && id !== null && 'still '}gets{' '}
       {id === null ? 'no pillar before its first ' : 'the '}
       <a href={linkTo(['activity'], { show: 'generations' })}>generation</a>
-      {id !== null && ` of ${formatExact(id)}`}. {reason && `The cause: ${reason}`}
+      {id !== null && ` of ${formatExact(id)}`}. {reason && `Cause: ${reason}`}
     </p>
   );
 }

@@ -15,14 +15,14 @@ const ROLE_WORDS = {
   merged: 'merged',
   over: 'overridden',
   draft: 'not saved',
-  waiting: 'waits',
+  waiting: 'waiting',
   gone: 'deleted',
   unset: '',
 };
 
 type LayersProps = { row: KeyRow; scopes: string[]; drafts: Drafts };
 
-/** The layers of a pillar, the nearest on top. Each can be changed, or set if it has no value. */
+/** Lists a pillar's layers, most specific first. Each can be changed, or set if it has no value. */
 export function Layers({ row, scopes, drafts }: LayersProps) {
   const open = (task: Task) => {
     setQuery({ key: row.name });
@@ -73,7 +73,7 @@ function Stratum({ row, scope }: { row: KeyRow; scope: string }) {
   );
 }
 
-/** What the user may do on a layer. Undefined: nothing. */
+/** Returns the editor task that the user may start on a layer, if any. */
 function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefined {
   const { name } = row;
   const isPast = address.value.query.at !== undefined;
@@ -89,7 +89,9 @@ function taskOf(row: KeyRow, pillarenv: string, scopes: string[]): Task | undefi
   };
 }
 
-/** What the lower scopes give: the merged value if it is known, or else the nearest of them. */
+/**
+ * Returns what the lower scopes contribute: their merged value if it is known, or else the most specific one's value.
+ */
 function inheritedFrom(
   { layers, shown, isMerged }: KeyRow,
   lower: string[],

@@ -26,7 +26,7 @@ const VIEWS: { id?: string; label: string; has: (row: KeyRow) => boolean }[] = [
   { id: 'waiting', label: 'Waiting', has: ({ isWaiting }) => isWaiting === true },
 ];
 
-/** Each pillar of a minion, its value, and which scope won over which. */
+/** Shows each of a minion's pillars, with its value and the scopes that it overrides. */
 export function Minion({ master, id }: { master: string; id: string }) {
   const drafts = useDrafts({ master, minion_id: id });
   const minion = useMinion(master, id, drafts.all);
@@ -96,7 +96,7 @@ function Keys({ minion, drafts }: { minion: ReturnType<typeof useMinion>; drafts
 
 const BROKEN_SHOWN = 5;
 
-/** One broken reference in a delivered key fails the whole merge. */
+/** A single broken reference in a delivered pillar makes the whole merge fail. */
 function Broken({ rows }: { rows: readonly KeyRow[] }) {
   const broken = rows.flatMap(({ name, shown }) =>
     shown?.hidden
@@ -124,7 +124,7 @@ type TitleProps = { master: string; id: string; now?: Pillars; rows?: KeyRow[]; 
 function Title({ master, id, now, rows, policies }: TitleProps) {
   const host = hostOf(id);
   const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
-  // A row that is not set is no pillar of the minion, but its deletion can wait for a generation.
+  // An unset row is not one of the minion's pillars, but its deletion may be waiting for a generation.
   const countOf = ({ id, has }: (typeof VIEWS)[number]) =>
     rows?.filter((row) => has(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (
@@ -161,7 +161,7 @@ function Title({ master, id, now, rows, policies }: TitleProps) {
   );
 }
 
-/** Beyond eight scopes, the empty ones get no column. */
+/** With more than eight scopes, the empty ones get no column. */
 function foldScopes(scopes: string[], rows: readonly KeyRow[]): string[] {
   if (scopes.length <= 8) return scopes;
   const used = new Set(rows.flatMap(({ layers }) => layers.map(({ pillarenv }) => pillarenv)));

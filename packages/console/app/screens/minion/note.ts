@@ -6,10 +6,10 @@ type Row = { shown: Holder | undefined; layers: readonly Holder[]; isMerged?: bo
 type Version = Holder & { name: string };
 
 /**
- * What stands beside a value that changed lately. A bare "was" says what the minion got. Where that is not known, the
- * note names the layer, and speaks only of it.
+ * Builds the note shown next to a recently changed value. A bare "was" gives the value that the minion used to get.
+ * When that is unknown, the note names the layer and describes only that layer.
  * @param layer the name of the scope that changed
- * @param isLatest no other layer has changed with it or since
+ * @param isLatest whether no other layer changed at the same time or later
  */
 export function describeChange(
   { shown, layers, isMerged }: Row,
@@ -31,7 +31,7 @@ export function describeChange(
   return got === undefined ? 'new' : contrast(shown ?? {}, 'was', got);
 }
 
-/** Whether two versions differ only in what crypto-kms made. */
+/** Whether two versions differ only in the values that crypto-kms generated. */
 function isRotation({ outline: before }: Holder, { outline: after }: Holder): boolean {
   if (before === undefined || after === undefined) return false;
   return !isSame(before, after) && isSame(withoutState(before), withoutState(after));

@@ -3,7 +3,7 @@ import { address, linkTo } from '../../lib/address.ts';
 
 type Use = ExplainedPolicies['order'][number]['directives'][number];
 
-/** The policies of a minion in the order in which they run. Each name leads to the key that defines it. */
+/** Lists a minion's policies in the order in which they run. Each name links to the pillar that defines it. */
 export function Policies({ order, ignored }: ExplainedPolicies) {
   return (
     <div class="feed policies">
@@ -46,7 +46,7 @@ function Directive({
 }: Use & { reason?: string; runs?: boolean }) {
   return (
     <p class={runs ? 'use won' : 'use faint'}>
-      {/* Only a directive that the minion lacks has no priority. */}
+      {/* The priority is missing only if the minion does not have the directive. */}
       {priority === undefined ? (
         directive_name
       ) : (

@@ -11,12 +11,12 @@ const SLIDER_STEPS = 720;
 
 type RailProps = { changes: readonly Change[]; span: (typeof SPANS)[number]; isPreview: boolean };
 
-/** The time line of a minion: a mark for each change, and a handle to move into the past. */
+/** A minion's timeline, with a mark for each change and a slider to go back in time. */
 export function Rail({ changes, span, isPreview }: RailProps) {
   const { at } = address.value.query;
   const present = isPreview ? 'As it would be' : 'As it is now';
   const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at);
-  /** The last moment before each change, the newest first. */
+  /** The moment just before each change, newest first. */
   const stops = changes.map((change) => Date.parse(change.at) - 1);
   const earlier = stops.find((stop) => stop < atMs);
   const back = () => earlier !== undefined && showTime(earlier);
@@ -25,7 +25,7 @@ export function Rail({ changes, span, isPreview }: RailProps) {
   return (
     <div class={at === undefined ? 'rail' : 'rail then'}>
       <select
-        aria-label="Length of the time line"
+        aria-label="Timeline range"
         value={span.id}
         onChange={({ currentTarget }) => setQuery({ span: currentTarget.value })}
       >
@@ -45,7 +45,7 @@ export function Rail({ changes, span, isPreview }: RailProps) {
       <div class="told">
         <p role="status">
           {at === undefined ? present : `As it was ${formatExact(at)}`}
-          {at !== undefined && <small>Tasks are those of now</small>}
+          {at !== undefined && <small>Tasks show their current state</small>}
         </p>
         {at !== undefined && <Button onClick={showTime}>Back to now</Button>}
       </div>
@@ -87,7 +87,7 @@ function Track({ stops, spanMs, atMs }: { stops: number[]; spanMs: number; atMs:
   );
 }
 
-/** About six round times of the browser's zone. */
+/** Returns about six round times, in the browser's time zone, for labeling the timeline. */
 function labelTimes(startMs: number, spanMs: number): number[] {
   const unitMs = spanMs > DAY_MS ? DAY_MS : HOUR_MS / 6;
   const stepMs = Math.floor(spanMs / 6 / unitMs) * unitMs;

@@ -12,29 +12,29 @@ import { describeChange } from './note.ts';
 type Key = Explained['keys'][number];
 type Layer = Key['winner'];
 export type Change = Item<'GET /masters/:master/minions/:id/changes'>;
-/** `hasValues` is false while only the names are loaded, or if the values are too large for one answer. */
+/** `hasValues` is false while only the names are loaded, or if the values are too large for one response. */
 export type Pillars = Explained & { hasValues: boolean };
 
-/** One key of a minion. */
+/** One row in the table of a minion's pillars. */
 export type KeyRow = {
   name: string;
-  /** Undefined: the minion does not have the key at the time shown. */
+  /** Undefined if the minion does not have the pillar at the time shown. */
   shown: Holder | undefined;
-  /** The winner first. */
+  /** The winning layer comes first. */
   layers: Layer[];
-  /** The layers are merged, and `paths` says which gives each nested key. */
+  /** Whether the layers are merged, in which case `paths` says which layer provides each nested key. */
   isMerged?: boolean;
   paths?: Key['paths'];
-  /** Why the key stands on top, and what to say beside its value. */
+  /** Why the row is listed at the top. `note` is shown next to its value. */
   tone?: 'fresh' | 'past' | 'draft';
   note?: string;
-  /** The last change that decided its value. */
+  /** The last change that determined the value. */
   change?: Change;
-  /** It is saved, but no generation has brought it to the minion. */
+  /** Whether the pillar is saved but not yet delivered to the minion by a generation. */
   isWaiting?: boolean;
 };
 
-/** The keys as they are. Those that a recent change decided come first, the newest on top. */
+/** Builds rows for the current pillars. Recently changed ones come first, newest on top. */
 export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
   const rows = rowsByName(now);
   const changed = new Map<string, KeyRow>();
@@ -42,7 +42,7 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
   const known = changes.filter(({ clock, name }) => clock <= now.clock && !isGeneratedName(name));
   const isLatest = indexLatest(known);
   for (const change of known) {
-    // A rename or a move also takes the key away from where it was.
+    // A rename or move also removes the pillar from its old location.
     for (const place of change.op === 'move' && change.previous ? [change, change.previous] : [change]) {
       const row = rows.get(place.name) ?? missingRow(place.name);
       const lowest = row.isMerged ? 0 : Math.max(0, rankOf(row.layers[0]));
@@ -55,7 +55,9 @@ export function rowsOfNow(now: Pillars, changes: readonly Change[]): KeyRow[] {
   return [...changed.values(), ...[...rows.values()].filter(({ name }) => !changed.has(name))];
 }
 
-/** Marks the keys that wait for a generation. A deleted key that the minion still gets has a row too. */
+/**
+ * Marks the pillars that are waiting for a generation, and adds rows for deleted pillars that the minion still gets.
+ */
 export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRow[] {
   if (waiting.size === 0) return rows;
   const names = new Set(rows.map(({ name }) => name));
@@ -63,14 +65,14 @@ export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRo
   return [...rows, ...deleted].map((row) => (waiting.has(row.name) ? { ...row, isWaiting: true } : row));
 }
 
-/** The keys of the past or of a preview. Those that differ from now come first. */
+/** Builds rows for a past time or a preview. Those that differ from the current state come first. */
 export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draft'): KeyRow[] {
   const [theirs, ours] = [rowsByName(other), rowsByName(now)];
   const rows = [...new Set([...theirs.keys(), ...ours.keys()])].map((name): KeyRow => {
     const [row, present] = [theirs.get(name) ?? missingRow(name), ours.get(name)];
     if (present?.shown === undefined) return { ...row, tone, note: tone === 'draft' ? 'new' : 'is gone now' };
     const isPlainAndSame = !row.shown?.is_secret && isSame(row.shown?.value, present.shown.value);
-    // A reference changes with its target, though its own version stays.
+    // A reference changes when its target does, even though its own version stays the same.
     const resolvesAlike = isSame(resolvedOf(row), resolvedOf(present));
     if (isPlainAndSame || (resolvesAlike && versionOf(row) === versionOf(present))) return row;
     const isDraft = tone === 'draft' && row.shown !== undefined;
@@ -109,7 +111,7 @@ export function isDefinition({ name, shown }: KeyRow): boolean {
   return definitionOf(name, shown) !== undefined;
 }
 
-/** The row of a pillar that the minion does not get. */
+/** Returns a row for a pillar that the minion does not get. */
 export function missingRow(name: string): KeyRow {
   return { name, shown: undefined, layers: [] };
 }
@@ -125,7 +127,9 @@ function versionOf({ layers, isMerged }: KeyRow): string {
     .join();
 }
 
-/** What a scope does for a key. `gone`: the key was deleted there lately. */
+/**
+ * Returns the role that a scope plays for a pillar. `gone` means that the pillar was recently deleted from that scope.
+ */
 export function roleOf(
   { layers, change, isMerged, isWaiting }: KeyRow,
   scope: string,

@@ -15,7 +15,7 @@ import { isDefinition, type KeyRow, roleOf } from './rows.ts';
 type Heading = { heading: string; count: number };
 type TableProps = {
   all: Loaded<KeyRow[]>;
-  /** Those that pass the filters. */
+  /** The rows that match the filters. */
   rows: KeyRow[];
   scopes: string[];
   selected: KeyRow | undefined;
@@ -27,7 +27,7 @@ const DEFINITIONS = 'Policy definitions';
 
 const isHeading = (row: KeyRow | Heading): row is Heading => 'heading' in row;
 
-/** The colonnade: a row for each pillar, and a column for each scope in the order applied. */
+/** The pillar table, with a row for each pillar and a column for each scope in the order applied. */
 export function KeyTable({ all, rows, scopes, selected, span, notice }: TableProps) {
   const lines = useMemo(() => withHeadings(rows, span), [rows, span]);
   const select = (row: KeyRow | Heading) => isHeading(row) || choose(row.name);
@@ -64,7 +64,9 @@ export function KeyTable({ all, rows, scopes, selected, span, notice }: TablePro
         <span>Last change</span>
       </div>
       <Await loaded={all} what="this minion">
-        {({ length }) => list ?? (length > 0 ? <p class="none">No pillar fits this filter.</p> : <NoKeys />)}
+        {({ length }) =>
+          list ?? (length > 0 ? <p class="none">No pillars match this filter.</p> : <NoKeys />)
+        }
       </Await>
       {notice && <p class="notice">{notice}</p>}
     </div>
@@ -79,14 +81,14 @@ function NoKeys() {
   );
 }
 
-/** Groups the rows: what differs, the other pillars, then rules, directives and techniques. */
+/** Groups the rows: changed pillars first, then the other pillars, then rules, directives and techniques. */
 function withHeadings(rows: KeyRow[], span: string): (KeyRow | Heading)[] {
   const [marked, others] = (
     {
       none: ['', 'Pillars'],
       fresh: [`Changed in ${span}`, 'As before'],
       past: ['Differs from now', 'Same as now'],
-      draft: ['Would change', 'Would stay'],
+      draft: ['Would change', 'Would not change'],
     } as const
   )[rows[0]?.tone ?? 'none'];
   const groups = Map.groupBy(rows, (row) => (row.tone ? marked : isDefinition(row) ? DEFINITIONS : others));
@@ -121,7 +123,7 @@ function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
         </span>
         {shown?.is_secret && <Icon name="lock" />}
         {shown?.hidden && <small>hidden</small>}
-        {row.isWaiting && <small>waits</small>}
+        {row.isWaiting && <small>waiting</small>}
       </span>
       <span class="layers" role="img" aria-label={`from ${origin || 'no scope'}`}>
         <Marks roles={scopes.map((scope) => roleOf(row, scope)).join()} />
@@ -140,7 +142,10 @@ function KeyLine({ row, scopes }: { row: KeyRow; scopes: string[] }) {
   );
 }
 
-/** A shaft for each scope, a line from the first layer to the last, and a block for each. `roles` is text, so equal rows are not drawn again. */
+/**
+ * Draws a column for each scope, a block for each layer, and a line from the first layer to the last. `roles` is a
+ * string so that identical rows are not rerendered.
+ */
 function Marks({ roles }: { roles: string }) {
   return useMemo(() => {
     const all = roles.split(',');

@@ -9,12 +9,12 @@ import { targetOf } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';
 import { type KeyRow, markWaiting, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
 
-/** With more keys than this, their names are shown before their values are there. */
+/** With more pillars than this, names are shown before the values have loaded. */
 const MANY_KEYS = 1000;
 const CHANGES_SHOWN = '200';
 const PREVIEW_TRIES = 3;
 
-/** How far back the time line goes. */
+/** The time ranges that the timeline can cover. */
 export const SPANS = [
   { id: '', label: '12 hours', ms: 12 * HOUR_MS },
   { id: '1h', label: '1 hour', ms: HOUR_MS },
@@ -23,10 +23,10 @@ export const SPANS = [
 ] as const;
 
 type Asked = { master: string; minion_id: string; at?: string };
-/** `base` is what a preview starts from. It may be newer than what the screen has loaded. */
+/** `base` is the state that a preview starts from. It may be newer than what the screen has loaded. */
 type Compared = Pillars & { base?: Pillars };
 
-/** The keys of a minion: now, at the time of the address, or with unsaved changes. */
+/** Loads a minion's pillars as they are now, at the time given in the URL, or with unsaved changes applied. */
 export function useMinion(master: string, id: string, drafts: readonly Change[]) {
   const { at, span: spanId } = address.value.query;
   const span = SPANS.find((one) => one.id === spanId) ?? SPANS[0];
@@ -68,12 +68,15 @@ export function useMinion(master: string, id: string, drafts: readonly Change[])
   }, [now, outline, other.data, isNow, waiting]);
   const rows: Loaded<KeyRow[]> = { ...(isNow || present.error ? present : other), data };
   const notice =
-    now?.hasValues === false ? 'The values are too large to list. Choose a key to see its value.' : gap;
+    now?.hasValues === false ? 'The values are too large to list. Select a pillar to see its value.' : gap;
   const policies = (isNow ? now : other.data)?.policies;
   return { rows, now: now ?? outline, changes, span, notice, policies, generation };
 }
 
-/** The changes of the last `spanMs` milliseconds. `gap` says which are missing, also after an error. */
+/**
+ * Reads the changes of the last `spanMs` milliseconds. `gap` explains any that are missing because of the limit or an
+ * error.
+ */
 function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: AbortSignal) {
   const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: CHANGES_SHOWN };
   return call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
@@ -85,7 +88,10 @@ function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: A
   );
 }
 
-/** The keys with unsaved changes, and without them at the same clock. On a busy estate the clocks may stay apart. */
+/**
+ * Loads the pillars with and without the unsaved changes, retrying to get both at the same clock. On a busy estate the
+ * clocks may still differ.
+ */
 async function preview(asked: Asked, drafts: readonly Change[], signal: AbortSignal): Promise<Compared> {
   for (let tries = 1; ; tries++) {
     const [changed, base] = await Promise.all([explain(asked, drafts, signal), explain(asked, [], signal)]);
@@ -93,7 +99,7 @@ async function preview(asked: Asked, drafts: readonly Change[], signal: AbortSig
   }
 }
 
-/** Falls back to names alone if the values do not fit one answer. */
+/** Falls back to names only if the values do not fit in one response. */
 async function explain(asked: Asked, drafts: readonly Change[], signal: AbortSignal): Promise<Pillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,

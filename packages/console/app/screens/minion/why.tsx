@@ -24,7 +24,7 @@ const VERBS: Partial<Record<Version['op'], string>> = {
 
 type WhyProps = { row: KeyRow; scopes: string[]; drafts: Drafts; isOpen: boolean; onClose: () => void };
 
-/** Why a pillar has its value: who set it, the layers one upon the other, and its history. */
+/** Explains a pillar's value: who set it, its layers and its history. */
 export function Why({ row, scopes, drafts, isOpen, onClose }: WhyProps) {
   const cause = row.change ?? row.layers[0];
   const pid = cause?.pid;
@@ -90,7 +90,7 @@ function KeyValue({ row, versions }: { row: KeyRow; versions: Version[] }) {
   const isOmitted = shown.value === undefined && shown.fields === undefined;
   if (row.isMerged && (isSecret || isOmitted))
     return <p class="faint">Open a layer to see its part of the value.</p>;
-  // Only the present value of a secret can be revealed.
+  // Only the current value of a secret can be revealed.
   if (isSecret && winner.pid && tone !== 'past')
     return <Secret key={winner.version} pid={winner.pid} place={{ pillarenv: winner.pillarenv, name }} />;
   const placeOf = (pid: string) => {

@@ -9,7 +9,7 @@ import { ActionError } from '../../parts/states.tsx';
 
 type Props = { ids: readonly string[]; onChange: (ids: string[]) => void };
 
-/** Edits the collections that name a minion, and their order. */
+/** Edits the collections that a minion is explicitly assigned to, and their order. */
 export function CollectionOrder({ ids, onChange }: Props) {
   const box = useRef<HTMLDivElement>(null);
   const [text, setText] = useState('');
@@ -26,7 +26,7 @@ export function CollectionOrder({ ids, onChange }: Props) {
   const move = (from: number, to: number) => {
     if (to < 0 || to >= ids.length) return;
     onChange(ids.toSpliced(from, 1).toSpliced(to, 0, ids[from] as string));
-    // A row that moves in the document loses the focus.
+    // A row loses the focus when it is moved in the DOM.
     const pressed = document.activeElement as HTMLElement;
     requestAnimationFrame(() => pressed.focus());
   };
@@ -39,10 +39,10 @@ export function CollectionOrder({ ids, onChange }: Props) {
         options={options}
         describe={({ id, name }) => ({ name: showName(id), note: name === id ? '' : showName(name) })}
         onPick={add}
-        empty="No other collection that your role covers has this name."
+        empty="No other collection covered by your role has this name."
       />
       <ActionError error={error} />
-      <ol aria-label="Collections by name">
+      <ol aria-label="Assigned collections">
         {ids.map((id, index) => (
           <li key={id}>
             <b>{showName(id)}</b>
@@ -62,12 +62,14 @@ export function CollectionOrder({ ids, onChange }: Props) {
           </li>
         ))}
       </ol>
-      <small class="faint">{ids.length === 0 ? 'No collection names it.' : 'A later collection wins.'}</small>
+      <small class="faint">
+        {ids.length === 0 ? 'It is not assigned to any collection.' : 'A later collection wins.'}
+      </small>
     </div>
   );
 }
 
-/** An exact id comes first. */
+/** An exact ID match comes first. */
 function findAddable(all: readonly Collection[], present: readonly string[], text: string): Collection[] {
   const wanted = text.trim().toLowerCase();
   const isExact = ({ id }: Collection) => Number(id.toLowerCase() === wanted);

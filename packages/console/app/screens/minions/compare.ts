@@ -5,10 +5,10 @@ import type { Answer } from '../../api/client.ts';
 import { isSame } from '../../lib/values.ts';
 
 export type Pillar = Answer<'GET /explain'>['keys'][number];
-/** A missing side: the minion does not get the pillar. */
+/** A missing side means that the minion does not get the pillar. */
 export type PillarChange = { name: string; before?: Pillar; after?: Pillar };
 
-/** What differs between two merged pillars of a minion. Without values, another origin counts as a change. */
+/** Compares two merged pillars of a minion. Without values, a different origin counts as a change. */
 export function comparePillars(
   before: readonly Pillar[],
   after: readonly Pillar[],
@@ -19,7 +19,10 @@ export function comparePillars(
   const movesAny =
     before.length !== after.length ||
     after.some((one) => originsOf(one) !== originsOf(sides[0].get(one.name)));
-  /** Without values, the targets of references are unknown. So any pillar with an outline may change with another. */
+  /**
+   * Without values, the targets of references are unknown, so any pillar with an outline may change when another pillar
+   * does.
+   */
   const isAlike = (ours: Pillar, theirs: Pillar) => {
     if (!hasValues)
       return originsOf(ours) === originsOf(theirs) && !(movesAny && theirs.hidden !== undefined);
@@ -37,7 +40,7 @@ export function comparePillars(
   };
 }
 
-/** The paths of the references that cannot be resolved. One of them fails the whole merge. */
+/** Returns the paths of the references that cannot be resolved. A single one makes the whole merge fail. */
 export function findBroken(pillars: readonly Pillar[]): string[] {
   return [...deliveredOf(pillars).values()].flatMap(({ name, fields = [] }) =>
     fields.filter(({ fault }) => fault !== undefined).map(({ path }) => (path ? `${name}:${path}` : name)),
@@ -52,7 +55,7 @@ function byName(pillars: readonly Pillar[]): Map<string, Pillar> {
   return new Map(pillars.map((pillar) => [pillar.name, pillar]));
 }
 
-/** What can be compared of a pillar. Secrets are masked, so each stands for the places that it comes from. */
+/** Returns the comparable parts of a pillar. Secrets are masked, so they are compared by origin instead. */
 function traitsOf(pillar: Pillar, all: ReadonlyMap<string, Pillar>): Value {
   if (pillar.fields === undefined)
     return pillar.is_secret ? ['secret', originsOf(pillar) ?? ''] : ['plain', pillar.value];
@@ -63,7 +66,7 @@ function traitsOf(pillar: Pillar, all: ReadonlyMap<string, Pillar>): Value {
   ]);
 }
 
-/** The scopes of a secret field, and of all secret fields that its references lead to. */
+/** Returns the scopes of a secret field and of all the secret fields that its references lead to. */
 function sourcesOf(first: ExplainedField, all: ReadonlyMap<string, Pillar>): Value {
   const reached = new Set([first]);
   for (const { refers_to: targets = [] } of reached) {
@@ -80,7 +83,7 @@ function sourcesOf(first: ExplainedField, all: ReadonlyMap<string, Pillar>): Val
   ]);
 }
 
-/** Whether one path lies at or below the other. */
+/** Whether either path is equal to or below the other. */
 function overlap(a: string, b: string): boolean {
   return `${a}:`.startsWith(`${b}:`) || `${b}:`.startsWith(`${a}:`);
 }

@@ -13,7 +13,7 @@ import { OutlookList, useOutlook } from './outlook.tsx';
 
 type Props = { inventory: Inventory; onClose: () => void };
 
-/** What a pending minion says of itself. A user who may, accepts or refuses it here. */
+/** Shows a pending minion's inventory, and lets a user with permission accept or refuse the minion. */
 export function Decision({ inventory, onClose }: Props) {
   const [isRefusing, setRefusing] = useState(false);
   const title = `Pending minion ${showName(inventory.minion_id)}`;
@@ -22,7 +22,7 @@ export function Decision({ inventory, onClose }: Props) {
       {!mayOnMinions('minion:write') ? (
         <Notice title={title} onClose={onClose}>
           <Facts {...inventory} />
-          <p class="faint">Your role does not cover accepting or refusing it.</p>
+          <p class="faint">Your role does not let you accept or refuse it.</p>
         </Notice>
       ) : isRefusing ? (
         <Refuse inventory={inventory} onClose={onClose} />
@@ -39,7 +39,7 @@ function Accept({ inventory, onClose, onRefuse }: Props & { onRefuse: () => void
   const outlook = useOutlook({ master, id, collections, isNew: true });
   const accept = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
-    announce(`${showName(id)} is accepted.`);
+    announce(`${showName(id)} was accepted.`);
     onClose();
   };
   return (
@@ -61,15 +61,15 @@ function Refuse({ inventory, onClose }: Props) {
   const name = showName(inventory.minion_id);
   const refuse = async (reason: string) => {
     await refusePending(inventory, reason);
-    announce(`${name} is refused.`);
+    announce(`${name} was refused.`);
     onClose();
   };
   return (
     <Confirm title={`Refuse ${name}`} action="Refuse" onConfirm={refuse} onCancel={onClose}>
       <Facts {...inventory} />
-      <p>This deletes its inventory. If it sends another one, it is pending again.</p>
+      <p>This deletes the minion's inventory. If the minion sends another one, it becomes pending again.</p>
       <p class="faint">
-        A master that registers unknown minions still registers it at its first request. To keep it out,
+        A master that registers unknown minions will still register it on its first request. To keep it out,
         delete its key in Salt.
       </p>
     </Confirm>

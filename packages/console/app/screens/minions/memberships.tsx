@@ -12,10 +12,10 @@ import { announce } from '../../parts/toast.tsx';
 import { CollectionOrder } from './collection-order.tsx';
 import { OutlookList, useOutlook } from './outlook.tsx';
 
-/** What the user wants, and the memberships that they began with. */
+/** The memberships that the user started from, and the ones they want. */
 type Draft = { from: readonly string[]; wanted: readonly string[] };
 
-/** A button that changes the collections of a minion, for a user who may. */
+/** A button for changing a minion's collections, shown only to users with permission. */
 export function Memberships({ master, id }: { master: string; id: string }) {
   const [opened, setOpened] = useState<Minion>();
   const { run, error } = useAction();
@@ -34,7 +34,10 @@ export function readMinion({ master, id }: Pick<Minion, 'master' | 'id'>, signal
   return call('GET /masters/:master/minions/:id', { params: { master, id }, signal });
 }
 
-/** Saves memberships, says so, and offers to undo it. @throws as `saveMemberships` */
+/**
+ * Saves memberships and shows a confirmation with Undo.
+ * @throws the errors of `saveMemberships`
+ */
 export async function saveAndAnnounce(
   minion: Minion,
   collections: readonly string[],
@@ -46,7 +49,7 @@ export async function saveAndAnnounce(
 }
 
 function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
-  // After a conflict, this is the other user's version.
+  // After a conflict, this reloads to show the other user's version.
   const minion = useLoad((signal) => readMinion(opened, signal), []).data ?? opened;
   const { master, id } = minion;
   const [draft, setDraft] = useState<Draft>({ from: opened.collections, wanted: opened.collections });
@@ -54,7 +57,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   const isChanged = collections.join() !== minion.collections.join();
   const outlook = useOutlook(isChanged ? { master, id, collections } : undefined);
   const save = async (reason: string) => {
-    await saveAndAnnounce(minion, collections, reason, `The collections of ${showName(id)} are saved.`);
+    await saveAndAnnounce(minion, collections, reason, `The collections of ${showName(id)} were saved.`);
     onClose();
   };
   const title = `Collections of ${showName(id)}`;
@@ -78,7 +81,7 @@ function Dialog({ opened, onClose }: { opened: Minion; onClose: () => void }) {
   );
 }
 
-/** The draft, with what others have added and removed since it began. */
+/** Updates the draft with the memberships that others have added or removed since it was started. */
 function rebase({ from, wanted }: Draft, present: readonly string[]): string[] {
   const kept = wanted.filter((id) => present.includes(id) || !from.includes(id));
   return [...new Set([...kept, ...present.filter((id) => !from.includes(id))])];

@@ -5,7 +5,7 @@ import { address, go, linkTo } from '../../lib/address.ts';
 import { List } from '../../parts/list.tsx';
 import { Await, Instead } from '../../parts/states.tsx';
 
-/** The minions that fit the filter of the address: all, or the direct members of a collection. */
+/** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
   const { q, master } = address.value.query;
   const search = q?.trim() || undefined;
@@ -18,8 +18,8 @@ export function MinionList({ collection }: { collection?: string }) {
     [search, master, collection],
   );
   if (loaded.data?.length === 0 && loaded.more === undefined) {
-    if (search || master) return <p class="none">No minion fits this filter.</p>;
-    if (collection) return <p class="none">No minion is a direct member.</p>;
+    if (search || master) return <p class="none">No minions match this filter.</p>;
+    if (collection) return <p class="none">This collection has no direct members.</p>;
     return <NoMinions />;
   }
   return (

@@ -10,7 +10,7 @@ import { MinionList } from './minion-list.tsx';
 import { PendingChip, PendingList, usePending } from './pending.tsx';
 import { Register } from './register.tsx';
 
-/** The minions of each master and collection, for a user who may know. */
+/** Loads the number of minions in each master and collection, if the user may see them. */
 export function useCounts() {
   return useLoad((signal) => (seesEstate() ? call('GET /counts', { signal }) : undefined), []).data;
 }

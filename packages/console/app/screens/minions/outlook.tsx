@@ -8,28 +8,28 @@ import { showBriefly } from '../../lib/values.ts';
 import { Button } from '../../parts/controls.tsx';
 import { comparePillars, findBroken, type Pillar, type PillarChange } from './compare.ts';
 
-/** So few that one long group does not hide the others. */
+/** Kept small so that one long group does not push the others out of view. */
 const ROWS_SHOWN = 8;
 const BROKEN_SHOWN = 5;
 const GROUPS = [
   ['lost', 'Loses'],
-  ['changed', 'Gets another value of'],
+  ['changed', 'Gets a different value for'],
   ['gained', 'Gains'],
 ] as const;
 
-/** A minion with the memberships by name that it would have. `isNew`: it is not registered yet. */
+/** A minion and the explicit memberships that it would have. `isNew` means that it is not registered yet. */
 type Supposed = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
 type Found = ReturnType<typeof comparePillars> & { broken: string[]; byRule: string[]; hasValues: boolean };
 
-/** `isSettled`: there is nothing more to wait for. A failed preview keeps nobody from saving. */
+/** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
 export type Outlook = Loaded<Found> & { isSettled: boolean };
 
-/** What a minion would gain and lose with other memberships. */
+/** Previews what a minion would gain and lose with different memberships. */
 export function useOutlook(supposed: Supposed | undefined): Outlook {
   const loaded = useLoad(
     (signal) => {
       if (supposed === undefined || !seesEstate()) return undefined;
-      // The values may not fit one answer.
+      // The values may not fit in one response.
       return foresee(supposed, 'show', signal).catch((thrown) =>
         hasStatus(thrown, 422) ? foresee(supposed, 'omit', signal) : Promise.reject(thrown),
       );
@@ -55,10 +55,11 @@ async function foresee(supposed: Supposed, values: 'show' | 'omit', signal: Abor
   };
 }
 
-/** The pillars that a minion gains, loses and gets changed. */
+/** Lists the pillars that a minion would gain, lose, or get a different value for. */
 export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Outlook }) {
-  if (!seesEstate()) return <p class="faint">Your role does not cover what this minion gains and loses.</p>;
-  if (error) return <p class="alarm">What the minion gains and loses is not known: {error.message}.</p>;
+  if (!seesEstate())
+    return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
+  if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;
   if (data === undefined) return isStale ? <p class="faint">Comparing…</p> : null;
   const { broken, byRule, hasValues } = data;
   const groups = GROUPS.filter(([group]) => data[group].length > 0);
@@ -72,7 +73,7 @@ export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Ou
           {broken.length > BROKEN_SHOWN && ` and ${broken.length - BROKEN_SHOWN} more`}.
         </p>
       )}
-      {groups.length === 0 && <p>No pillar of this minion changes.</p>}
+      {groups.length === 0 && <p>None of this minion's pillars would change.</p>}
       {groups.map(([group, words]) => (
         <Group key={group} words={words} changes={data[group]} hasValues={hasValues} />
       ))}

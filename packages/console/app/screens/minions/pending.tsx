@@ -12,7 +12,7 @@ import { Decision } from './decision.tsx';
 
 type Pending = ReturnType<typeof usePending>;
 
-/** The minions that have sent an inventory, and that nobody has accepted. */
+/** Loads the minions that have sent an inventory but have not been accepted. */
 export function usePending() {
   const { master } = address.value.query;
   return usePages(
@@ -70,9 +70,9 @@ function PendingLine({ minion_id, master, facts: { os, ips }, received_at }: Inv
 }
 
 function NonePending({ isFiltered }: { isFiltered: boolean }) {
-  if (isFiltered) return <p class="none">No pending minion fits this filter.</p>;
+  if (isFiltered) return <p class="none">No pending minions match this filter.</p>;
   return (
-    <Instead title="No minion is pending">
+    <Instead title="No pending minions">
       <p>A minion waits here if it sends an inventory before it is registered.</p>
     </Instead>
   );

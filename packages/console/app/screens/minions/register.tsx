@@ -12,7 +12,7 @@ import { OutlookList, useOutlook } from './outlook.tsx';
 
 const TITLE = 'Register a minion';
 
-/** Registers a minion before it first asks. A user who may not list the `masters` types one. */
+/** Registers a minion before its first request. A user who may not list `masters` types the master's ID instead. */
 export function Register({ masters, onClose }: { masters?: readonly string[]; onClose: () => void }) {
   const [typed, setTyped] = useState('');
   const [master, setMaster] = useState(address.value.query.master ?? masters?.[0] ?? '');
@@ -22,7 +22,7 @@ export function Register({ masters, onClose }: { masters?: readonly string[]; on
   const outlook = useOutlook(rested && master ? { master, id: rested, collections, isNew: true } : undefined);
   const save = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);
-    announce(`${showName(id)} is registered on ${master}.`);
+    announce(`${showName(id)} was registered on ${master}.`);
     onClose();
   };
   const isReady = id !== '' && master !== '' && id === rested && outlook.isSettled;
@@ -30,7 +30,7 @@ export function Register({ masters, onClose }: { masters?: readonly string[]; on
     <Modal label={TITLE} onClose={onClose}>
       <Confirm title={TITLE} action="Register" onConfirm={isReady ? save : undefined} onCancel={onClose}>
         <div class="beside">
-          <TextField label="Minion id" value={typed} onChange={setTyped} hint="As Salt knows it." />
+          <TextField label="Minion ID" value={typed} onChange={setTyped} hint="The ID that Salt uses." />
           {masters ? (
             <Choice
               label="Master"

@@ -5,15 +5,15 @@ const ROWS_SHOWN = 8;
 
 type CardProps<T> = {
   title: string;
-  /** The screen that has all rows. */
+  /** The screen that lists all rows. */
   link: string;
-  /** Undefined: the user's role does not cover them. */
+  /** Undefined if the user's role does not cover the rows. */
   loaded: Loaded<readonly T[]> | undefined;
   empty: string;
   children: (row: T) => ComponentChildren;
 };
 
-/** The first rows of a list. A card that fails leaves the others in place. */
+/** Shows the first rows of a list. If one card fails to load, the others are unaffected. */
 export function Card<T>({ title, link, loaded, empty, children }: CardProps<T>) {
   const { data: rows, error } = loaded ?? {};
   return (

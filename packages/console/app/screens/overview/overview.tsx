@@ -18,7 +18,7 @@ const AHEAD_DAYS = 30;
 
 type Turn = { text: string; link: string; note: string };
 
-/** The first screen: what waits for the user, what is unhealthy, what expires, and what changed. */
+/** The first screen: items waiting for the user, current problems, upcoming expirations and recent changes. */
 export function Overview({ health }: { health: Loaded<HealthReport> }) {
   const turns = useLoad(readTurns, [], EVERY_MS);
   const changes = useLoad(readChanges, []);
@@ -41,10 +41,10 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
       </div>
       <div class="sheets">
         <Card
-          title="Waits for you"
+          title="Waiting for you"
           link={linkTo(['proposals'])}
           loaded={turns}
-          empty="Nothing waits for you."
+          empty="Nothing is waiting for you."
         >
           {({ text, link, note }) => (
             <li key={link}>
@@ -52,7 +52,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
             </li>
           )}
         </Card>
-        <Card title="Unhealthy" link={linkTo(['health'])} loaded={problems} empty="Everything works.">
+        <Card title="Unhealthy" link={linkTo(['health'])} loaded={problems} empty="Everything is working.">
           {({ title, urgency }) => (
             <li>
               <a href={linkTo(['health'])}>{title}</a> <small class="urgent">{urgency}</small>
@@ -65,8 +65,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
           loaded={ends}
           empty={
             mayEverywhere('token:read')
-              ? `No certificate or token expires in ${AHEAD_DAYS} days.`
-              : `No certificate expires in ${AHEAD_DAYS} days. Your role does not cover the tokens of others.`
+              ? `No certificates or tokens expire in the next ${AHEAD_DAYS} days.`
+              : `No certificates expire in the next ${AHEAD_DAYS} days. Your role does not cover other users' tokens.`
           }
         >
           {({ text, at }) => (
@@ -81,7 +81,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
           title="Changed in the last day"
           link={linkTo(['activity'])}
           loaded={changes}
-          empty="Nothing that you may see has changed."
+          empty="Nothing that you can see has changed."
         >
           {(entry) => <EntryLine key={entry.id} entry={entry} hasValues />}
         </Card>
@@ -122,7 +122,7 @@ async function readChanges(signal: AbortSignal): Promise<Entry[]> {
   );
 }
 
-/** Health names a token by its id. A user who may list tokens gets its user. */
+/** The health report identifies tokens by ID, so this looks up each token's user if the viewer may list tokens. */
 function useEnds(health: Loaded<HealthReport>) {
   const near = health.data?.ends.filter(({ at }) => Date.parse(at) < Date.now() + AHEAD_DAYS * DAY_MS);
   const hasTokens = mayEverywhere('token:read') && near?.some(({ kind }) => kind === 'token');
@@ -135,7 +135,7 @@ function useEnds(health: Loaded<HealthReport>) {
   );
   const data = near?.map(({ kind, name, at }) => {
     const holder = kind === 'token' && tokens.data?.find(({ id }) => id === name)?.sub;
-    return { at, text: holder ? `The token of ${holder}` : `The ${kind} ${name}` };
+    return { at, text: holder ? `The token for ${holder}` : `The ${kind} ${name}` };
   });
   return seesEstate() ? { ...health, data } : undefined;
 }

@@ -19,11 +19,11 @@ type ActionsProps = {
   now: Version;
   shown: Version;
   before: Version | undefined;
-  /** Stands above the buttons while no form is open. */
+  /** Shown above the buttons while no form is open. */
   children: ComponentChildren;
 };
 
-/** What a user may do with the pillar on the screen. */
+/** The actions that the user may take on the pillar being shown. */
 export function Actions({ pid, now, shown, before, children }: ActionsProps) {
   const [task, setTask] = useState<Task>();
   const wanted = shown === now ? before : shown;
@@ -54,7 +54,7 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
                 ? 'Put back this version'
                 : now.op === 'delete'
                   ? 'Restore'
-                  : 'Put back the version before'}
+                  : 'Put back the previous version'}
             </Button>
           )}
         </div>
@@ -65,7 +65,7 @@ export function Actions({ pid, now, shown, before, children }: ActionsProps) {
 
 function tasksOf(pillar: Version): Task[] {
   if (pillar.op === 'delete') return [];
-  // In another place, a secret may reach readers who could not see it.
+  // Moving or renaming a secret could expose it to people who could not read it before.
   const hasSecret =
     pillar.outline === undefined
       ? pillar.is_secret

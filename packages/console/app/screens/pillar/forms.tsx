@@ -1,4 +1,4 @@
-// The forms that change a pillar's name, place or secrecy, or delete it.
+// Forms for renaming, moving, sealing and deleting a pillar.
 import { parseEnv } from '@colonnade/contracts/pillarenv';
 import { doubtName, showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
@@ -22,7 +22,7 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
   const isNew = name !== '' && name !== pillar.name;
   const doubt = doubtName(name);
   const isCovered = mayOn('pillar:write', place);
-  const done = `${showName(pillar.name)} is renamed to ${showName(name)}.`;
+  const done = `${showName(pillar.name)} was renamed to ${showName(name)}.`;
   return (
     <Confirm
       title={`Rename ${showName(pillar.name)}`}
@@ -41,7 +41,7 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
           onInput={({ currentTarget }) => setName(currentTarget.value)}
         />
       </label>
-      {doubt && <p class="alarm">Take care: {doubt}.</p>}
+      {doubt && <p class="alarm">Warning: {doubt}.</p>}
       {isNew && !isCovered && <p class="alarm">Your role does not cover this name.</p>}
       <Consequence pid={pillar.pid} text="Their states must read the new name." />
     </Confirm>
@@ -53,7 +53,7 @@ export function Move({ pillar: opened, onClose }: FormProps) {
   const { pillarenv, field } = useScopeChoice('Move it to');
   const place = pillarenv && pillarenv !== pillar.pillarenv ? { pillarenv, name: pillar.name } : undefined;
   const isCovered = place !== undefined && mayOn('pillar:write', place);
-  const done = `${showName(pillar.name)} is moved to ${describeScope(pillarenv ?? '').name}.`;
+  const done = `${showName(pillar.name)} was moved to ${describeScope(pillarenv ?? '').name}.`;
   return (
     <Confirm
       title={`Move ${showName(pillar.name)} from ${describeScope(pillar.pillarenv).name}`}
@@ -93,7 +93,7 @@ export function Seal({ pillar: opened, onClose }: FormProps) {
   const save = async (reason: string) => {
     await seal(pillar, reason);
     keepInMemory(pillar.name);
-    announce(`${showName(pillar.name)} is a secret now.`);
+    announce(`${showName(pillar.name)} is now a secret.`);
     onClose();
   };
   return (
@@ -103,8 +103,8 @@ export function Seal({ pillar: opened, onClose }: FormProps) {
       onConfirm={save}
       onCancel={onClose}
     >
-      <p>Minions get the same value. Only those who may reveal secrets can read it here.</p>
-      <p class="alarm">This removes the plain values from its history for good. There is no Undo.</p>
+      <p>Minions get the same value, but only users who may reveal secrets can read it here.</p>
+      <p class="alarm">This permanently removes the plain values from its history, and cannot be undone.</p>
     </Confirm>
   );
 }
@@ -114,7 +114,7 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
   const scope = describeScope(pillar.pillarenv).name;
   const save = async (reason: string) => {
     await restore(pillar, pillar.clock, 'deleted', reason);
-    announce(`${showName(pillar.name)} is deleted from ${scope}.`, () =>
+    announce(`${showName(pillar.name)} was deleted from ${scope}.`, () =>
       restore(pillar, 'deleted', pillar.clock),
     );
     onClose();
@@ -126,15 +126,15 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
       onConfirm={save}
       onCancel={onClose}
     >
-      <Consequence pid={pillar.pid} text="They get the value of an earlier scope, or none." />
-      <p>Its history stays, so you can restore it.</p>
+      <Consequence pid={pillar.pid} text="They will get the value from an earlier scope, if there is one." />
+      <p>Its history is kept, so you can restore it.</p>
     </Confirm>
   );
 }
 
 const REFERRERS_SHOWN = 10;
 
-/** Says how many minions get the pillar, what follows for them, and which pillars refer to its name. */
+/** Shows how many minions get the pillar, how they would be affected, and which pillars refer to its name. */
 function Consequence({ pid, text }: { pid: string; text: string }) {
   const { data } = useImpact(pid);
   if (data === undefined) return null;

@@ -25,14 +25,14 @@ const DEEDS = {
   restore: 'put it back',
 };
 
-/** One pillar: its versions, what each changed, and whom it reaches. */
+/** Shows a pillar's versions, what each one changed, and the minions that it reaches. */
 export function Pillar({ pid }: { pid: string }) {
   const loaded = usePages((cursor, signal) => readVersions(pid, cursor, signal), [pid]);
   const { data: versions = [], more } = loaded;
   const [now] = versions;
   const { version } = address.value.query;
   const found = versions.findIndex(({ clock }) => String(clock) === version);
-  // A link may name a version of a later page, and the difference needs the version before.
+  // A link may point to a version on a later page, and the diff also needs the version before that.
   useEffect(() => {
     if (version !== undefined && (found === -1 || found === versions.length - 1)) more?.();
   }, [loaded.data, version]);
@@ -119,14 +119,14 @@ function VersionDetail({
       <Actions pid={pid} now={now} shown={shown} before={before}>
         {before && shown.op === 'move' ? (
           <p>
-            Before, it was <b class="mono">{showName(before.name)}</b> in{' '}
+            Previously, it was <b class="mono">{showName(before.name)}</b> in{' '}
             <ScopeLink pillarenv={before.pillarenv} />.
           </p>
         ) : (
           before && <Difference before={before} after={shown} />
         )}
       </Actions>
-      <h3>{isInForce ? 'Value in force' : 'Value of this version'}</h3>
+      <h3>{isInForce ? 'Current value' : 'Value of this version'}</h3>
       {isInForce && isWholeSecret(now) ? (
         <Secret key={now.clock} pid={pid} place={now} />
       ) : (
@@ -147,7 +147,7 @@ function kindOf(version: Version): string {
   return version.hidden ? 'hidden value' : 'value with markers';
 }
 
-/** Without a minion, any pillar of this name may be the target of a reference. */
+/** Without a minion to resolve it for, a reference could point to any pillar with this name. */
 function Targets({ name, path }: { name: string; path: string }) {
   const { data } = useLoad(
     (signal) => call('POST /pillars/search', { body: { name, limit: 5n }, signal }),

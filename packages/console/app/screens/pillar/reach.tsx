@@ -7,7 +7,7 @@ import { describeScope } from '../../lib/scopes.ts';
 import { List } from '../../parts/list.tsx';
 import { Await } from '../../parts/states.tsx';
 
-/** The minions that a pillar reaches, and those for which another scope wins. */
+/** Lists the minions that a pillar reaches, and marks those for which another scope wins. */
 export function Reach({ pid, name }: { pid: string; name: string }) {
   const impact = useImpact(pid).data;
   const loaded = usePages(
@@ -15,12 +15,12 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
       call('GET /pillars/:pid/reach', { params: { pid }, query: { cursor, limit: PAGE_ROWS }, signal }),
     [pid],
   );
-  // After a deletion, this answer may come before the versions that show it.
+  // After a deletion, this 404 may arrive before the versions that show the deletion.
   if (hasStatus(loaded.error, 404)) return null;
   const linkOf = (one: { master: string; minion_id: string }) =>
     linkTo(['minions', one.master, one.minion_id], { key: name });
   const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
-  /** Only the first overridden minions are named. When there are more, the unnamed ones get no mark. */
+  /** The API names only the first overridden minions. If there are more, the unnamed minions get no mark. */
   const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
   return (
     <section class="reach">
@@ -42,7 +42,7 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
         </dl>
       )}
       {!seesEstate() && <p class="faint">Your role does not cover all minions that it reaches.</p>}
-      {seesEstate() && loaded.data?.length === 0 && <p class="faint">No minion.</p>}
+      {seesEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
       <Await loaded={loaded} what="the minions">
         {(minions) =>
           minions.length > 0 && (

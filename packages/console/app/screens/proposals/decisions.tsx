@@ -11,7 +11,7 @@ import { ActionError } from '../../parts/states.tsx';
 import { announce } from '../../parts/toast.tsx';
 import { hidesEffects } from './plan.tsx';
 
-/** The steps that cannot be taken back, and so ask first. */
+/** Steps that cannot be undone, and therefore ask for confirmation. */
 const STEPS = {
   Apply: { route: 'apply', done: 'applied' },
   Reject: { route: 'close', done: 'rejected' },
@@ -22,7 +22,7 @@ type Step = keyof typeof STEPS;
 
 type Props = { proposal: ProposalView; plan?: ProposalPlan; isStale?: boolean };
 
-/** The buttons of a waiting proposal, as far as the user may press them. */
+/** The actions that the user may take on a waiting proposal. */
 export function Decisions({ proposal, plan, isStale }: Props) {
   const { id, state, author } = proposal;
   const [asked, setAsked] = useState<Step>();
@@ -33,11 +33,11 @@ export function Decisions({ proposal, plan, isStale }: Props) {
       setAsked(undefined);
       focusOn('.decisions');
       await send().catch((thrown) => {
-        // A refusal mostly means that the plan or the proposal is another now.
+        // A refusal usually means that the plan or the proposal has changed.
         refresh();
         throw thrown;
       });
-      announce(`You have ${done} it.`);
+      announce(`You ${done} it.`);
     });
   const params = { id };
   const approve = (digest: string) =>
@@ -46,7 +46,7 @@ export function Decisions({ proposal, plan, isStale }: Props) {
     const { route, done } = STEPS[step];
     decide(done, () => call(`POST /proposals/:id/${route}`, { params, headers: withReason(reason) }));
   };
-  // A proposal whose plan fails must still be closed.
+  // It must be possible to close a proposal even if its plan fails.
   const mayClose = plan?.may.close ?? (state === 'open' && (isUser(author) || isAdmin()));
   const offered: [Step, boolean | undefined][] = [
     ['Apply', plan?.may.apply],

@@ -8,12 +8,12 @@ import { Filter } from '../../parts/controls.tsx';
 import { Difference } from '../../parts/difference.tsx';
 
 const DEEDS = { create: 'Create', update: 'Change', delete: 'Delete' };
-const SECRETS = { gained: 'A new secret.', lost: 'A secret goes.', changed: 'A secret changes.' };
+const SECRETS = { gained: 'A new secret.', lost: 'A secret is removed.', changed: 'A secret changes.' };
 
 type Change = ProposalView['changes'][number] & Partial<ChangeRow>;
 type Who = Pick<Effects['changes'][number], 'path' | 'env' | 'count' | 'minions' | 'new_minion'>;
 
-/** The records that a proposal changes. Only an open one keeps its values. */
+/** Lists the records that a proposal changes. Only open proposals keep their values. */
 export function Changes({ rows, more, hasValues }: { rows: Change[]; more: number; hasValues?: boolean }) {
   return (
     <section class="sheet" aria-label="Changes">
@@ -39,19 +39,22 @@ type SidesProps = { before?: Value; after?: Value; secret?: boolean; as: 'outlin
 
 function Sides({ before, after, secret, as }: SidesProps) {
   if (before === undefined && after === undefined)
-    return <p class="faint">{secret ? 'A secret is not shown.' : 'The values are not shown.'}</p>;
+    return <p class="faint">{secret ? 'Secrets are not shown.' : 'The values are not shown.'}</p>;
   const [old, fresh] = [before, after].map((side) => (side === undefined ? undefined : { [as]: side }));
   return <Difference before={old} after={fresh} />;
 }
 
-/** Whether "no minion" may be untrue, because a note tells of what the effects do not show. */
+/** Whether reporting "no minions" could be wrong, because the plan has a note about something that the effects omit. */
 export function hidesEffects({ effects, notes }: ProposalPlan): boolean {
   if (effects === undefined || effects.more || notes.length === 0) return false;
   const { affected, changes, broken, misfits = [] } = effects;
   return affected + changes.length + broken.length + misfits.length === 0;
 }
 
-/** What minions would get. The search keeps each row that may hold for a minion, also if the row does not name it. */
+/**
+ * Lists the effects on minions. The search keeps every row that may apply to a minion, even if the row does not name
+ * it.
+ */
 export function EffectList({ effects }: { effects: Effects }) {
   const { affected, changes, broken, misfits = [], more } = effects;
   const wanted = address.value.query.q?.trim().toLowerCase() ?? '';
@@ -75,11 +78,11 @@ export function EffectList({ effects }: { effects: Effects }) {
         <h2>Effects on {formatCount(affected, 'minion')}</h2>
         {all.length > 0 && <Filter label="Find a minion" />}
       </header>
-      {all.length === 0 && !more && <p class="faint">No minion gets another pillar.</p>}
+      {all.length === 0 && !more && <p class="faint">No minion's pillar would change.</p>}
       <p role="status">
-        {wanted && `Such a minion is named in ${formatCount(named.length, 'row')}. `}
+        {wanted && `Matching minions are named in ${formatCount(named.length, 'row')}. `}
         {unknown.length > 0 &&
-          `For ${formatCount(unknown.length, 'other row')} the search cannot know: a row names only its first ten minions.`}
+          `They may also be in ${formatCount(unknown.length, 'other row')}, because a row names only its first ten minions.`}
       </p>
       <ul>
         {[...named, ...unknown].map(([row, what], index) => (
@@ -87,14 +90,14 @@ export function EffectList({ effects }: { effects: Effects }) {
             <p>
               <b class="mono">{escapeInvisible(row.path)}</b>
               {row.env && ` in the environment ${row.env}`}{' '}
-              {index >= named.length && <small class="kind">may hold for it</small>}
+              {index >= named.length && <small class="kind">may apply</small>}
             </p>
             {what}
             <Minions {...row} />
           </li>
         ))}
       </ul>
-      {more && <p class="alarm">More rows are left out, also of the search. The counts are complete.</p>}
+      {more && <p class="alarm">Some rows are not shown or searched, but the counts are complete.</p>}
     </section>
   );
 }
@@ -117,7 +120,7 @@ function Minions({ count, minions, new_minion }: Who) {
         );
       })}
       {count > minions.length && ` and ${formatNumber(count - minions.length)} more`}.
-      {new_minion && ' It also holds for a new minion.'}
+      {new_minion && ' It also applies to new minions.'}
     </p>
   );
 }

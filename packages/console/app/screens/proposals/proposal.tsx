@@ -14,7 +14,7 @@ import { describeState } from './words.ts';
 
 const ENDINGS = { open: '', applied: 'Applied', closed: 'Closed', overridden: 'Acknowledged' };
 
-/** One proposal: what it would do now, who has approved that, and what the user may do. */
+/** Shows what a proposal would do now, who has approved that plan, and the actions available to the user. */
 export function Proposal({ id }: { id: string }) {
   const loaded = useLoad((signal) => call('GET /proposals/:id', { params: { id }, signal }), [id]);
   const proposal = loaded.data;
@@ -78,7 +78,7 @@ function Open({ proposal }: { proposal: ProposalView }) {
             ))}
             {plan.effects && !hidesEffects(plan) && <EffectList effects={plan.effects} />}
             {!plan.effects && plan.problems.length === 0 && (
-              <p class="faint">The effects on minions need a role for the whole estate.</p>
+              <p class="faint">You need a role for the whole estate to see the effects on minions.</p>
             )}
             <Approvals proposal={proposal} plan={plan} />
           </>
@@ -101,10 +101,10 @@ function Past({ proposal }: { proposal: ProposalView }) {
           {ended.reason ? `: ${escapeInvisible(ended.reason)}` : '.'}
         </p>
       )}
-      {!ended && state === 'closed' && <p>Closed, because a pillar of it was sealed or purged.</p>}
+      {!ended && state === 'closed' && <p>Closed because one of its pillars was sealed or purged.</p>}
       {proposal.waiting && (
         <p class="alarm">
-          This was saved in an emergency, without approvals. An approver must acknowledge it.
+          This was saved as an emergency change, without approvals. An approver must acknowledge it.
         </p>
       )}
       <Changes rows={changes} more={changes_more} />
@@ -114,7 +114,7 @@ function Past({ proposal }: { proposal: ProposalView }) {
   );
 }
 
-/** Stands above everything else. A plan that changes while it is shown takes the focus. */
+/** Warnings shown at the top of the page. They take the focus if the plan changes while it is being viewed. */
 function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPlan }) {
   const read = useRef(plan.digest);
   const box = useRef<HTMLDivElement>(null);
@@ -133,13 +133,13 @@ function Warnings({ proposal, plan }: { proposal: ProposalView; plan: ProposalPl
       ))}
       {isOther && (
         <p>
-          <b>The plan has changed</b> since you opened it. This is the present one.
+          <b>The plan has changed</b> since you opened it. This is the current plan.
         </p>
       )}
       {outdated.length > 0 && (
         <p>
           <b>The plan has changed</b> since {escapeInvisible(outdated.map(({ by }) => by).join(', '))}{' '}
-          approved it. An approval counts only for the plan that it was given for.
+          approved it. An approval counts only for the plan that was approved.
         </p>
       )}
     </div>
@@ -160,7 +160,7 @@ function Approvals({ proposal, plan }: { proposal: ProposalView; plan?: Proposal
             <p class="faint">Approvers: {escapeInvisible(approvers.join(', '))}</p>
           </li>
         ))}
-        {plan?.needs.length === 0 && plan.problems.length === 0 && <li>No protection holds it now.</li>}
+        {plan?.needs.length === 0 && plan.problems.length === 0 && <li>No protection applies to it now.</li>}
         {proposal.approvals.map(({ by, at, digest }) => (
           <li key={by}>
             <p>

@@ -11,7 +11,7 @@ import { List } from '../../parts/list.tsx';
 import { Await, Instead } from '../../parts/states.tsx';
 import { describeState } from './words.ts';
 
-/** All proposals that the user may see: the waiting ones, then the others, each the newest first. */
+/** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
 export function Proposals() {
   const waiting = useLoad(readWaiting, []);
   const all = usePages((cursor, signal) => call('GET /proposals', { query: { cursor }, signal }), []);
@@ -32,14 +32,14 @@ export function Proposals() {
         {waiting.data && (
           <p class="facts">
             <span>{formatNumber(waiting.data.length)} waiting</span>
-            {!seesEstate() && <span>Your roles show only your own.</span>}
+            {!seesEstate() && <span>Your roles show only your own proposals.</span>}
           </p>
         )}
       </div>
       <div class="table wide">
         {hasStatus(loaded.error, 404) ? (
-          <Instead title="This pillar-api has no proposals">
-            <p>They come with a later release. Everything else works.</p>
+          <Instead title="This pillar-api does not support proposals">
+            <p>Proposals require a later release. Everything else works.</p>
           </Instead>
         ) : (
           <Await loaded={{ ...loaded, retry }} what="the proposals">

@@ -16,12 +16,12 @@ import { Details, Modal, Notice } from '../../parts/modal.tsx';
 import { findScopeFault, NEW_SCOPE, readScope, type ScopeDraft, ScopedRoleFields } from './scoped-role.tsx';
 
 const TITLE = 'New token';
-/** The most that pillar-api takes. */
+/** The longest lifetime that pillar-api accepts. */
 const MAX_DAYS = 3660;
 
 type Created = Answer<'POST /tokens'>;
 
-/** Creates an API token. Its text lives only in this dialog. */
+/** Creates an API token. The token itself is kept only in this dialog. */
 export function CreateToken({ onClose }: { onClose: () => void }) {
   const [created, setCreated] = useState<Created>();
   return (
@@ -57,14 +57,16 @@ function Form({ onCreated, onClose }: { onCreated: (created: Created) => void; o
           label="User"
           value={sub}
           onChange={setSub}
-          hint="The name in the history and the audit log."
+          hint="The name shown in the history and the audit log."
         />
         <TextField
           label="Expires in days"
           value={days}
           onChange={setDays}
           hint={
-            isLife ? 'Empty: as late as allowed, or never.' : `Give a whole number from 1 to ${MAX_DAYS}.`
+            isLife
+              ? 'Leave empty for the longest lifetime allowed, which may be unlimited.'
+              : `Enter a whole number from 1 to ${MAX_DAYS}.`
           }
         />
       </div>
@@ -75,7 +77,7 @@ function Form({ onCreated, onClose }: { onCreated: (created: Created) => void; o
         onChange={setRoles}
       />
       <ScopedRoles scopes={scopes} onChange={setScopes} />
-      <p role="status">{hasRoles ? `Its user is ${listRoles(granted)}.` : 'A token needs a role.'}</p>
+      <p role="status">{hasRoles ? `Roles: ${listRoles(granted)}.` : 'A token needs a role.'}</p>
     </Confirm>
   );
 }
@@ -107,7 +109,7 @@ function ScopedRoles({
         />
       ))}
       <Button class="link another" onClick={add}>
-        Add a role for a part of the estate
+        Add a role for part of the estate
       </Button>
     </>
   );
@@ -117,8 +119,8 @@ function Shown({ created, onClose }: { created: Created; onClose: () => void }) 
   const { token, sub, expires_at } = created;
   useLayoutEffect(() => focusOn('dialog .copy'), []);
   return (
-    <Notice title={`The token of ${showName(sub)}`} onClose={onClose}>
-      <p>Copy it now. Colonnade keeps only its hash, and cannot show it again.</p>
+    <Notice title={`Token for ${showName(sub)}`} onClose={onClose}>
+      <p>Copy it now. Colonnade stores only its hash and cannot show it again.</p>
       <div class="secret">
         <p class="big block mono" translate={false}>
           {token}

@@ -7,7 +7,7 @@ import { Checks, Choice, TextField } from '../../parts/labelled.tsx';
 const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
 const TARGETS = Object.entries(TARGET_WORDS) as [TgtType, string][];
 
-/** A scoped role as it is typed. */
+/** A scoped role as entered in the form. */
 export type ScopeDraft = {
   role: ScopedRole['role'];
   collections: string;
@@ -22,13 +22,13 @@ export function readScope({ role, collections, prefixes, targets }: ScopeDraft):
   return { role, ...Object.fromEntries(Object.entries(lists).filter(([, list]) => list.length > 0)) };
 }
 
-/** Why a scoped role would be refused, or would cover nothing. */
+/** Explains why a scoped role would be rejected or would cover nothing. */
 export function findScopeFault(draft: ScopeDraft): string | undefined {
   const { tgt_types, collections, name_prefixes } = readScope(draft);
   if (!tgt_types && !collections && !name_prefixes)
     return 'Limit this role to collections, names or targets.';
   if (collections && tgt_types && !tgt_types.includes('collection'))
-    return 'All limits hold at once, so this role would cover nothing. Use two roles.';
+    return 'All limits apply together, so this role would cover nothing. Use two roles.';
   return undefined;
 }
 
@@ -41,7 +41,7 @@ function split(text: string): string[] {
 
 type Props = {
   draft: ScopeDraft;
-  /** The ids of the collections that exist, once they are known. */
+  /** The IDs of the existing collections, once they have loaded. */
   known: ReadonlySet<string> | undefined;
   onChange: (draft: ScopeDraft) => void;
   onRemove: () => void;
@@ -50,7 +50,7 @@ type Props = {
 export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
   const unknown = split(draft.collections).filter((id) => known?.has(id) === false);
   return (
-    <fieldset class="group scoped" aria-label="Role for a part of the estate">
+    <fieldset class="group scoped" aria-label="Role for part of the estate">
       <div class="beside">
         <Choice
           label="Role"
@@ -63,14 +63,16 @@ export function ScopedRoleFields({ draft, known, onChange, onRemove }: Props) {
           value={draft.collections}
           onChange={(collections) => onChange({ ...draft, collections })}
           hint={
-            unknown.length > 0 ? `No collection yet: ${unknown.map(showName).join(', ')}` : 'Such as web, db'
+            unknown.length > 0
+              ? `No such collection yet: ${unknown.map(showName).join(', ')}`
+              : 'For example: web, db'
           }
         />
         <TextField
           label="Only names that begin with"
           value={draft.prefixes}
           onChange={(prefixes) => onChange({ ...draft, prefixes })}
-          hint="Such as app_, web_"
+          hint="For example: app_, web_"
         />
       </div>
       <Checks

@@ -11,21 +11,21 @@ import { announce } from '../../parts/toast.tsx';
 
 export type Token = Item<'GET /tokens'>;
 
-/** Whether this console is signed in with a token. */
+/** Whether the console is currently signed in with this token. */
 export function isInUse({ id }: Token): boolean {
   return id === user.value?.token_id;
 }
 
-/** All that is known of a token, and the way to delete it. */
+/** Shows a token's details and offers to delete it. */
 export function TokenDialog({ token, onClose }: { token: Token; onClose: () => void }) {
   const [isDeleting, setDeleting] = useState(false);
-  const name = `${token.identity ? 'sign-in' : 'token'} of ${showName(token.sub)}`;
+  const name = `${token.identity ? 'sign-in' : 'token'} for ${showName(token.sub)}`;
   const mayDelete = mayEverywhere('token:write');
-  // Else the last admin could lock everybody out.
+  // A token cannot delete itself, or the last admin could lock everyone out.
   const isKept = mayDelete && isInUse(token) && token.identity === undefined;
   const remove = async (reason: string) => {
     await call('DELETE /tokens/:id', { params: { id: token.id }, headers: withReason(reason) });
-    announce(`The ${name} is deleted.`);
+    announce(`The ${name} was deleted.`);
     onClose();
   };
   const button = mayDelete && !isKept && <Button onClick={() => setDeleting(true)}>Delete…</Button>;
@@ -34,7 +34,7 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
       {isDeleting ? (
         <Confirm title={`Delete the ${name}`} action="Delete" onConfirm={remove} onCancel={onClose}>
           <Facts token={token} />
-          <p>Its next request is refused. There is no Undo.</p>
+          <p>It stops working immediately. This cannot be undone.</p>
           {isInUse(token) && <p class="alarm">You are using it here. Deleting it signs you out.</p>}
         </Confirm>
       ) : (
@@ -55,11 +55,11 @@ export function TokenDialog({ token, onClose }: { token: Token; onClose: () => v
 function Facts({ token }: { token: Token }) {
   const { id, identity, made_by, created_at, last_used_at, expires_at } = token;
   const rows = {
-    Id: id,
+    ID: id,
     Roles: listRoles(token),
     'Signed in at': identity?.issuer,
-    Made: formatExact(created_at),
-    'Made by': made_by && `${made_by.subject} of ${made_by.issuer}`,
+    Created: formatExact(created_at),
+    'Created by': made_by && `${made_by.subject} of ${made_by.issuer}`,
     'Last used': last_used_at ? formatExact(last_used_at) : 'never',
     Expires: expires_at ? formatExact(expires_at) : 'never',
   };

@@ -14,7 +14,7 @@ import { isInUse, type Token, TokenDialog } from './token-dialog.tsx';
 
 const SOON_MS = 14 * DAY_MS;
 
-/** API tokens and sign-ins, by user. */
+/** Lists API tokens and sign-ins, sorted by user. */
 export function TokenList() {
   const loaded = useLoad(async (signal) => {
     const all = await readPages((cursor) =>
@@ -44,14 +44,14 @@ export function TokenList() {
         <div class="machine token head">
           <span>User</span>
           <span>Roles</span>
-          <span>Made</span>
+          <span>Created</span>
           <span>Last used</span>
           <span>Expiry</span>
         </div>
         <Await loaded={{ ...loaded, data: rows }} what="the tokens">
           {(tokens) =>
             tokens.length === 0 ? (
-              <p class="none">No token fits this filter.</p>
+              <p class="none">No tokens match this filter.</p>
             ) : (
               <List isPrimary label="Tokens" rows={tokens} onOpen={setChosen}>
                 {(token) => <TokenLine token={token} />}
@@ -88,7 +88,7 @@ function Expiry({ expires_at, identity }: Token) {
   if (expires_at === null) return <span>never expires</span>;
   const leftMs = Date.parse(expires_at) - Date.now();
   if (leftMs <= 0) return <span class="was">expired {formatWhen(expires_at)}</span>;
-  // A sign-in is meant to end soon.
+  // Sign-ins are short-lived by design, so their expiry is not flagged.
   const isSoon = leftMs < SOON_MS && identity === undefined;
   return <span class={isSoon ? 'urgent' : undefined}>expires {formatWhen(expires_at)}</span>;
 }
