@@ -144,7 +144,7 @@ describe(`policies and shared files on Salt ${version}`, {
       cd policies; git commit -qam header; colonnade technique reload --yes`);
     await waitFor(
       'the generation',
-      async () => /nothing waits/.test(await sh('colonnade explain web-1 --master m1')),
+      async () => /nothing pending/.test(await sh('colonnade explain web-1 --master m1')),
       PATIENTLY,
     );
     const { text } = await salt.salt('state.apply');

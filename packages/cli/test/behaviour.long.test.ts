@@ -216,7 +216,7 @@ describe('what every command promises', () => {
     const ended = await cli.terminal(['pillar', 'edit', pid], { env });
     assert.equal(ended.code, 5, ended.output);
     assert.match(ended.output, /-before[\s\S]*\+theirs/u);
-    const [, kept = ''] = /your text is kept in (\S+)/u.exec(ended.output) ?? [];
+    const [, kept = ''] = /your edits are saved in (\S+)/u.exec(ended.output) ?? [];
     assert.equal(await readFile(kept, 'utf8'), 'mine\n');
     assert.match((await cli.pipe(['pillar', 'get', pid, '--value-only'])).stdout, /"theirs"/u);
   });
@@ -273,7 +273,7 @@ describe('what every command promises', () => {
     await waitFor('the second', () => seen.some(({ changed }) => changed?.includes('collections')), {
       limitMs: 30_000,
     });
-    assert.match(said, /broke off; resuming after \S+\.\d+\n/u);
+    assert.match(said, /was interrupted; resuming after \S+\.\d+\n/u);
     assert.ok(!JSON.stringify(seen).includes('reset'));
     child.kill('SIGINT');
     assert.deepEqual(await once(child, 'exit'), [130, null]);

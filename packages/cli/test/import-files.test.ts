@@ -148,7 +148,7 @@ test('a file without records is refused, and one of something else is told what 
   const body = { ...report, acceptable: false, problems, counts: none };
   const { code, notes, text } = await run('own.yaml', { 'POST /import?format=yaml&dry_run=true': { body } });
   assert.equal(code, 7);
-  assert.match(notes, /^this is not a file of records.*--minion-yaml.*\n$/u);
+  assert.match(notes, /^the entries in this file have no "kind".*--minion-yaml.*\n$/u);
   assert.equal(text, '');
 });
 

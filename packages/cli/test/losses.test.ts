@@ -58,7 +58,7 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
   ['collection rule set debian --file rule.yaml', /debian loses its rule \{.*"a\*"\}, and the members/u],
   [
     'pillar seal 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11',
-    /the history of 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 loses its plain values, for good/u,
+    /the history of 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 permanently loses its plain values/u,
   ],
 ];
 
@@ -121,7 +121,7 @@ test('minion add and minion remove leave the other collections as they are', asy
   const removed = await run('minion remove salt web-1 --collection linux');
   assert.deepEqual(removed.changes, [`PUT ${MINION} {"collections":["shop"]}`]);
   const unknown = await run('minion remove salt web-1 --collection linux --collection web');
-  assert.match(String(unknown.thrown), /web-1 was not added to web, but to: linux, shop/u);
+  assert.match(String(unknown.thrown), /web-1 was never added to web; it was added to: linux, shop/u);
   assert.deepEqual(unknown.changes, []);
 });
 

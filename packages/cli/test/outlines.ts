@@ -25,7 +25,7 @@ export function testOutlines(cli: () => Cli): void {
     await run('pillar set pg --field port --value 5433');
     assert.equal(await run('pillar get pg --field port'), '5433\n');
     const kept = await run('pillar set pg --as yaml', { stdin: 'port: 1\npassword: !secret\n' });
-    assert.match(kept, /password stays as it is/u);
+    assert.match(kept, /password is unchanged/u);
     assert.equal(await run('pillar reveal pg --field password'), 's3');
     await run('pillar replace pg --field password', { stdin: 'a\r\nb\n' });
     assert.equal(await run('pillar reveal pg --field password'), 'a\r\nb\n');
@@ -51,8 +51,8 @@ export function testOutlines(cli: () => Cli): void {
       await run('pillar get piped --value-only'),
     );
     await refused('pillar replace kept', 5, /--field password/u, 'x');
-    await refused('pillar replace kept --field port', 5, /no secret field/u, 'x');
-    await refused('pillar replace kept --field password --as json', 7, /holds one text/u, 'null');
+    await refused('pillar replace kept --field port', 5, /not a secret field/u, 'x');
+    await refused('pillar replace kept --field password --as json', 7, /holds a single string/u, 'null');
     await refused('pillar seal kept', 5, /seal --field/u);
     await refused('pillar unseal kept --yes', 5, /unseal --field/u);
     await refused('pillar get kept --field prot', 3, /no field prot/u);
@@ -128,7 +128,10 @@ export function testOutlines(cli: () => Cli): void {
     const env = { EDITOR: "sed -i '$a- !secret hunter2'", TMPDIR: cli().dir };
     const said = await run('pillar edit users', { code: 2, env });
     assert.match(said, /^2: a secret does not belong in this file/u);
-    assert.doesNotMatch(await readFile(/your text is in (\S+)/u.exec(said)?.[1] ?? '', 'utf8'), /hunter2/u);
+    assert.doesNotMatch(
+      await readFile(/your edits are saved in (\S+)/u.exec(said)?.[1] ?? '', 'utf8'),
+      /hunter2/u,
+    );
   });
 
   test('undo goes between plain values and outlines, and names an earlier secret', async () => {
@@ -202,7 +205,7 @@ export function testOutlines(cli: () => Cli): void {
     );
     assert.match(
       await run('pillar set wide --field pin --secret --yes', { stdin: '1234' }),
-      /reads as a number.*--as json/u,
+      /looks like a number.*--as json/u,
     );
     assert.match(await run('pillar list'), /^(?=.* bare +no\n)(?=.* wide +fields\n)/su);
     const history = await run('history wide');

@@ -89,7 +89,7 @@ test('a name without its target is answered with where it is', async () => {
   const answers = { ...ANSWERS, 'POST /pillars/search': { body: { items, next_cursor: null } } };
   const { thrown } = await run(['pillar', 'get', 'motd'], answers);
   const ways = ['--base', '--collection shop', '--minion web-1 --master salt', 'p4 instead of the name'];
-  assert.ok(String(thrown).endsWith(['add where it is:', ...ways].join('\n    ')), String(thrown));
+  assert.ok(String(thrown).endsWith(['add its target:', ...ways].join('\n    ')), String(thrown));
   const adopted = { ...ANSWERS, 'GET /pillars/p9': { body: { pid: 'p9' } } };
   assert.equal((await run(['pillar', 'get', 'p9'], adopted)).thrown, undefined);
 });

@@ -11,9 +11,9 @@ import { generationLines } from './explain.ts';
 
 export const compliance = defineCommand({
   path: 'minion compliance',
-  summary: 'compare a run of Salt with the directives that should have run',
+  summary: 'compare a Salt run with the directives that should have run',
   details:
-    'Each directive of the minion’s last accepted generation is applied, failed, missing or discarded. The returns are what state.apply or jobs.lookup_jid prints with --out=json; for several minions, give salt --static too. They stay on this host. Exit code 8 if a directive failed or is missing.',
+    'Reports each directive in the minion’s last accepted generation as applied, failed, missing or discarded. The returns are the output of state.apply or jobs.lookup_jid with --out=json; for several minions, also pass --static to salt. They never leave this host. Exits with code 8 if a directive failed or is missing.',
   args: { master: { help: 'logical master' }, id: { help: 'minion' } },
   options: {
     returns: { value: 'FILE', required: true, help: 'Salt’s returns as JSON; "-": standard input' },
@@ -21,7 +21,7 @@ export const compliance = defineCommand({
   examples: [
     [
       'salt web-1 state.apply --out=json | colonnade minion compliance salt-east web-1 --returns -',
-      'run, and compare',
+      'apply the states and check the result',
     ],
   ],
   async run(session, { args: { master, id }, options: { returns } }) {
@@ -33,7 +33,7 @@ export const compliance = defineCommand({
       .call('GET /masters/:master/minions/:id/policies', { params: { master, id } });
     const items = checkCompliance(answer.expected, states);
     for (const line of generationLines(answer)) out.note(line);
-    if (states.length === 0) out.note(`the returns hold no states of ${id}${whyNoStates(returned)}`);
+    if (states.length === 0) out.note(`the returns contain no states for ${id}${whyNoStates(returned)}`);
     if (items.length === 0) out.note('no accepted generation has a rule for this minion');
     if (session.json) await out.json({ generation: answer.generation, items });
     else await showTable(session, items, { 'RULE/DIRECTIVE': 'id', STATUS: 'status', DETAIL: 'detail' });
@@ -49,18 +49,18 @@ async function readJson(file: string): Promise<Value> {
   } catch {
     throw new ColonnadeError(
       'value_invalid',
-      '--returns is not one JSON document: run salt with --static --out=json',
+      '--returns is not a single JSON document: run salt with --static --out=json',
     );
   }
 }
 
-/** salt names the minion, salt-call says `local`, and a runner wraps all minions in `data`. */
+/** `salt` keys its output by minion ID, `salt-call` uses `local`, and a runner wraps all minions in `data`. */
 function returnOf(document: Value, minion: string): Value | undefined {
   const top = mappingOf(document);
   return mappingOf(top.data)[minion] ?? top[minion] ?? top.local;
 }
 
-/** Salt answers with text if a minion is silent, and with a list of texts if its states do not render. */
+/** Salt returns a string if a minion does not respond, and a list of strings if its states fail to render. */
 function whyNoStates(returned: Value | undefined): string {
   const [first] = [returned].flat();
   return typeof first === 'string' ? `: ${first.split('\n')[0]}` : '';

@@ -1,6 +1,6 @@
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 
-/** A part of a document that no schema describes, such as a user's value or Salt's returns. Anything but a mapping reads as empty. */
+/** Reads unvalidated data, such as a user's value or Salt's returns, as a mapping. Any other type counts as empty. */
 export function mappingOf(value: Value | undefined): ValueObject {
   return isMapping(value) ? value : {};
 }

@@ -23,7 +23,10 @@ const RELOAD = `#!/bin/sh
 exec colonnade technique reload --repository "$1" --yes
 `;
 
-/** Creates the folders of hooks, with hooks that commit and reload. Keeps existing files. @returns the new files */
+/**
+ * Creates the hook folders and the default commit and reload hooks, without overwriting existing files.
+ * @returns the files that were created
+ */
 export function installHooks(repository: string): string[] {
   for (const when of ['pre', 'post']) mkdirSync(hooksFolder(repository, when), { recursive: true });
   return ['write', 'delete'].flatMap((action) =>
@@ -63,11 +66,11 @@ function runHooks({ out, env, chosen }: Session, when: string, edit: Edit, ifFai
       continue;
     }
     const args = [edit.repository, path.basename(path.dirname(edit.folder))];
-    // Standard output is for the command's own result.
+    // Send the hook's output to stderr, because stdout is reserved for the command's result.
     const { status, signal, error } = spawnSync(file, args, { env: variables, stdio: ['ignore', 2, 2] });
     if (status === 0) continue;
     const how = error
-      ? 'cannot start: check its first line and its line ends'
+      ? 'cannot start: check its shebang line and line endings'
       : `ended with ${signal ?? `exit code ${status}`}`;
     throw new ColonnadeError('unprocessable', `the hook ${name} ${how}; ${ifFailed}`);
   }

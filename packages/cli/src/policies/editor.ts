@@ -12,15 +12,14 @@ import { git, listFolder, readFolder, readWorkTree } from './repository.ts';
 import { REPOSITORY_OPTION } from './techniques.ts';
 
 const HOOKS =
-  'Hooks are executables in ncf/pre-hooks.d and ncf/post-hooks.d of the repository, named like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run by name, with the repository and the technique’s id as arguments. COLONNADE_TECHNIQUE_PATH is its folder in the repository, COLONNADE_TECHNIQUE_SOURCE the folder with its new files. A pre-hook that fails prevents the change. A name that ends in .disabled or .example does not run.';
+  'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
 
-/** Commands that change a repository of techniques on this host. */
+/** Commands that edit a local technique repository. */
 export const TECHNIQUE_EDITOR = [
   defineCommand({
     path: 'technique init',
     summary: 'prepare a git repository for techniques, with hooks that commit and reload',
-    details:
-      'It creates the repository unless the folder is already in a git repository. Existing files stay.',
+    details: 'Creates the repository unless the folder is already inside one. Existing files are kept.',
     options: REPOSITORY_OPTION,
     examples: [['technique init --repository /srv/policies', 'a new repository']],
     async run(session, { options: { repository = '.' } }) {
@@ -40,7 +39,7 @@ export const TECHNIQUE_EDITOR = [
     details: `The folder replaces all files of this version. ${HOOKS}`,
     args: {
       technique: { help: 'CATEGORY/ID/VERSION' },
-      folder: { help: 'holds technique.yaml, init.sls, and perhaps resource/' },
+      folder: { help: 'folder with technique.yaml, init.sls and, optionally, resource/' },
     },
     options: { ...REPOSITORY_OPTION, ...LOSS_OPTION },
     examples: [['technique write system/motd/1.0 ./motd --repository /srv/policies', 'create or replace it']],
@@ -91,14 +90,17 @@ export const TECHNIQUE_EDITOR = [
   }),
 ];
 
-/** The files of `source`, checked as if they lay in `folder`. @throws ColonnadeError `unprocessable` with the faults */
+/**
+ * Reads the files in `source` and validates them as if they were already in `folder`.
+ * @throws ColonnadeError `unprocessable`, listing the problems
+ */
 function readChecked(repository: string, folder: string, source: string) {
   const present = readWorkTree(repository);
   const nested = readLibrary(present).find(
     (one) => one.path.startsWith(`${folder}/`) || folder.startsWith(`${one.path}/`),
   );
   if (nested !== undefined)
-    throw usageError(`${folder} overlaps the technique ${nested.path}: choose another place`);
+    throw usageError(`${folder} overlaps the technique ${nested.path}: choose another path`);
   const own = [...readFolder(source)];
   const after = new Map([
     ...[...present].filter(([file]) => !file.startsWith(`${folder}/`)),

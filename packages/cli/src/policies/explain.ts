@@ -6,7 +6,7 @@ type Policy = NonNullable<Explanation['policies']>['order'][number];
 
 const EXTREMES: Readonly<Record<string, string>> = { 0: ' (highest)', 10: ' (lowest)' };
 
-/** The lines of an explanation about policies; none for a minion without rules. */
+/** Formats the policy section of an explanation, which is empty for a minion without rules. */
 export function policyLines({ policies }: Explanation): string[] {
   if (policies === undefined) return [];
   return [
@@ -37,11 +37,11 @@ function useText({
   return `${rule}/${textOf(directive)} "${textOf(rule_name)}" > "${textOf(directive_name)}"${rank}`;
 }
 
-/** Which generation a minion is on, and what waits; none if the answer does not say. */
+/** Describes the minion's current generation and any pending changes, if the response includes them. */
 export function generationLines({ generation }: Pick<Explanation, 'generation'>): string[] {
   if (generation === undefined) return [];
   if ('error' in generation) return [`its generation is unknown: ${generation.error}`];
   const { id, waiting, reason } = generation;
-  const waits = waiting.length === 0 ? 'nothing waits' : `not accepted yet: ${textOf(waiting)}`;
+  const waits = waiting.length === 0 ? 'nothing pending' : `not accepted yet: ${textOf(waiting)}`;
   return [`on generation ${textOf(id)}; ${waits}${reason === undefined ? '' : ` (${textOf(reason)})`}`];
 }

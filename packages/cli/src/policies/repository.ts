@@ -4,10 +4,13 @@ import path from 'node:path';
 import type { RepositoryFiles } from '@colonnade/policies';
 import { usageError } from '../errors.ts';
 
-/** All files below techniques/ are read into memory. */
+/** Caps git's output, because every file under techniques/ is read into memory. */
 const MAX_MIB = 1024;
 
-/** The files below techniques/ in the last commit. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads the files under techniques/ from the last commit.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readCommit(repository: string): RepositoryFiles {
   if (git(repository, ['rev-list', '--all', '-n1']).length === 0)
     throw usageError(`${repository} has no commit yet: commit your techniques first`);
@@ -30,7 +33,10 @@ export function readCommit(repository: string): RepositoryFiles {
   return files;
 }
 
-/** The files below techniques/ as they are on disk, without those that git ignores. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads the files under techniques/ from disk, skipping those that git ignores.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readWorkTree(repository: string): RepositoryFiles {
   return readFiles(
     repository,
@@ -38,14 +44,17 @@ export function readWorkTree(repository: string): RepositoryFiles {
   );
 }
 
-/** The files of a folder, by their path inside it. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads a folder's files, keyed by relative path.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readFolder(folder: string): RepositoryFiles {
   if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory())
     throw usageError(`${folder} is not a folder: give the folder with technique.yaml and init.sls`);
   return readFiles(folder, listFolder(folder));
 }
 
-/** The sorted paths of the files inside a folder, without those of git itself. */
+/** Lists the relative paths of a folder's files in sorted order, excluding .git. */
 export function listFolder(folder: string): string[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => !entry.isDirectory())
@@ -54,7 +63,7 @@ export function listFolder(folder: string): string[] {
     .sort();
 }
 
-/** The files below techniques/ that differ from the last commit. A bare repository has none. */
+/** Lists the files under techniques/ that differ from the last commit. A bare repository has none. */
 export function listUncommitted(repository: string): string[] {
   if (git(repository, ['rev-parse', '--is-inside-work-tree']).toString().trim() !== 'true') return [];
   return list(repository, ['status', '-z', '-uall', '--no-renames', '--', 'techniques']).map((line) =>
@@ -81,7 +90,7 @@ export function git(repository: string, args: readonly string[], input = ''): Bu
   const ran = spawnSync('git', ['-C', repository, ...args], { input, maxBuffer: MAX_MIB * 2 ** 20 });
   const code = (ran.error as NodeJS.ErrnoException | undefined)?.code;
   if (code === 'ENOENT') throw usageError('this command needs git: install it');
-  if (code === 'ENOBUFS') throw usageError(`${repository}: the techniques have more than ${MAX_MIB} MiB`);
+  if (code === 'ENOBUFS') throw usageError(`${repository}: the techniques are larger than ${MAX_MIB} MiB`);
   if (ran.status === 0) return ran.stdout;
   throw usageError(`${repository}: git ${args[0]} failed: ${ran.stderr?.toString().trim() ?? code}`);
 }

@@ -15,15 +15,18 @@ import { readLoaded } from './techniques.ts';
 export const RULES = [
   defineCommand({
     path: 'directive create',
-    group: 'give a technique its parameters',
+    group: 'configure a technique with parameters',
     summary: 'create a directive: a technique with parameters',
     details:
-      'A directive is stored as the pillar directive/ID: "pillar edit" changes it. It runs where a rule names it. Its default name comes from techniques/default-directive-names.conf, or else is the name of the technique.',
-    args: { id: { help: 'the id by which rules name the directive' }, technique: { help: 'ID/VERSION' } },
+      'A directive is stored as the pillar directive/ID, so you can change it with "pillar edit". It runs wherever a rule lists it. Its name defaults to the entry in techniques/default-directive-names.conf, or else to the technique’s name.',
+    args: {
+      id: { help: 'the ID that rules use to refer to the directive' },
+      technique: { help: 'ID/VERSION' },
+    },
     options: {
       ...TARGET_OPTIONS,
       parameters: { value: 'FILE', help: 'its parameters, YAML or JSON; "-": standard input' },
-      name: { value: 'TEXT', help: 'orders the directives of a rule' },
+      name: { value: 'TEXT', help: 'name, which determines the order of directives in a rule' },
       priority: { value: 'N', help: 'from 0 (highest) to 10 (lowest) (default: 5)' },
     },
     examples: [
@@ -49,15 +52,18 @@ export const RULES = [
   defineCommand({
     path: 'rule set',
     group: 'choose which minions run which directives',
-    summary: 'create or change a rule: directives for the minions of a target',
+    summary: 'create or change a rule, which applies directives to a target’s minions',
     details:
-      'A rule is stored as the pillar rule/ID of each target: "pillar delete" removes it. The directives that you give replace the rule’s directives. Targets are written one after the other.',
+      'A rule is stored as the pillar rule/ID on each target, so you can remove it with "pillar delete". The directives you specify replace the existing ones. Targets are written one at a time.',
     args: { id: { help: 'rule' } },
     options: {
       ...TARGET_OPTIONS,
       collection: { value: 'ID', repeat: true, help: 'for the minions of this collection; repeatable' },
       directive: { value: 'ID', repeat: true, orArgument: true, help: 'a directive to apply; repeatable' },
-      name: { value: 'TEXT', help: 'orders the rules, such as "05. Base" (default: the id)' },
+      name: {
+        value: 'TEXT',
+        help: 'name, which determines the order of rules, such as "05. Base" (default: the ID)',
+      },
       ...LOSS_OPTION,
     },
     examples: [['rule set base --collection web --collection db --directive welcome', 'for two collections']],
@@ -82,8 +88,8 @@ async function defaultName(api: Api, technique: string): Promise<Value | undefin
   const advice =
     versions.length > 0
       ? `use ${versions.map((one) => one.id).join(' or ')}`
-      : 'if your role may not read it, give --name';
-  throw new ColonnadeError('not_found', `the technique ${technique} is not among the loaded ones: ${advice}`);
+      : 'if your role cannot read it, specify --name';
+  throw new ColonnadeError('not_found', `the technique ${technique} is not loaded: ${advice}`);
 }
 
 async function putRule(
@@ -119,6 +125,6 @@ async function warnOfUnknown(session: Session, directives: readonly string[]): P
     const body = { name: `directive/${id}`, limit: 1n };
     const { items, next_cursor } = await session.api().call('POST /pillars/search', { body });
     if (items.length === 0 && next_cursor === null)
-      session.out.note(`warning: found no directive ${id}; a minion without it reports a failure`);
+      session.out.note(`warning: found no directive ${id}; minions that lack it will report a failure`);
   }
 }

@@ -14,7 +14,7 @@ import { listUncommitted, readCommit, readWorkTree } from './repository.ts';
 export const REPOSITORY_OPTION = {
   repository: {
     value: 'DIR',
-    help: 'the folder in git that holds techniques/ (default: the current folder)',
+    help: 'the folder in git that contains techniques/ (default: the current folder)',
   },
 } as const;
 
@@ -25,15 +25,15 @@ export const TECHNIQUES = [
   defineCommand({
     path: 'technique list',
     group: 'load Salt states from git, as techniques',
-    summary: 'list the loaded techniques, with their kind and their faults',
+    summary: 'list the loaded techniques, with their kind and any errors',
     examples: [['technique list', 'all of them']],
     run: async (session) => showRows(session, await readLoaded(session.api())),
   }),
   defineCommand({
     path: 'technique check',
-    summary: 'list the techniques of a repository, with their kind and their faults',
+    summary: 'list the techniques in a repository, with their kind and any errors',
     details:
-      'It reads the files on disk, committed or not, and needs no server. It does not render init.sls. Exit code 7 if a technique has a fault.',
+      'Reads the files on disk, committed or not, and needs no server. It does not render init.sls. Exits with code 7 if a technique has an error.',
     options: REPOSITORY_OPTION,
     examples: [['technique check --repository /srv/policies', 'before a commit']],
     async run(session, { options: { repository = '.' } }) {
@@ -44,15 +44,16 @@ export const TECHNIQUES = [
   }),
   defineCommand({
     path: 'technique reload',
-    summary: 'load the techniques of a repository’s last commit, after showing the changes',
+    summary: 'preview and load the techniques in a repository’s last commit',
     details:
-      'It needs the role admin. A technique with a fault keeps its loaded version, the others are loaded, and the exit code is 7. A technique that is gone from the commit stays loaded. Give the file server of your Salt masters the same commit: a minion runs a technique only with the loaded files.',
+      'Requires the admin role. A technique with errors keeps its loaded version; the others are still loaded, and the exit code is 7. A technique that is no longer in the commit stays loaded. Serve the same commit from your Salt masters’ file server, because a minion runs a technique only if its files match the loaded ones.',
     options: { ...REPOSITORY_OPTION, 'dry-run': { help: 'only show what would change' }, ...YES_OPTION },
     examples: [['technique reload --repository /srv/policies', 'after a commit']],
     async run(session, { options: { repository = '.', 'dry-run': dryRun, yes } }) {
       const api = session.api();
       const files = readCommit(repository);
-      for (const file of listUncommitted(repository)) session.out.note(`not committed, so left out: ${file}`);
+      for (const file of listUncommitted(repository))
+        session.out.note(`skipped because it is not committed: ${file}`);
       const loaded = await readLoaded(api);
       const entries = loaded.length > 0 ? readLibrary(files) : requireLibrary(repository, files);
       await addFaultsOfApi(api, entries.filter(isSound));
@@ -83,7 +84,10 @@ function requireLibrary(repository: string, files: RepositoryFiles): LibraryEntr
   throw usageError(`${repository} has no techniques/CATEGORY/ID/VERSION/technique.yaml: check --repository`);
 }
 
-/** The techniques among the root pillars that the caller may read, by id. @throws ColonnadeError of the API */
+/**
+ * Reads the techniques stored as root pillars that the caller can see, sorted by ID.
+ * @throws ColonnadeError from the API
+ */
 export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
   const entries: LibraryEntry[] = [];
   let cursor: string | undefined;
@@ -102,7 +106,7 @@ export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
   return entries.sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-/** Only pillar-api checks JSON Schemas and rights. */
+/** Adds the errors from a dry run, because only pillar-api checks JSON Schemas and permissions. */
 async function addFaultsOfApi(api: Api, entries: readonly LibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
   const { problems } = await send(api, entries, 'true');
@@ -128,7 +132,7 @@ async function send(
   return await api.upload('POST /import', { query: { format: 'json', dry_run }, body, headers });
 }
 
-/** `refused`, `new`, `none`, or the fields and files that differ. */
+/** Returns `refused`, `new`, `none`, or a list of the fields and files that differ. */
 function changeOf(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string {
   if (!isSound(entry)) return 'refused';
   const known = loaded.find(({ id }) => id === entry.id);

@@ -4,7 +4,7 @@ import { allFields, show } from '../terminal/answers.ts';
 
 type Authority = Answer<'POST /authorities'>;
 
-const args = { name: { help: 'its name, which recipes give as "ca"' } } as const;
+const args = { name: { help: 'the CA’s name, which recipes refer to as "ca"' } } as const;
 
 const NEXT: Record<Authority['state'], string> = {
   'trusting-new':
@@ -13,17 +13,20 @@ const NEXT: Record<Authority['state'], string> = {
   steady: 'step 3 of 3: the old root is dropped; apply your states, and back up crypto-kms',
 };
 
-/** The certificate authorities of crypto-kms. */
 export const AUTHORITIES = [
   apiCommand('ca create', {
     group: 'manage the authorities that sign generated certificates',
     summary: 'create a certificate authority',
     details:
-      'Its key never leaves crypto-kms, so back up crypto-kms afterwards. A * stands for any text. You cannot change the allowed names later.',
+      'The private key never leaves crypto-kms, so back up crypto-kms afterward. A * matches any string. You cannot change the allowed names later.',
     args,
     options: {
-      hosts: { value: 'MASTER/ID', repeat: true, help: 'these minions may have their own ids as names' },
-      names: { value: 'NAME', repeat: true, help: 'any certificate may have these names' },
+      hosts: {
+        value: 'MASTER/ID',
+        repeat: true,
+        help: 'minions that may use their own IDs as certificate names',
+      },
+      names: { value: 'NAME', repeat: true, help: 'names that any certificate may use' },
     },
     examples: [
       [`ca create internal --hosts 'salt-east/*.example' --names '*.svc.example'`, 'for hosts and services'],
@@ -34,15 +37,15 @@ export const AUTHORITIES = [
   }),
   apiCommand('ca list', {
     summary: 'list the certificate authorities',
-    details: 'With --json, "bundle" has the root certificates.',
+    details: 'With --json, "bundle" contains the root certificates.',
     examples: [['ca list', 'all of them']],
     calls: 'GET /authorities',
     columns: { NAME: 'name', STATE: 'state', HOSTS: 'hosts', NAMES: 'names', EXPIRES: 'expires_at' },
   }),
   apiCommand('ca rotate', {
-    summary: 'take the next of three steps that replace the root of a CA',
+    summary: 'perform the next of the three steps that replace a CA’s root',
     details:
-      'The steps are: trust a new root, sign with it, drop the old root. Each step issues all certificates again, and is refused until the last one is finished. Apply your states on all minions between the steps.',
+      'The steps are: trust a new root, sign with it, and drop the old root. Each step reissues all certificates and cannot start until the previous one has finished. Apply your states on all minions between steps.',
     args,
     examples: [['ca rotate internal', 'the next step']],
     calls: 'POST /authorities/:name/rotate',

@@ -9,17 +9,17 @@ import { escapeLine } from '../terminal/escape.ts';
 
 export const changes = defineCommand({
   path: 'changes',
-  summary: 'print what changes, as it happens',
+  summary: 'print changes as they happen',
   details:
-    'It names what changed. For values and users, see "history" and "audit find". It resumes after a lost connection. The estate keeps its last 10,000 changes; a reader that is further behind is told to read everything again. --json prints one event a line, with an id for --since.',
+    'Shows only what changed; for values and users, see "history" and "audit find". It resumes automatically after a lost connection. The estate keeps its last 10,000 changes, and a client that falls further behind is told to reread everything. --json prints one event per line, with an ID that you can pass to --since.',
   options: {
-    since: { value: 'CLOCK', help: 'start after this clock, or after the event with this id' },
+    since: { value: 'CLOCK', help: 'start after this clock or event ID' },
     once: { help: 'exit instead of waiting for more' },
   },
   examples: [
     ['changes', 'from now on, until Ctrl-C'],
     ['changes --since 42 --once', 'what changed after clock 42'],
-    ["colonnade changes --json | jq -r '.changed[]?'", 'for a program'],
+    ["colonnade changes --json | jq -r '.changed[]?'", 'in a script'],
   ],
   async run(session, { options }) {
     const print = createPrinter(session, options.once);
@@ -39,14 +39,14 @@ export const changes = defineCommand({
         if (failures === undefined || !isPassing(thrown)) throw thrown;
         if (failures === WAITS_MS.length) throw goOnLater(thrown, last);
       }
-      session.out.note(`the stream broke off; resuming after ${last}`);
+      session.out.note(`the stream was interrupted; resuming after ${last}`);
       await delay(WAITS_MS[failures ?? 0], undefined, { signal: session.signal });
       failures = (failures ?? 0) + 1;
     }
   },
 });
 
-/** Between tries to go on, milliseconds; after the last one it is given up. */
+/** Delays between reconnection attempts. The command gives up after the last one. */
 const WAITS_MS = [1000, 1000, 2000, 5000, 10_000, 10_000];
 
 async function* listen({ api }: Session, last: string | undefined, once: boolean) {
@@ -58,15 +58,17 @@ async function* listen({ api }: Session, last: string | undefined, once: boolean
   yield* readEvents(response.body ?? new ReadableStream());
 }
 
-/** An event's id; a clock alone is taken to be of the estate as it is. @throws ColonnadeError `misconfigured` */
+/**
+ * Converts `--since` to an event ID. A bare clock is assumed to belong to the current estate.
+ * @throws ColonnadeError `misconfigured`
+ */
 async function idOf(session: Session, since: string): Promise<string> {
   if (/^[\w-]{1,64}\.\d{1,15}$/u.test(since)) return since;
-  if (!/^\d{1,15}$/u.test(since))
-    throw usageError(`--since: "${since}" is neither a clock nor the id of an event`);
+  if (!/^\d{1,15}$/u.test(since)) throw usageError(`--since: "${since}" is neither a clock nor an event ID`);
   for await (const { name, id } of listen(session, undefined, true)) {
     if (name === 'ready') return `${id.slice(0, id.lastIndexOf('.'))}.${since}`;
   }
-  throw new ColonnadeError('internal', 'the stream of changes begins with an unexpected event');
+  throw new ColonnadeError('internal', 'the change stream started with an unexpected event');
 }
 
 function createPrinter({ out, json }: Session, once: boolean) {
@@ -76,7 +78,7 @@ function createPrinter({ out, json }: Session, once: boolean) {
   return async ({ name, id, data }: ServerEvent): Promise<void> => {
     if (json) return await out.json({ event: name, id, ...data });
     if (!begun) await line('CLOCK', 'KIND', 'WHAT');
-    if (!begun && !once && out.isTerminal) out.note('(from now on; Ctrl-C ends it)');
+    if (!begun && !once && out.isTerminal) out.note('(watching for changes; press Ctrl-C to stop)');
     begun = true;
     const clock = textOf(data.clock);
     if (name === 'reset') await line(clock, 'all', 'anything may have changed: read everything again');
@@ -92,26 +94,25 @@ function endOf({ data }: ServerEvent): ColonnadeError {
   return new ColonnadeError(code, `the stream of changes ended (${code})`);
 }
 
-/** Whether another try may succeed. `fetch` throws a TypeError when a connection breaks while it is read. */
+/** Whether a retry could succeed. `fetch` throws a TypeError if the connection drops while the body is being read. */
 function isPassing(thrown: unknown): boolean {
   return thrown instanceof ColonnadeError ? thrown.retryable : thrown instanceof TypeError;
 }
 
 function goOnLater(thrown: unknown, last: string | undefined): ColonnadeError {
   const code = thrown instanceof ColonnadeError ? thrown.code : 'unavailable';
-  const why = `the stream of changes broke off and cannot go on; resume later with --since ${last}`;
+  const why = `the change stream was interrupted and could not reconnect; resume later with --since ${last}`;
   return new ColonnadeError(code, why, { cause: thrown });
 }
 
-/** One event of a stream that pillar-api keeps open. */
 type ServerEvent = { name: string; id: string; data: { clock?: bigint; changed?: string[]; code?: string } };
 
-/** Twice what the API lets wait for a reader: no event is as large. */
+/** Twice the backlog that the API buffers for a client, so no valid event can be this large. */
 const MAX_CHARS = 2 * LIMITS.changeBacklogBytes;
 
 /**
- * Server-sent events (HTML Living Standard, 9.2) as they come; comments are left out.
- * @throws ColonnadeError `internal` for what is no such stream, and whatever the connection throws
+ * Yields server-sent events (HTML Living Standard, 9.2) as they arrive, skipping comments.
+ * @throws ColonnadeError `internal` if the body is not an event stream, and any connection error
  */
 async function* readEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<ServerEvent> {
   const decoder = new TextDecoder();
@@ -121,7 +122,7 @@ async function* readEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<Serv
     const parts = text.split(/\r?\n\r?\n/u);
     text = parts.pop() ?? '';
     if (text.length > MAX_CHARS)
-      throw new ColonnadeError('internal', 'an event of the change stream is incomplete');
+      throw new ColonnadeError('internal', 'the change stream contains an incomplete event');
     for (const part of parts) {
       const event = readEvent(part);
       if (event !== undefined) yield event;

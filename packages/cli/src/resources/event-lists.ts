@@ -10,7 +10,6 @@ const attribute =
   ({ event }: Item<'GET /events'>) =>
     textOf(isMapping(event) ? event[name] : undefined);
 
-/** The table of stored events. */
 export const EVENT_COLUMNS = {
   NUMBER: { right: 'number' },
   STORED: 'stored_at',
@@ -19,7 +18,7 @@ export const EVENT_COLUMNS = {
   ID: attribute('id'),
 } satisfies Columns<Item<'GET /events'>>;
 
-/** Has `--json` print the numbers of an answer's events as they were sent. */
+/** Makes `--json` print the numbers in each event with the exact digits that were sent. */
 export function keepDigits<Page extends { items: readonly { event: Value }[] }>({
   answer: page,
   json,

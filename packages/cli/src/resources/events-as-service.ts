@@ -10,19 +10,19 @@ import { showWarned } from '../terminal/answers.ts';
 import { keepDigits } from './event-lists.ts';
 
 const KEY_OPTION = {
-  'key-file': { value: 'FILE', required: true, help: 'the key of the service, from "service create --save"' },
+  'key-file': { value: 'FILE', required: true, help: 'the service’s key, from "service create --save"' },
 } as const;
 const WAIT_S = 30;
 
-/** What a service does, for a first try and for scripts. */
+/** Commands that act as a service, for experiments and scripts. */
 export const EVENTS_AS_SERVICE = [
   defineCommand({
     path: 'events publish',
     summary: 'publish one event as a service',
-    details: 'The event gets a new id.',
+    details: 'The event is assigned a new ID.',
     args: {
-      type: { help: 'one of the types of the service' },
-      data: { help: 'its data as JSON', optional: true },
+      type: { help: 'one of the service’s event types' },
+      data: { help: 'event data as JSON', optional: true },
     },
     options: KEY_OPTION,
     examples: [[`events publish order.placed '{"total": 42}' --key-file shop/key`, 'an order']],
@@ -43,21 +43,22 @@ export const EVENTS_AS_SERVICE = [
   defineCommand({
     path: 'events receive',
     summary: "print the next event of a service's subscription as JSON, and acknowledge it",
-    details: `It waits up to ${WAIT_S} seconds, and fails if no event comes.`,
+    details: `Waits up to ${WAIT_S} seconds and fails if no event arrives.`,
     options: KEY_OPTION,
     examples: [['events receive --key-file shop/key', 'one event']],
     async run(session, { options }) {
       const api = await signIn(session, options['key-file']);
       const body = { limit: 1n, wait_s: BigInt(WAIT_S) };
       const [next] = keepDigits(await api.callWithJson('POST /events/next', { body })).items;
-      if (next === undefined) throw new ColonnadeError('not_found', `no event came within ${WAIT_S} seconds`);
+      if (next === undefined)
+        throw new ColonnadeError('not_found', `no event arrived within ${WAIT_S} seconds`);
       await session.out.json(next.event);
       await api.call('POST /events/ack', { body: { receipts: [next.receipt] } });
     },
   }),
 ];
 
-/** The API with a token of the service. The profile gives only the URL and the CA. */
+/** Returns an API client that is authenticated as the service. The profile supplies only the URL and the CA. */
 async function signIn({ env, chosen, signal }: Session, keyFile: string): Promise<Api> {
   const key = readPrivate(keyFile, 'the key file')?.trim();
   if (!key) throw usageError(`--key-file: ${keyFile} does not exist, or is empty`);

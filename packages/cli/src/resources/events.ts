@@ -9,20 +9,19 @@ import { EVENT_COLUMNS, showEvents } from './event-lists.ts';
 const args = { service: { help: 'the subscribing service' } } as const;
 
 const ONE_LETTER = {
-  number: { value: 'N', help: 'only this dead letter, as "events dead --subscriber" shows it' },
+  number: { value: 'N', help: 'only this dead letter, as shown by "events dead --subscriber"' },
 } as const;
 const letterBody = ({ options: { number } }: { options: { number: string | undefined } }) => ({
   number: number === undefined ? undefined : BigInt(countOf('number', number)),
 });
 
-/** Events, and the services that receive them. */
 export const EVENTS = [
   defineCommand({
     path: 'events list',
     group: 'publish, receive and list events, and retry failed ones',
-    summary: 'list the stored events of up to seven days, oldest first',
+    summary: 'list stored events from up to seven days ago, oldest first',
     details:
-      'With --json, each event has its data, unless a schema of its service marks a field as writeOnly.',
+      'With --json, each event includes its data, unless one of its service’s schemas marks a field as writeOnly.',
     args: {
       pattern: {
         help: "TYPE for Colonnade's events, or SERVICE:TYPE (default: the events of all services)",
@@ -32,7 +31,7 @@ export const EVENTS = [
     options: { since: TIME_OPTIONS.since, ...LIMIT_OPTION },
     examples: [
       ['events list "shop:*"', 'what one service has published'],
-      ['events list "pillar.*" --since 1h', 'recent changes of pillars'],
+      ['events list "pillar.*" --since 1h', 'recent pillar changes'],
     ],
     calls: 'GET /events',
     run(session, { args: { pattern }, options: { since, limit } }) {
@@ -41,7 +40,7 @@ export const EVENTS = [
     },
   }),
   apiCommand('events replay', {
-    summary: "deliver a subscriber's dead letters again",
+    summary: "redeliver a subscriber's dead letters",
     args,
     options: ONE_LETTER,
     examples: [['events replay billing', 'all of them']],
@@ -49,13 +48,13 @@ export const EVENTS = [
     body: letterBody,
   }),
   apiCommand('events retry-hooks', {
-    summary: "run the failed hooks of a service's event again",
-    args: { number: { help: 'number of the event, as "events dead" or "events list" shows it' } },
+    summary: "rerun the failed hooks for a service's event",
+    args: { number: { help: 'event number, as shown by "events dead" or "events list"' } },
     examples: [['events retry-hooks 17', 'after you have fixed the hook']],
     calls: 'POST /events/:number/retry-hooks',
     async shows(session, _, { args: { number } }) {
       await show(session, { number }, allFields);
-      session.out.note('the hooks are queued; "colonnade hooks history external-event" shows how they end');
+      session.out.note('the hooks are queued; see "colonnade hooks history external-event" for the results');
     },
   }),
   apiCommand('events discard', {
@@ -71,19 +70,19 @@ export const EVENTS = [
     group: 'choose which events one of your services receives',
     summary: 'set which events a service receives',
     details:
-      'It replaces the patterns, the scope and the webhook. Events that are in the inbox stay there. A pause of the webhook ends.',
+      'Replaces the patterns, the scope and the webhook. Events already in the inbox are kept, and a paused webhook is resumed.',
     args: {
       ...args,
       pattern: { help: "TYPE for Colonnade's events, or SERVICE:TYPE; a type can end in *", repeat: true },
     },
     options: {
-      webhook: { value: 'URL', help: 'push the events there' },
+      webhook: { value: 'URL', help: 'push the events to this URL' },
       collection: {
         value: 'ID',
         repeat: true,
-        help: "scope: only Colonnade's events about this collection and those below it",
+        help: "scope: only Colonnade's events about this collection and its descendants",
       },
-      'name-prefix': { value: 'TEXT', repeat: true, help: 'scope: only pillars whose names begin with this' },
+      'name-prefix': { value: 'TEXT', repeat: true, help: 'scope: only pillars with this name prefix' },
       'target-type': {
         value: 'TYPE',
         repeat: true,
@@ -91,10 +90,13 @@ export const EVENTS = [
       },
     },
     examples: [
-      ['subscription set billing "shop:order.*" generation.finished', 'events of a service and of Colonnade'],
+      [
+        'subscription set billing "shop:order.*" generation.finished',
+        'events from a service and from Colonnade',
+      ],
       [
         'subscription set cmdb "pillar.*" --collection web --webhook https://cmdb.example/events',
-        'a part of the estate, pushed',
+        'push events about part of the estate',
       ],
     ],
     calls: 'PUT /services/:id/subscription',
@@ -121,7 +123,7 @@ export const EVENTS = [
     },
   }),
   apiCommand('subscription get', {
-    summary: 'show what a service receives, and how many events wait for it',
+    summary: 'show what a service receives and how many events are waiting',
     args,
     examples: [['subscription get billing', 'one subscription']],
     calls: 'GET /services/:id/subscription',
@@ -129,9 +131,9 @@ export const EVENTS = [
   apiCommand('subscription secret', {
     summary: "show the secret that signs the requests to a service's webhook",
     details:
-      'The secret changes with the URL of the webhook, and when you delete the subscription and set it again. A pipe or a file gets the secret alone.',
+      'The secret changes when the webhook URL changes, and when you delete and recreate the subscription. Piped or redirected output contains only the secret.',
     args,
-    examples: [['subscription secret cmdb', 'for a library of Standard Webhooks']],
+    examples: [['subscription secret cmdb', 'for use with a Standard Webhooks library']],
     calls: 'POST /services/:id/webhook-secret',
     shows: (session, answer) =>
       session.out.isTerminal || session.json || session.csv
@@ -139,8 +141,8 @@ export const EVENTS = [
         : session.out.line(answer.secret),
   }),
   apiCommand('subscription delete', {
-    summary: 'end a subscription, and delete its waiting events and dead letters',
-    details: 'A later subscription has another secret for its webhook.',
+    summary: 'delete a subscription, including its waiting events and dead letters',
+    details: 'If you subscribe again later, the webhook gets a new secret.',
     args,
     examples: [['subscription delete billing --yes', 'without asking']],
     asks: ({ service }) => `delete the subscription of ${service} with its waiting events`,

@@ -3,10 +3,10 @@ import { isPlainText } from '@colonnade/value';
 import { tagOf, writeReference } from '@colonnade/value/outline';
 import { outlineText } from '../terminal/outline-text.ts';
 
-/** A longer value, such as a certificate, does not widen its column. */
+/** Longer values, such as certificates, overflow their column instead of widening it. */
 const MAX_COLUMN = 40;
 
-/** A row for each field of a key: its path, what the minion gets, and where that comes from. */
+/** Formats one row per field of a pillar: its path, the value the minion gets, and the source of that value. */
 export function fieldRows(name: string, fields: readonly ExplainedField[]): string[] {
   const rows = fields.map((field) => ({
     path: pathText(name, field.path),
@@ -23,7 +23,7 @@ function pathText(name: string, path: string): string {
   return path === '' ? writeReference(name) : `${writeReference(name)}:${path}`;
 }
 
-/** Text has quotes only where it could be taken for something else. */
+/** Quotes a string only if it could be mistaken for another type. */
 function fieldValue({ value, is_secret, marker, fault }: ExplainedField): string {
   if (fault !== undefined) return '(broken)';
   if (tagOf(marker) === '!remove') return '(removed)';
@@ -44,7 +44,7 @@ function sourceText({ from, marker, refers_to: targets = [], fault }: ExplainedF
   return `${parts.join(', ')}${fault === undefined ? '' : `: ${fault}`}`;
 }
 
-/** `collection:db;user:ann` is `collection db`. */
+/** Shortens each environment for display, so `collection:db;user:ann` becomes `collection db`. */
 function scopesText(environments: readonly string[]): string {
   return environments.map((one) => one.replace(/^([a-z]+)(?:_id)?:([^;]*).*$/su, '$1 $2')).join(' and ');
 }

@@ -15,7 +15,7 @@ const found = (more: object) =>
     ...more,
   }) as Answer<'GET /explain'>;
 
-test('memberships by rule stand under the head, and only where there are any', () => {
+test('lists rule-based memberships below the heading, but only if there are any', () => {
   const head = 'web-1 of east, clock 7, pillarenv base';
   const none = '└─ (it gets no pillar)';
   assert.deepEqual(explanationLines(found({}), undefined), [head, none]);
@@ -24,7 +24,7 @@ test('memberships by rule stand under the head, and only where there are any', (
   ]);
 });
 
-test('long lists of scopes and collections are counted, unless all are asked for', () => {
+test('summarizes long lists of scopes and collections unless all are requested', () => {
   const ids = [...'abcdefghi'];
   const many = found({ pillarenv: ids.join(','), rule_collections: ids });
   assert.deepEqual(explanationLines(many, undefined).slice(0, 2), [

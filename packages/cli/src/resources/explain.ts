@@ -21,30 +21,30 @@ export const explain = defineCommand({
   path: 'explain',
   summary: 'show what a minion gets, and where each value comes from',
   details:
-    'A merger answers, as it would answer the master. Secrets are masked. --with and --collection preview changes, and save nothing. FILE is a list of changes, each with op (set or delete), the API’s fields for target and name, value, is_secret and hidden. In YAML, a value may have tags. Values of secrets are not sent. --at uses the pillars, memberships and collections of that moment, but the present tasks.',
+    'The result comes from pillar-merger, just as it would for the master. Secrets are masked. --with and --collection preview changes without saving them. FILE is a list of changes, each with op (set or delete), the API’s target and name fields, value, is_secret and hidden. YAML values may use tags. Secret values are not sent. --at uses the pillars, memberships and collections from that moment, but the current tasks.',
   args: { minion: { help: 'minion' } },
   options: {
-    master: { value: 'ID', help: 'its logical master; needed only if several have this minion' },
-    pillarenv: { value: 'ENVS', help: 'environments, separated by commas (default: auto)' },
+    master: { value: 'ID', help: 'logical master; needed only if several masters have this minion' },
+    pillarenv: { value: 'ENVS', help: 'comma-separated environments (default: auto)' },
     name: { value: 'NAME', help: 'only this pillar' },
-    at: { value: 'WHEN', help: 'as it was at a clock, or a time: 8h, 2026-12-24 or RFC 3339' },
+    at: { value: 'WHEN', help: 'as of this clock or time: 8h, 2026-12-24 or RFC 3339' },
     with: { value: 'FILE', help: 'preview these changes, YAML or JSON; "-": standard input' },
     collection: {
       value: 'ID',
       repeat: true,
       help: 'preview it as a member of only these collections; repeatable, in order',
     },
-    layers: { help: 'also the value, user, time and reason of each scope' },
+    layers: { help: 'also show each scope’s value, user, time and reason' },
     'omit-values': {
-      help: 'leave out the values, so that up to about 20,000 pillars fit the answer',
+      help: 'omit values, so that the response can hold about 20,000 pillars',
     },
   },
   examples: [
     ['explain shop-1.example', 'as a tree'],
-    ['explain shop-1.example --master salt-east --at 12h', 'what it would have got twelve hours ago'],
+    ['explain shop-1.example --master salt-east --at 12h', 'what it would have received twelve hours ago'],
     ['explain shop-1.example --master salt-east --with changes.yaml', 'what these changes would do'],
     ['explain shop-1.example --master salt-east --collection linux', 'what it would get as a member'],
-    ['colonnade explain shop-1.example --master salt-east --json | jq .keys[].name', 'for a program'],
+    ['colonnade explain shop-1.example --master salt-east --json | jq .keys[].name', 'in a script'],
   ],
   async run(session, { args: { minion }, options }) {
     const { pillarenv, name, with: file, collection } = options;
@@ -69,7 +69,10 @@ export const explain = defineCommand({
   },
 });
 
-/** The only master that has a minion. @throws ColonnadeError `not_found` | `misconfigured` if several have it */
+/**
+ * Finds the one master that has this minion.
+ * @throws ColonnadeError `not_found`, or `misconfigured` if several masters have it
+ */
 async function findMaster(api: Api, id: string): Promise<string> {
   const found = await api.readAll('GET /minions', { search: id });
   const [master, ...others] = found.filter((one) => one.id === id).map((one) => one.master);
@@ -81,12 +84,12 @@ async function findMaster(api: Api, id: string): Promise<string> {
 /** @throws ColonnadeError `misconfigured` | `value_invalid` */
 async function readChanges(file: string): Promise<Changes> {
   const { value: found, isOutline } = await readTaggedDocument(file);
-  if (!Array.isArray(found)) throw usageError(`${file}: must hold a list of changes`);
-  // The API checks the changes.
+  if (!Array.isArray(found)) throw usageError(`${file}: must contain a list of changes`);
+  // The cast is safe because the API validates the changes.
   return found.map((change) => withoutSecret(isOutline ? fromTagged(change) : change)) as Changes;
 }
 
-/** A `value` with tags or number keys is sent as `outline`. */
+/** A `value` with tags or numeric keys must be sent as `outline`. */
 function fromTagged(change: Value): Value {
   if (!isMapping(change) || change.value === undefined) return change;
   const { value, ...rest } = change;
@@ -107,11 +110,11 @@ function withoutSecret(change: Value): Value {
   return { ...change, outline };
 }
 
-/** An explanation as a tree: each key, the scope that won, and those it overrode, nearest first. */
+/** Formats an explanation as a tree: each key, its winning scope, and the scopes it overrode, most specific first. */
 export function explanationLines(found: Explanation, only: string | undefined, listsAll = false): string[] {
   const { minion_id, master, pillarenv, clock, at, rule_collections: ruled } = found;
   const wanted = found.keys.filter(({ name }) => only === undefined || name === only);
-  // An earlier pillar-api knows no former memberships, and so no gaps.
+  // Older versions of pillar-api keep no membership history, so they send no `gaps`.
   const present = found.gaps === undefined ? 'memberships and tasks' : 'tasks';
   const when = at === undefined ? clock : `${at} (${present} of ${clock})`;
   const listed = (items: readonly string[], separator: string, noun: string) =>

@@ -10,19 +10,19 @@ export const exportCommand = defineCommand({
   path: 'export',
   summary: 'export all pillars, collections and minions as YAML or JSON',
   details:
-    'Secrets are exported encrypted, which needs the permission secret:reveal. --secrets omit leaves them out. An interrupted export fails, and leaves no --output-file.',
+    'Secrets are exported encrypted, which requires the secret:reveal permission. --secrets omit leaves them out. An interrupted export fails and leaves no --output-file behind.',
   options: {
     format: {
       value: 'FORMAT',
       choices: ['yaml', 'json'],
-      help: 'yaml, or json: one record a line (default: by the name of --output-file, else yaml)',
+      help: 'yaml, or json with one record per line (default: from the --output-file extension, else yaml)',
     },
     secrets: { value: 'HOW', choices: ['sealed', 'omit'], help: 'sealed (default), or omit' },
     'output-file': { value: 'FILE', help: 'write to a new file with mode 0600' },
   },
   examples: [
-    ['export --output-file estate.yaml', 'into a private file'],
-    ['export --secrets omit --format json', 'on standard output'],
+    ['export --output-file estate.yaml', 'to a private file'],
+    ['export --secrets omit --format json', 'to standard output'],
   ],
   async run({ api, out, json, signal }, { options }) {
     const file = options['output-file'];

@@ -9,22 +9,22 @@ export const exposure = defineCommand({
   path: 'exposure',
   summary: 'list the secrets that a user or a minion may know',
   details:
-    'It lists present values only, each with the command that rotates or replaces it. Standard error says what the list cannot see. It needs an admin.',
+    'Lists current values only, each with the command that rotates or replaces it. Anything the list cannot account for is noted on standard error. Requires the admin role.',
   options: {
-    user: { value: 'USER', help: 'what this user wrote or revealed, and what was once plain' },
+    user: { value: 'USER', help: 'secrets that this user wrote or revealed, or that were once plain' },
     minion: {
       value: 'MASTER/ID',
-      help: 'what this minion could get, also in former collections; it may be deleted',
+      help: 'secrets that this minion (even if deleted) could get, including through former collections',
     },
     collection: {
       value: 'ID',
       repeat: true,
-      help: 'a former collection of the minion that its history lacks; repeatable',
+      help: 'a former collection that is missing from the minion’s history; repeatable',
     },
   },
   examples: [
-    ['exposure --minion salt-east/shop-1.example', 'after a minion was taken'],
-    ['exposure --user ada', 'after a person has left'],
+    ['exposure --minion salt-east/shop-1.example', 'after a minion is compromised'],
+    ['exposure --user ada', 'after someone leaves'],
   ],
   async run(session, { options }) {
     const query = queryOf(options);
@@ -51,14 +51,14 @@ function queryOf(options: {
   const { user, minion, collection } = options;
   if ((user === undefined) === (minion === undefined))
     throw usageError('give either --user USER or --minion MASTER/ID');
-  if (minion === undefined && collection.length > 0) throw usageError('--collection goes with --minion');
+  if (minion === undefined && collection.length > 0) throw usageError('--collection requires --minion');
   if (minion === undefined) return { user };
   const [, master, id] = /^([^/]+)\/(.+)$/u.exec(minion) ?? [];
   if (id === undefined) throw usageError('give the minion as --minion MASTER/ID');
   return { master, minion_id: id, collections: collection.join(',') || undefined };
 }
 
-/** All pages as one. Two pages may name a secret for different reasons. */
+/** Reads and merges all pages, because two pages may list the same secret for different reasons. */
 async function readExposure(api: Api, query: Query<'GET /exposure'>) {
   const rows = new Map<string, Row>();
   const limits = new Set<string>();

@@ -5,15 +5,15 @@ import type { Session } from '../session.ts';
 const LOOK_EVERY_MS = 500;
 
 /**
- * Waits for the generation that covers what was just asked for, and reports its progress.
- * @returns its id
+ * Waits for the generation that covers the latest request, and reports its progress.
+ * @returns the generation's ID
  * @throws ColonnadeError `expired` after `limitS` seconds
  */
 export async function waitForGeneration(session: Session, limitS: number): Promise<string> {
   const look = () => session.api().call('GET /generations/current');
   const deadlineMs = performance.now() + limitS * 1000;
   const first = await look();
-  // If the request is still due, this generation began too early for it.
+  // If the request is still pending, this generation started too early to cover it.
   const known = first.running?.id ?? first.last ?? '';
   let told = '';
   for (let now = first; performance.now() < deadlineMs; now = await look()) {
@@ -21,7 +21,7 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
     if (last !== null && (first.is_due ? last > known : last >= known)) return last;
     const text =
       running === null
-        ? 'waiting for it to begin'
+        ? 'waiting for the generation to start'
         : `${running.done} of ${quantity(Number(running.minions), 'minion')}: ${running.step}`;
     if (text !== told) session.out.note(text);
     told = text;
@@ -29,6 +29,6 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
   }
   throw new ColonnadeError(
     'expired',
-    `the generation has not ended after ${limitS} s; it is still running, see "colonnade generation status"`,
+    `the generation is still running after ${limitS} s; see "colonnade generation status"`,
   );
 }

@@ -15,7 +15,7 @@ const shown = (names_left_out: number) =>
     }) as Answer<'GET /generations/:id'>,
   );
 
-test('names that are left out are told of, and nothing is said of none', () => {
+test('mentions omitted names only when there are some', () => {
   assert.deepEqual(shown(9000).at(-1), ['not shown', '9000 more, included in the counts']);
   assert.ok(!shown(0).some(([name]) => name.includes('not shown') || name === 'names_left_out'));
 });

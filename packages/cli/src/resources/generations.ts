@@ -11,14 +11,14 @@ export const GENERATIONS = [
     group: 'follow the runs that compile changed pillars for hooks',
     summary: 'show one generation, with the minions that it updated and those that failed',
     details:
-      'A failed minion keeps its old policies, and is not told to refresh. It still gets the live pillar, unless its master serves generations.',
-    args: { id: { help: 'when it began, as "generation list" shows it' } },
+      'A minion that failed keeps its old policies and is not told to refresh. It still gets the live pillar, unless its master serves generations.',
+    args: { id: { help: 'its start time, as shown by "generation list"' } },
     examples: [['generation get 2026-01-31T12:00:00.000Z', 'one generation']],
     calls: 'GET /generations/:id',
     fields: generationFields,
   }),
   apiCommand('generation list', {
-    summary: 'list the generations of policies, the newest first',
+    summary: 'list policy generations, newest first',
     examples: [['generation list --limit 10', 'the last ten']],
     calls: 'GET /generations',
     columns: {
@@ -31,23 +31,24 @@ export const GENERATIONS = [
     },
   }),
   apiCommand('generation run', {
-    summary: 'compile the policies of all minions again',
-    details:
-      'With --wait, the command shows the progress for up to an hour, and fails if the generation fails.',
+    summary: 'recompile the policies of all minions',
+    details: 'With --wait, shows progress for up to an hour and fails if the generation fails.',
     options: {
       all: { help: 'compile and write all policies, whether they changed or not' },
-      wait: { help: 'wait for its end, and show it' },
+      wait: { help: 'wait for it to finish and show the result' },
     },
     examples: [
-      ['generation run', 'what may have changed'],
-      ['generation run --wait', 'and wait for the result'],
-      ['generation run --all', 'all policies, also unchanged ones'],
+      ['generation run', 'recompile whatever may have changed'],
+      ['generation run --wait', 'wait for the result'],
+      ['generation run --all', 'include unchanged policies'],
     ],
     calls: 'POST /generations',
     body: ({ options: { all } }) => ({ all }),
     async shows(session, _answer, { options: { wait } }) {
       if (!wait)
-        return session.json ? await session.out.json({ asked: true }) : session.out.note('asked for');
+        return session.json
+          ? await session.out.json({ asked: true })
+          : session.out.note('generation requested');
       const id = await waitForGeneration(session, WAIT_S);
       const generation = await session.api().call('GET /generations/:id', { params: { id } });
       await show(session, generation, generationFields);
@@ -57,8 +58,8 @@ export const GENERATIONS = [
     },
   }),
   apiCommand('generation status', {
-    summary: 'show the running generation with its progress',
-    examples: [['generation status', 'what runs now, and whether another is due']],
+    summary: 'show the running generation and its progress',
+    examples: [['generation status', 'what is running now, and whether another run is due']],
     calls: 'GET /generations/current',
     fields: ({ running, ...rest }) => {
       const { id = null, ...progress } = running ?? {};

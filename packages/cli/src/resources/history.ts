@@ -24,13 +24,12 @@ export type Diff = Answer<'GET /pillars/:pid/diff'>;
 
 const OUTLINE_WIDTH = 60;
 
-/** What a pillar was, and what is kept of that. */
 export const HISTORY = [
   apiCommand('diff', {
     ...PILLAR_OR_DELETED,
     summary: 'show the last change of a pillar, or compare two versions',
     details:
-      'For a secret, it shows only whether the encrypted value changed. A secret field that was set again has another id. "history" shows the clocks.',
+      'For a secret, this shows only whether the encrypted value changed. A secret field gets a new ID each time it is set. Use "history" to find the clocks.',
     options: {
       ...TARGET_OPTIONS,
       from: { value: 'CLOCK', help: 'the older version (default: the one before --to)' },
@@ -38,8 +37,8 @@ export const HISTORY = [
     },
     examples: [
       ['diff motd --base', 'the last change'],
-      ['diff motd --base --from 12', 'against the newest'],
-      ['diff motd --base --from 12 --to 42', 'between two'],
+      ['diff motd --base --from 12', 'compare with the newest version'],
+      ['diff motd --base --from 12 --to 42', 'compare two versions'],
     ],
     calls: 'GET /pillars/:pid/diff',
     query: ({ options: { from, to } }) => ({ from, to }),
@@ -49,17 +48,20 @@ export const HISTORY = [
     path: 'history',
     summary: 'list the versions of a pillar, oldest first',
     details:
-      'It also works for a deleted pillar. Secrets are masked. A value that was purged is gone. A long outline is cut to the fields that changed: --clock shows all of it.',
+      'Also works for deleted pillars. Secrets are masked, and purged values are gone. Long structured values are trimmed to the fields that changed; use --clock to see the whole value.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
-      clock: { value: 'N', help: 'only the version of this clock' },
+      clock: { value: 'N', help: 'only the version at this clock' },
       ...LIMIT_OPTION,
     },
     examples: [
       ['history motd --base --clock 42', 'one version'],
       ['history motd --base', 'every version'],
-      ['history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --limit 5', 'the first five, also of a deleted pillar'],
+      [
+        'history 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --limit 5',
+        'the first five versions, even if the pillar is deleted',
+      ],
     ],
     async run(session, given) {
       const { clock, limit } = given.options;
@@ -81,20 +83,20 @@ export const HISTORY = [
   }),
   apiCommand('pillar purge', {
     ...PILLAR,
-    summary: 'remove a pillar with all its history, for good',
-    details: 'For a deleted pillar, give its pid.',
+    summary: 'permanently remove a pillar and all its history',
+    details: 'For a deleted pillar, specify its pid.',
     examples: [['pillar purge 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
-    asks: ({ pillar }, pid) => `remove pillar ${pillar} (${pid}) with its history, for good`,
+    asks: ({ pillar }, pid) => `permanently remove pillar ${pillar} (${pid}) and its history`,
     calls: 'POST /pillars/:pid/purge',
     mayBeMissing: true,
   }),
   apiCommand('pillar purge-history', {
     ...PILLAR,
-    summary: 'remove the values of a pillar’s past versions for good',
+    summary: 'permanently erase the values of a pillar’s past versions',
     details:
-      'Use it when a secret was stored as a plain value. For a deleted pillar, give its pid. The command returns when the values are erased from the store. Earlier backups still have them.',
+      'Use this if a secret was stored as a plain value. For a deleted pillar, specify its pid. The command returns once the values are erased from the store, but existing backups still contain them.',
     examples: [['pillar purge-history db_password --collection shop --yes', 'without asking']],
-    asks: ({ pillar }, pid) => `empty the past versions of ${pillar} (${pid}), for good`,
+    asks: ({ pillar }, pid) => `permanently erase the past values of ${pillar} (${pid})`,
     calls: 'POST /pillars/:pid/purge-history',
   }),
   apiCommand('pillar deleted', {
@@ -102,7 +104,7 @@ export const HISTORY = [
     details: '"pillar restore" brings a deleted pillar back.',
     options: { name: { value: 'NAME', orArgument: true, help: 'only pillars with this name' } },
     examples: [
-      ['pillar deleted', 'all that the history still has'],
+      ['pillar deleted', 'every deleted pillar still in the history'],
       ['pillar deleted --name motd', 'where it was, and who deleted it'],
     ],
     calls: 'GET /history/deleted',
@@ -119,17 +121,17 @@ export const HISTORY = [
     group: 'show how much history is kept, and remove older versions',
     summary: 'remove old versions now',
     examples: [['retention run --yes', 'without asking']],
-    asks: () => 'remove for good the versions that the retention does not keep',
+    asks: () => 'permanently remove the versions that are past retention',
     calls: 'POST /history/retention',
   }),
   apiCommand('retention show', {
-    summary: 'show how much of the history is kept',
+    summary: 'show how much history is kept',
     examples: [['retention show', 'versions and days']],
     calls: 'GET /history/retention',
   }),
 ];
 
-/** The columns of one table, whose rows come oldest first. */
+/** Creates the columns for a single table. They remember the previous row, so rows must be ordered oldest first. */
 function versionColumns(): Columns<Version> {
   let previous: Value | undefined;
   const value = (version: Version) => {
@@ -148,7 +150,7 @@ function versionColumns(): Columns<Version> {
   };
 }
 
-/** A long outline is cut. Its unchanged fields go first, so that the rows differ. */
+/** Truncates a long outline, dropping unchanged fields first so that each row shows what changed. */
 function shortValue(version: Version, previous: Value | undefined): string {
   const { outline } = version;
   const whole = versionValue(version);
@@ -165,7 +167,7 @@ export function versionValue(version: Version): string {
   return version.purged ? '(purged)' : valueText(version);
 }
 
-/** The answer of `GET /pillars/:pid/diff` for a person. */
+/** Formats the response of `GET /pillars/:pid/diff` for display. */
 export function diffLines({ from: before, to: after, value_changed, changes, changes_more }: Diff): string[] {
   if (before.clock === after.clock) return [`+++ ${versionText(after)}`, 'no other version to compare with'];
   const text = before.hidden === undefined && after.hidden === undefined ? orderedText : changedText;
@@ -205,9 +207,9 @@ function changeLines(
   text: (value: Value) => string,
 ): string[] {
   const place = path === '' ? '' : `${path}: `;
-  // Only the state of a recipe is left out of the text.
+  // The two sides print identically only if a recipe's state changed, because that state is never printed.
   if (before !== undefined && after !== undefined && text(before) === text(after))
-    return [`~ ${place}${text(after)} has another generated value`];
+    return [`~ ${place}${text(after)} has a different generated value`];
   const line = (mark: string, value: Value | undefined) =>
     value === undefined ? [] : [`${mark} ${place}${text(value)}`];
   return [...line('-', before), ...line('+', after)];

@@ -11,20 +11,19 @@ type Run = Answer<'POST /hooks/:event/run'>;
 
 const args = { event: { help: 'name of the folder, such as node-post-acceptance' } } as const;
 const options = {
-  set: { value: 'NAME=VALUE', repeat: true, help: 'a variable of the event; repeatable' },
-  master: { value: 'ID', help: 'with --minion: fill in what is known of this minion' },
-  minion: { value: 'ID', help: 'with --master: fill in what is known of this minion' },
+  set: { value: 'NAME=VALUE', repeat: true, help: 'set an event variable; repeatable' },
+  master: { value: 'ID', help: 'with --minion: fill in this minion’s variables' },
+  minion: { value: 'ID', help: 'with --master: fill in this minion’s variables' },
 } as const;
 
-/** Executables that run for events. */
 export const HOOKS = [
   apiCommand('hooks history', {
-    group: 'list and try the scripts that run when something changes',
-    summary: 'list runs of hooks, the newest first',
-    options: { event: { value: 'NAME', orArgument: true, help: 'only of this event' } },
+    group: 'list and test the scripts that run when something changes',
+    summary: 'list hook runs, newest first',
+    options: { event: { value: 'NAME', orArgument: true, help: 'only runs for this event' } },
     examples: [
-      ['hooks history --limit 20', 'the last ones'],
-      ['hooks history --event node-pre-deletion', 'of one event'],
+      ['hooks history --limit 20', 'the latest runs'],
+      ['hooks history --event node-pre-deletion', 'the runs for one event'],
     ],
     calls: 'GET /hooks/runs',
     columns: {
@@ -38,12 +37,12 @@ export const HOOKS = [
   }),
   defineCommand({
     path: 'hooks list',
-    summary: 'list the events that have hooks, and the hooks of each in the order they run',
+    summary: 'list hook events and their hooks, in the order they run',
     args: { event: { help: 'show only this event, with its variables and timeouts', optional: true } },
     options: LIMIT_OPTION,
     examples: [
       ['hooks list', 'all events'],
-      ['hooks list policy-generation-node-ready', 'one event, with the variables of its hooks'],
+      ['hooks list policy-generation-node-ready', 'one event, with the variables its hooks receive'],
       ["hooks list --json | jq '.items[] | select(.hooks != []) | .event'", 'the events that have hooks'],
     ],
     async run(session, given) {
@@ -66,13 +65,13 @@ export const HOOKS = [
     path: 'hooks run',
     summary: 'run the hooks of an event by hand',
     details:
-      'The hooks run on the host of hook-runner, and appear in the history and the audit log. The event itself does not happen: no minion is deleted, and no generation begins. The shipped hook of policy-generation-finished and -failed refreshes the minions of the last generation. Hooks that take over a minute continue in the background: see "hooks history".',
+      'The hooks run on the hook-runner host and appear in the history and the audit log. The event itself does not occur: no minion is deleted, and no generation starts. The built-in hook for policy-generation-finished and -failed refreshes the minions of the last generation. Hooks that take more than a minute continue in the background; see "hooks history".',
     args,
     options,
     examples: [
       [
         'hooks run node-post-acceptance --master salt-east --minion shop-1.example',
-        'as if it were accepted now',
+        'as if the minion had just been accepted',
       ],
       [
         'hooks run policy-generation-node-ready --master salt-east --minion shop-1.example',
@@ -89,7 +88,7 @@ export const HOOKS = [
     path: 'hooks test',
     summary: 'show which hooks would run for an event, with their variables',
     details:
-      'A missing or unknown variable is an error, as for "hooks run". Both warn of hooks that use a RUDDER_ variable which the event lacks, or that other users can change.',
+      'As with "hooks run", a missing or unknown variable is an error. Both commands warn about hooks that other users can modify, or that use a RUDDER_ variable the event does not provide.',
     args,
     options,
     examples: [
@@ -126,7 +125,7 @@ function namesIn(list: readonly { name: string }[]): string[] {
   return list.map(({ name }) => name);
 }
 
-/** An older pillar-api sends neither `not_run` nor `message`. */
+/** Older versions of pillar-api send neither `not_run` nor `message`. */
 function resultsText({ results, not_run = [], fault }: Item<'GET /hooks/runs'>): string {
   const all = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
     const late = slow ? `, slow: ${duration_ms} ms` : '';
@@ -175,14 +174,20 @@ function trialFields({ folder, not_run, environment }: Run): Field[] {
   return [['folder', textOf(folder)], ['would run', textOf(not_run)], ...allFields(environment)];
 }
 
-/** The variables of `--set`. @throws ColonnadeError `misconfigured` */
+/**
+ * Parses the variables passed with `--set`.
+ * @throws ColonnadeError `misconfigured`
+ */
 function givenParameters({ options: { set, master, minion } }: Asked): Record<string, string> {
   if ((master === undefined) !== (minion === undefined))
-    throw usageError('--minion and --master go together');
+    throw usageError('--minion and --master must be used together');
   return Object.fromEntries(set.map(parseSetting));
 }
 
-/** The event's variables that follow from the minion and the time. @throws ColonnadeError `not_found` */
+/**
+ * Fills in the event's variables that can be derived from the minion and the current time.
+ * @throws ColonnadeError `not_found`
+ */
 async function knownParameters(api: Api, { parameters }: Folder, asked: Asked) {
   const { master, minion } = asked.options;
   const names = new Set(namesIn(parameters));
@@ -204,13 +209,16 @@ function parseSetting(text: string): [string, string] {
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-/** One event of `GET /hooks`. @throws ColonnadeError `not_found` */
+/**
+ * Looks up one event in `GET /hooks`.
+ * @throws ColonnadeError `not_found`
+ */
 async function hookFolder(api: Api, event: string): Promise<Folder> {
   const { items: found } = await api.call('GET /hooks', { query: { limit: '500' } });
   const one = found.find((folder) => folder.event === event);
   if (one !== undefined) return one;
   const names = found.map((folder) => folder.event).join(', ');
-  throw new ColonnadeError('not_found', `there are no hooks of the event ${event}; there are: ${names}`);
+  throw new ColonnadeError('not_found', `unknown hook event ${event}; the events are: ${names}`);
 }
 
 /** The variables that hook-runner would give a hook for this minion. */

@@ -14,7 +14,7 @@ import { createProgress } from '../terminal/output.ts';
 import { confirm, Interrupted, YES_OPTION } from '../terminal/prompt.ts';
 
 type Report = Answer<'POST /import'>;
-/** A row of the report's table: a change, or a problem. */
+/** A row in the report table, which is either a change or a problem. */
 type Row = Pick<Report['diff'][number], 'line'> &
   Partial<Report['diff'][number] & Report['problems'][number]>;
 
@@ -23,26 +23,26 @@ const PROGRESS_EVERY_MS = 500;
 
 export const importCommand = defineCommand({
   path: 'import',
-  summary: 'import records from YAML, JSON or CSV, all or nothing, after showing the changes',
+  summary: 'preview and import records from YAML, JSON or CSV, all or nothing',
   details:
-    'The command lists the changes and asks before it writes. If the file or one of its records changes meanwhile, it writes nothing. Standard input can be read only once, so it needs --dry-run or --yes. If a record is refused, nothing is imported and the exit code is 7. It also takes a pillar tree of Salt, or plain YAML of minions. Their pillars are stored readable unless --secret names them. A tree with Jinja is not rendered.',
-  args: { file: { help: 'records, as an export has them; "-": standard input', optional: true } },
+    'Lists the changes and asks before writing. If the file or one of its records changes in the meantime, nothing is written. Standard input can be read only once, so it requires --dry-run or --yes. If any record is refused, nothing is imported and the exit code is 7. You can also import a Salt pillar tree or plain per-minion YAML files; their pillars are stored unencrypted unless they match --secret. A tree that uses Jinja is not rendered.',
+  args: { file: { help: 'records in the export format; "-": standard input', optional: true } },
   options: {
     format: {
       value: 'FORMAT',
       choices: ['yaml', 'json', 'csv'],
-      help: 'what the file is (default: by its name, else yaml)',
+      help: 'file format (default: from the extension, else yaml)',
     },
-    'salt-tree': { value: 'DIR', help: 'a pillar root of Salt, with its top.sls, instead of a file' },
+    'salt-tree': { value: 'DIR', help: 'import a Salt pillar root and its top.sls instead of a file' },
     'minion-yaml': {
       value: 'PATH',
-      help: 'one YAML file named after its minion, or a folder of them, instead',
+      help: 'import a YAML file named after its minion, or a folder of such files',
     },
     master: { value: 'ID', help: 'the master of the minions in --salt-tree and --minion-yaml' },
     collection: {
       value: 'TARGET=ID',
       repeat: true,
-      help: 'a target of top.sls that stands for a collection; repeatable',
+      help: 'map a top.sls target to a collection; repeatable',
     },
     secret: {
       value: 'GLOB',
@@ -56,8 +56,8 @@ export const importCommand = defineCommand({
   },
   examples: [
     ['import estate.yaml --dry-run', 'what would change'],
-    ['import estate.yaml --dry-run --effects', 'and what that does to the minions'],
-    ['import estate.yaml', 'shows it, asks, and does it'],
+    ['import estate.yaml --dry-run --effects', 'also show the effect on minions'],
+    ['import estate.yaml', 'preview, confirm and import'],
     ['import pillars.csv', 'a table with the columns target, name, value and secret'],
     ['colonnade import - --format json --yes < estate.jsonl', 'from standard input'],
     [
@@ -85,7 +85,7 @@ export const importCommand = defineCommand({
       });
     } catch (thrown) {
       const outcome = isWriting
-        ? 'either all records or none were imported; --dry-run shows which'
+        ? 'either all records were imported or none; use --dry-run to find out which'
         : 'nothing was imported';
       if (session.signal.aborted || thrown instanceof Interrupted)
         session.out.note(`interrupted: ${outcome}`);
@@ -160,8 +160,8 @@ export async function showReport(
       : [],
   );
   if (counted.length === 0 && problems.length > 0 && problems.every(lacksKind)) {
-    const instead = "for a minion's own YAML use --minion-yaml, for a pillar tree --salt-tree";
-    return out.note(`this is not a file of records, each of which has a "kind": ${instead}`);
+    const instead = "use --minion-yaml for a minion's own YAML, or --salt-tree for a pillar tree";
+    return out.note(`the entries in this file have no "kind", so they are not records: ${instead}`);
   }
   const columns: Columns<Row> = {
     ...(describe === undefined
@@ -173,7 +173,7 @@ export async function showReport(
     BEFORE: ({ before }) => valueText(before),
     AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
   };
-  // A terminal would cut the reason of a refusal in a table. Scripts find it there.
+  // On a terminal, a table would truncate the reason for a refusal. Scripts expect it in the table.
   const [listed, told] = out.isTerminal ? [[], problems] : [problems, []];
   if (told.length === 0 || report.diff.length > 0)
     await showTable<Row>(session, [...report.diff, ...listed], columns);
@@ -182,14 +182,14 @@ export async function showReport(
     describe === undefined ? `line ${line}` : `record ${describe(Number(line))}`;
   for (const { line, field, detail } of told)
     out.note(`refused: ${placeOf(line)}${field ? `, ${field}` : ''}: ${detail}`);
-  // An earlier pillar-api sends no warnings.
+  // Older versions of pillar-api send no warnings.
   for (const { line, detail } of report.warnings ?? []) out.note(`warning: ${placeOf(line)}: ${detail}`);
   for (const [kind, { created, updated, unchanged }] of counted) {
-    out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} as they are`);
+    out.note(`${kind}: ${created} new, ${updated} changed, ${unchanged} unchanged`);
   }
   if (counted.length + problems.length === 0) out.note('the file has no records to import');
   if (report.effects !== undefined) await showEffects(session, report.effects);
-  if (!report.acceptable) out.note('nothing was imported, because a record is refused');
+  if (!report.acceptable) out.note('nothing was imported, because a record was refused');
 }
 
 function lacksKind({ field, reason, detail }: Report['problems'][number]): boolean {

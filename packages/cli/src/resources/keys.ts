@@ -9,18 +9,18 @@ import { countOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 
 const args = { name: { help: 'key: pillars or identity' } } as const;
-const version = { help: 'its number' } as const;
+const version = { help: 'version number' } as const;
 const versionBody = (given: { args: { version: string } }) => ({
   version: BigInt(countOf('version', given.args.version)),
 });
 
-/** Keys of crypto-kms, in the order in which one needs the commands. */
+/** The key commands, listed in the order they are typically used. */
 export const KEYS = [
   apiCommand('key list', {
     group: 'rotate the keys that encrypt secrets and sign identities',
     summary: 'list the keys of crypto-kms and their versions',
     details:
-      'The key "pillars" encrypts secrets; its retired versions only decrypt. The key "identity" signs tokens of workloads; its retired versions only verify. VALUES counts the stored secrets of a version, with their history. ENCRYPTIONS is an upper bound of its uses, which must stay below 2^32. The list is empty if crypto-kms has no keyring.',
+      'The "pillars" key encrypts secrets, and its retired versions can only decrypt. The "identity" key signs workload tokens, and its retired versions can only verify. VALUES is the number of stored secrets that use a version, including their history. ENCRYPTIONS is an upper bound on how often the version was used, which must stay below 2^32. The list is empty if crypto-kms has no keyring.',
     examples: [['key list', 'all versions']],
     calls: 'GET /keys',
     columns: {
@@ -39,26 +39,26 @@ export const KEYS = [
   apiCommand('key rotate', {
     summary: 'create the next version of a key',
     details:
-      'The new version is used after a minute, when every replica has it. Existing secrets stay readable, and are rewrapped in the background. Existing tokens stay valid until they expire. Back up the state folder of crypto-kms afterwards.',
+      'The new version takes effect after a minute, once every replica has it. Existing secrets stay readable and are rewrapped in the background. Existing tokens stay valid until they expire. Back up the crypto-kms state folder afterward.',
     args,
     examples: [
       ['key rotate pillars', 'a new key for secrets'],
-      ['key rotate identity', 'a new key for the identities of workloads'],
+      ['key rotate identity', 'a new key for workload identities'],
     ],
     calls: 'POST /keys/:name/rotate',
   }),
   defineCommand({
     path: 'key rewrap',
-    summary: 'encrypt all stored secrets under the active version of a key',
+    summary: 're-encrypt all stored secrets with the active version of a key',
     details:
-      'A rewrap changes only the encryption. It causes no new version, event, ETag or refresh. It runs in the background, and starts by itself after a rotation. Exit code 8 if a secret cannot be decrypted.',
+      'A rewrap changes only the encryption, so it causes no new version, event, ETag or refresh. It runs in the background and starts automatically after a rotation. Exits with code 8 if a secret cannot be decrypted.',
     args: { name: { help: 'key: pillars' } },
     options: {
-      wait: { help: 'wait for the end, and show the progress' },
+      wait: { help: 'wait for it to finish, showing progress' },
       status: { help: 'only show the progress' },
     },
     examples: [
-      ['key rewrap pillars --wait', 'until nothing is left under older versions'],
+      ['key rewrap pillars --wait', 'wait until no secret uses an older version'],
       ['key rewrap pillars --status', 'how much is left'],
     ],
     async run(session, { args: { name }, options: { wait, status } }) {
@@ -73,7 +73,7 @@ export const KEYS = [
   apiCommand('key min-version', {
     summary: 'bar older versions of a key, or allow them again',
     details:
-      'It is refused while a stored secret uses an older version: run "key rewrap" first. Secrets in older backups and exports cannot be decrypted until you lower the minimum again. For the key "identity", older tokens are refused within a minute, and their hosts must enrol again.',
+      'Fails while any stored secret uses an older version, so run "key rewrap" first. Secrets in older backups and exports cannot be decrypted until you lower the minimum again. For the "identity" key, older tokens are refused within a minute, and their hosts must enroll again.',
     args: { ...args, version: { help: 'the oldest version to allow' } },
     examples: [
       ['key min-version pillars 3 --yes', 'versions 1 and 2 no longer decrypt'],
@@ -88,7 +88,7 @@ export const KEYS = [
   apiCommand('key destroy', {
     summary: 'destroy a version of a key; it is erased a week later',
     details:
-      'The version must be below the minimum version, and no stored secret may use it. "key undestroy" restores it until it is erased. After that, backups that use this version need a backup of the keyring.',
+      'The version must be below the minimum, and no stored secret may use it. Until it is erased, "key undestroy" can restore it. After that, you need a backup of the keyring to read backups that use this version.',
     args: { ...args, version },
     examples: [['key destroy pillars 1 --yes', 'without asking']],
     asks: (of) =>
@@ -97,7 +97,7 @@ export const KEYS = [
     body: versionBody,
   }),
   apiCommand('key undestroy', {
-    summary: 'restore a destroyed version of a key that is not erased yet',
+    summary: 'restore a destroyed key version that has not been erased yet',
     details: 'The version stays barred until you lower the minimum with "key min-version".',
     args: { ...args, version },
     examples: [['key undestroy pillars 1', 'before it is erased']],

@@ -11,17 +11,17 @@ const options = {
     value: 'NAME',
     repeat: true,
     orArgument: true,
-    help: 'an environment its minions may ask for beside base; repeatable',
+    help: 'an environment that its minions may request besides base; repeatable',
   },
   serve: {
     value: 'WHAT',
     choices: ['live', 'generation'],
-    help: 'what its minions get: live (the present pillars), or generation (only what their hooks accepted)',
+    help: 'what its minions get: live (the current pillars) or generation (only what their hooks accepted)',
   },
   'on-unknown-minion': {
     value: 'WHAT',
     choices: ['register', 'refuse'],
-    help: 'what to do when an unknown minion asks: register or refuse',
+    help: 'how to handle a request from an unknown minion: register or refuse',
   },
 } as const;
 const LIFETIME_OPTION = {
@@ -34,19 +34,19 @@ const LIFETIME_OPTION = {
 export const MASTERS = [
   defineCommand({
     path: 'master create',
-    group: 'register Salt masters, and write the module for Salt',
+    group: 'register Salt masters and write out the Salt module',
     summary: 'register a Salt master, or a failover group of masters',
     details:
-      'Its token and its Redis password are shown only once. With --save they go into new files of mode 0600 instead: token, redis-password, users.acl. If the installation has a sealed bridge, the command also shows the option bridge_key for Salt.',
+      'The token and the Redis password are shown only once. With --save, they are instead written to the new files token, redis-password and users.acl, with mode 0600. If the installation has a sealed bridge, the command also shows the bridge_key option for Salt.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: {
       ...options,
       ...LIFETIME_OPTION,
-      save: { value: 'DIR', help: 'write the credentials into this folder, and do not show them' },
+      save: { value: 'DIR', help: 'write the credentials to this folder instead of showing them' },
     },
     examples: [
-      ['master create salt-east --env prod --save salt-east', 'credentials into files'],
-      ['master create salt-west --on-unknown-minion refuse', 'only minions that are registered'],
+      ['master create salt-east --env prod --save salt-east', 'save the credentials to files'],
+      ['master create salt-west --on-unknown-minion refuse', 'serve only registered minions'],
     ],
     async run(session, { args: { id }, options: { env, save, ...more } }) {
       const body = {
@@ -87,25 +87,25 @@ export const MASTERS = [
   }),
   apiCommand('master delete', {
     summary: 'delete a master that has no minions, and revoke its tokens',
-    details: 'Its Redis user stays: remove it with ACL DELUSER.',
+    details: 'The master’s Redis user is not deleted; remove it with ACL DELUSER.',
     args,
     examples: [['master delete salt-west --yes', 'without asking']],
     asks: ({ id }) => `delete master ${id}`,
     calls: 'DELETE /masters/:id',
   }),
   apiCommand('master enrol', {
-    summary: 'create a one-time token, with which a host of a master gets an identity',
+    summary: 'create a one-time token that a master’s host exchanges for an identity',
     details:
-      'Copy the token to the host, where the engine colonnade_identity exchanges it. To revoke the identity, give its id to "master token delete".',
+      'Copy the token to the host, where the colonnade_identity engine exchanges it. To revoke the identity, pass its ID to "master token delete".',
     args,
     options: ENROL_OPTIONS,
-    examples: [['master enrol salt-east --save enrol', 'into a file']],
+    examples: [['master enrol salt-east --save enrol', 'save the token to a file']],
     calls: 'POST /masters/:id/enrolments',
     body: enrolBody,
     makesToken: true,
   }),
   apiCommand('master get', {
-    summary: 'show one master and the ids of its tokens',
+    summary: 'show a master and its token IDs',
     args,
     examples: [['master get salt-east', 'one master']],
     calls: 'GET /masters/:id',
@@ -118,8 +118,8 @@ export const MASTERS = [
   }),
   defineCommand({
     path: 'master set',
-    summary: 'change the environments of a master, and what happens to unknown minions',
-    details: 'Settings that you leave out stay as they are. --env replaces all environments.',
+    summary: 'change a master’s environments and how it handles unknown minions',
+    details: 'Settings that you omit are unchanged. --env replaces all environments.',
     args,
     options: {
       ...options,
@@ -151,7 +151,7 @@ export const MASTERS = [
     details: 'The token is shown only once. Earlier tokens stay valid until they expire or are deleted.',
     args,
     options: LIFETIME_OPTION,
-    examples: [['master token create salt-east --save renewed', 'into a file']],
+    examples: [['master token create salt-east --save renewed', 'save the token to a file']],
     calls: 'POST /masters/:id/tokens',
     body: (asked) => ({
       token_lifetime_s: secondsIfGiven('token-lifetime', asked.options['token-lifetime']),
@@ -160,7 +160,7 @@ export const MASTERS = [
   }),
   apiCommand('master token delete', {
     summary: 'revoke one token of a master',
-    args: { ...args, jti: { help: 'id of the token, as "master get" shows it' } },
+    args: { ...args, jti: { help: 'token ID, as shown by "master get"' } },
     examples: [
       ['master token delete salt-east 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking'],
     ],

@@ -14,7 +14,7 @@ import { createProgress } from '../terminal/output.ts';
 
 const ARGS = {
   master: { help: 'logical master, or a glob' },
-  id: { help: 'minions or globs; "-" reads them from standard input, one a line', repeat: true },
+  id: { help: 'minions or globs; "-" reads them from standard input, one per line', repeat: true },
 } as const;
 const OPTIONS = {
   collection: { value: 'ID', repeat: true, required: true, help: 'a collection; repeatable' },
@@ -22,7 +22,7 @@ const OPTIONS = {
   ...LOSS_OPTION,
 } as const;
 const MANY =
-  'Nothing changes if an id or a glob matches no minion. Minions change one by one: after a fault, run the command again.';
+  'If any ID or glob matches no minion, nothing changes. Minions are updated one at a time, so if the command fails partway, run it again.';
 
 type Given = { args: Arguments<typeof ARGS>; options: Options<typeof OPTIONS> };
 type Action = 'add' | 'remove';
@@ -32,12 +32,12 @@ export const MEMBERSHIPS = [
   defineCommand({
     path: 'minion add',
     summary: 'add minions to collections',
-    details: `The new collections come last, and a later collection wins. "minion set" changes the order. ${MANY}`,
+    details: `New collections are added last, and later collections win. Use "minion set" to change the order. ${MANY}`,
     args: ARGS,
     options: OPTIONS,
     examples: [
       ['minion add salt-east shop-1.example --collection shop', 'one minion'],
-      [`minion add '*' 'shop-*' --collection shop --dry-run`, 'what a glob would change at all masters'],
+      [`minion add '*' 'shop-*' --collection shop --dry-run`, 'preview a glob across all masters'],
       ['colonnade minion add salt-east - --collection shop < minions.txt', 'the minions in a file'],
     ],
     run: (session, given) => change(session, given, 'add'),
@@ -45,7 +45,7 @@ export const MEMBERSHIPS = [
   defineCommand({
     path: 'minion remove',
     summary: 'remove minions from collections',
-    details: `A member by rule leaves only when the rule or its inventory changes. ${MANY}`,
+    details: `A minion that was added by a rule leaves only when the rule or its inventory changes. ${MANY}`,
     args: ARGS,
     options: OPTIONS,
     examples: [
@@ -77,7 +77,10 @@ function change(session: Session, given: Given, action: Action): Promise<void> {
     async ({ collections: before }) => {
       const other = options.collection.find((one) => !before.includes(one));
       if (action === 'remove' && other !== undefined)
-        throw new ColonnadeError('not_found', `${id} was not added to ${other}, but to: ${textOf(before)}`);
+        throw new ColonnadeError(
+          'not_found',
+          `${id} was never added to ${other}; it was added to: ${textOf(before)}`,
+        );
       const collections = apply(action, before, options.collection);
       await confirmLoss(session.out, listChange([id, 'collections'], before, collections), options.yes);
       return { collections };
@@ -114,7 +117,7 @@ async function changeMany(session: Session, { args, options }: Given, action: Ac
   else out.note(`${count} ${dryRun ? 'would change' : 'changed'}`);
 }
 
-/** @throws ColonnadeError `not_found` for an id or a glob that matches no minion */
+/** @throws ColonnadeError `not_found` if an ID or a glob matches no minion */
 async function selectMinions(
   session: Session,
   { master, id: ids }: Given['args'],
@@ -123,7 +126,7 @@ async function selectMinions(
     ? (await readTextFile('-')).split(/[\r\n]+/u).map((line) => line.trim())
     : [];
   const patterns = [...ids.filter((id) => id !== '-'), ...lines.filter((line) => /^[^#]/u.test(line))];
-  if (patterns.length === 0) throw usageError('standard input names no minion');
+  if (patterns.length === 0) throw usageError('standard input lists no minions');
   const all = await session.api().readAll('GET /minions', { master: isGlob(master) ? undefined : master });
   const byId = Map.groupBy(
     all.filter((one) => fitsGlob(master, one.master)),
@@ -145,7 +148,7 @@ async function selectMinions(
 async function writeAll(session: Session, changes: readonly Change[]): Promise<void> {
   if (session.review !== undefined && changes.length > 1)
     throw usageError(
-      `--${session.review} takes one minion here, because each is a write of its own; for many, use "colonnade import"`,
+      `--${session.review} takes one minion here, because each minion is a separate write; for several, use "colonnade import"`,
     );
   using progress = createProgress();
   for (const [done, one] of changes.entries()) {
@@ -158,7 +161,7 @@ async function writeAll(session: Session, changes: readonly Change[]): Promise<v
   }
 }
 
-/** Thousands of minions are more than a caller's rate allows at once, so this waits for its turn. */
+/** Waits and retries when rate-limited, because updating thousands of minions exceeds a caller's burst limit. */
 async function write(session: Session, one: Change): Promise<void> {
   try {
     await session.api().call('PUT /masters/:master/minions/:id', {

@@ -18,12 +18,11 @@ const COLUMNS = {
   'BY RULE': 'rule_collections',
 } as const;
 
-/** Minions, and what they tell of themselves. */
 export const MINIONS = [
   apiCommand('inventory delete', {
-    group: 'see what minions report about themselves, and which wait',
-    summary: 'delete the inventory of a minion; a pending minion is refused',
-    details: 'The minion is pending again when its inventory is sent again.',
+    group: 'see what minions report about themselves, and which are pending',
+    summary: 'delete a minion’s inventory, which rejects the minion if it is pending',
+    details: 'The minion becomes pending again the next time its inventory is sent.',
     args,
     examples: [['inventory delete salt-east shop-1.example --yes', 'without asking']],
     asks: ({ id }) => `delete the inventory of ${id}`,
@@ -39,12 +38,12 @@ export const MINIONS = [
   apiCommand('inventory list', {
     summary: 'list inventories, and which minions are pending',
     details:
-      'A minion with an inventory and no registration is pending. "minion set" accepts it, "inventory delete" refuses it.',
+      'A minion is pending if it has an inventory but is not registered. Accept it with "minion set", or reject it with "inventory delete".',
     options: {
       master: { value: 'ID', orArgument: true, help: 'only minions of this master' },
       state: { value: 'STATE', choices: INVENTORY_STATES, help: INVENTORY_STATES.join(' or ') },
     },
-    examples: [['inventory list --state pending', 'the minions that wait for acceptance']],
+    examples: [['inventory list --state pending', 'the minions waiting to be accepted']],
     calls: 'GET /inventories',
     columns: {
       MASTER: 'master',
@@ -57,7 +56,7 @@ export const MINIONS = [
   apiCommand('inventory send', {
     summary: 'store the inventory of a minion; an unknown minion becomes pending',
     details:
-      'YAML or JSON with some of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the previous inventory, and updates the minion’s memberships by rule.',
+      'The inventory is YAML or JSON with any of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the previous inventory and updates the minion’s rule-based memberships.',
     args,
     options: { file: { value: 'FILE', required: true, help: 'the inventory; "-": standard input' } },
     examples: [['inventory send salt-east shop-1.example --file inventory.yaml', 'from a file']],
@@ -65,7 +64,7 @@ export const MINIONS = [
     async body({ args: { master, id }, options: { file } }, out) {
       const facts = await readDocument(file, out);
       if (typeof facts !== 'object' || facts === null || Array.isArray(facts))
-        throw usageError(`${file} is not an inventory: it must hold a mapping`);
+        throw usageError(`${file} is not an inventory: it must contain a mapping`);
       return { ...facts, master, minion_id: id };
     },
   }),
@@ -78,9 +77,9 @@ export const MINIONS = [
     calls: 'DELETE /masters/:master/minions/:id',
   }),
   apiCommand('minion diff', {
-    summary: "show what differs between a minion's last two compiled pillars",
+    summary: "compare a minion's last two compiled pillars",
     details:
-      'For a secret, it shows only whether it changed. Generations compile the pillars: see "generation list".',
+      'For a secret, this shows only whether it changed. Pillars are compiled by generations; see "generation list".',
     args,
     examples: [['minion diff salt-east shop-1.example', 'what the last change did to a minion']],
     calls: 'GET /masters/:master/minions/:id/policies/diff',
@@ -93,9 +92,9 @@ export const MINIONS = [
     calls: 'GET /masters/:master/minions/:id',
   }),
   apiCommand('minion history', {
-    summary: 'list the memberships that a minion has had, oldest first',
+    summary: 'list a minion’s membership history, oldest first',
     details:
-      'It also works for a deleted minion. "known" is the oldest state that is kept, such as the registration. "gap" means that changes before that row are missing.',
+      'Also works for deleted minions. "known" marks the oldest recorded state, such as the registration. "gap" means that changes before that row are missing.',
     args,
     examples: [['minion history salt-east shop-1.example', 'who changed its collections, when and why']],
     calls: 'GET /masters/:master/minions/:id/history',
@@ -115,18 +114,18 @@ export const MINIONS = [
     args: { master: { help: 'logical master (default: all masters)', optional: true } },
     options: {
       collection: { value: 'ID', orArgument: true, help: 'only direct members of this collection' },
-      search: { value: 'TEXT', help: 'only minions whose id contains this text' },
+      search: { value: 'TEXT', help: 'only minions whose ID contains this string' },
       ...LIMIT_OPTION,
     },
     examples: [
       ['minion list', 'the minions of all masters'],
-      ['minion list --search shop', 'by a part of the id'],
-      ['minion list salt-east --collection shop', 'the members of a collection at one master'],
+      ['minion list --search shop', 'by part of the ID'],
+      ['minion list salt-east --collection shop', 'the members of a collection on one master'],
     ],
     run(session, { args: { master }, options: { collection, search, limit } }) {
       if (master === undefined || search !== undefined)
         return showList(session, 'GET /minions', { query: { master, collection, search }, limit }, COLUMNS);
-      // On this path, the audit record names the master.
+      // Prefer this route, because its audit record names the master.
       return showList(
         session,
         'GET /masters/:master/minions',
@@ -136,38 +135,38 @@ export const MINIONS = [
     },
   }),
   apiCommand('minion move', {
-    summary: 'move a minion with its pillars to another master',
-    args: { ...args, to: { help: 'the master it goes to' } },
+    summary: 'move a minion and its pillars to another master',
+    args: { ...args, to: { help: 'destination master' } },
     examples: [['minion move salt-east shop-1.example salt-west', 'to another master']],
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ master: to }),
   }),
   apiCommand('minion rename', {
-    summary: 'give a minion another id, with its collections and pillars',
+    summary: 'change a minion’s ID, keeping its collections and pillars',
     details:
-      'For hooks and subscribers, the old id is deleted and the new one is registered, unless it has already registered itself. Certificates for the old name are made anew. Tasks and the history stay with the old id: after a break-in, run "exposure" for both ids. Give the host its new id in Salt yourself.',
-    args: { ...args, to: { help: 'its new id' } },
+      'Hooks and subscribers see the old ID deleted and the new one registered, unless the new one has already registered itself. Certificates for the old name are reissued. Tasks and history stay with the old ID, so after a break-in, run "exposure" for both IDs. You must change the host’s ID in Salt yourself.',
+    args: { ...args, to: { help: 'the new ID' } },
     examples: [['minion rename salt-east shop-1.example shop-9.example --yes', 'without asking']],
-    asks: ({ id, to }) => `rename ${id} to ${to}, and run the hooks of a deletion for ${id}`,
+    asks: ({ id, to }) => `rename ${id} to ${to}, and run the deletion hooks for ${id}`,
     calls: 'POST /masters/:master/minions/:id/move',
     body: ({ args: { to } }) => ({ id: to }),
   }),
   apiCommand('minion set', {
     summary: 'register a minion, or set its collections',
     details:
-      '--collection replaces all collections of the minion. A later collection wins. Before the minion loses a collection, a terminal asks and a script is warned. "minion add" and "minion remove" leave the others as they are.',
+      '--collection replaces all of the minion’s collections, and later collections win. If the minion would lose a collection, the command asks first on a terminal and prints a warning in a script. Use "minion add" or "minion remove" to leave its other collections unchanged.',
     args,
     options: {
       collection: {
         value: 'ID',
         repeat: true,
         orArgument: true,
-        help: 'a collection it is a member of; repeatable, in order',
+        help: 'a collection that it belongs to; repeatable, in order',
       },
     },
     examples: [
       ['minion set salt-east shop-1.example --collection linux --collection shop', 'in two collections'],
-      ['minion set salt-east shop-1.example', 'in none'],
+      ['minion set salt-east shop-1.example', 'in no collection'],
     ],
     calls: 'PUT /masters/:master/minions/:id',
     mayBeMissing: true,
@@ -190,7 +189,7 @@ function diffFields({
   return [
     ['in force since', textOf(at)] as const,
     ['before since', textOf(before_at)] as const,
-    ...(values_left_out ? [['values', 'left out: they are too large'] as const] : []),
+    ...(values_left_out ? [['values', 'omitted because they are too large'] as const] : []),
     ...(rows.length === 0 ? [['changes', 'none'] as const] : rows),
   ];
 }

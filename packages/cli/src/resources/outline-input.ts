@@ -18,20 +18,20 @@ import { readValue, type ValueOptions } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 import { askHiddenTwice, canAsk } from '../terminal/prompt.ts';
 
-/** Each of these gives the marker of its name, in place of a value. */
+/** Each of these options supplies the marker of the same name instead of a value. */
 export const MARKER_OPTIONS = {
   ref: { value: 'PATH', help: 'a reference to the value at this path, such as db:host' },
-  text: { value: 'TEXT', help: `a text in which each \${PATH} is filled in` },
-  'secret-ref': { value: 'PATH', help: 'as --ref, and the target may hold secrets' },
-  'secret-text': { value: 'TEXT', help: 'as --text, and the targets may be secrets; TEXT stays readable' },
+  text: { value: 'TEXT', help: `a string in which each \${PATH} is replaced by its value` },
+  'secret-ref': { value: 'PATH', help: 'like --ref, but the target may contain secrets' },
+  'secret-text': { value: 'TEXT', help: 'like --text, but the targets may be secrets; TEXT stays readable' },
   generate: {
     value: 'TYPE',
-    help: 'a secret that Colonnade makes: password, ssh-key, or a recipe such as {type: password, length: 40}',
+    help: 'generate a secret: password, ssh-key, or a recipe such as {type: password, length: 40}',
   },
 } satisfies Record<string, OptionSpec>;
 
 export const FIELD_OPTION = {
-  field: { value: 'PATH', help: 'only this field: keys or list positions, joined by colons' },
+  field: { value: 'PATH', help: 'only this field: keys or list indexes, separated by colons' },
 } satisfies Record<string, OptionSpec>;
 
 type MarkerName = keyof typeof MARKER_OPTIONS;
@@ -40,13 +40,13 @@ type ContentOptions = ValueOptions & Options<typeof MARKER_OPTIONS> & { secret: 
 const MARKER_NAMES = Object.keys(MARKER_OPTIONS) as MarkerName[];
 const VALUE_NAMES = ['value', 'value-file', 'as', 'secret'] as const;
 
-/** The options that were given about the new content. */
+/** Returns the names of the content options that the user passed. */
 export function contentOptionsIn(options: ContentOptions): string[] {
   return [...MARKER_NAMES, ...VALUE_NAMES].filter((name) => (options[name] ?? false) !== false);
 }
 
 /**
- * The outline that the options or the input give.
+ * Reads the new outline from the options or from the input.
  * @throws ColonnadeError `misconfigured` | `too_large` | `value_invalid`
  */
 export async function readContent(out: Output, options: ContentOptions, mayBeEmpty = false): Promise<Value> {
@@ -63,12 +63,18 @@ function readRecipe(text: string): Value {
   return asUsage('--generate', () => valueFromSaltYaml(text));
 }
 
-/** The keys of a path on the command line. @throws ColonnadeError `misconfigured` */
+/**
+ * Splits a path from the command line into its keys.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readPath(path: string, option = '--field'): string[] {
   return asUsage(option, () => parsePath(path));
 }
 
-/** Names the option in a ValueError of `work`. @throws ColonnadeError `misconfigured` */
+/**
+ * Runs `work`, turning any ValueError into a usage error that names the option.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function asUsage<Result>(option: string, work: () => Result): Result {
   try {
     return work();
@@ -77,15 +83,18 @@ export function asUsage<Result>(option: string, work: () => Result): Result {
   }
 }
 
-/** A secret that cannot be encrypted as a whole, with each scalar as a secret field. */
+/** Turns each scalar into a secret field, for a secret that cannot be encrypted as a whole. */
 export function asSecretFields(out: Output, outline: Value): Value {
   const sealed = sealScalars(outline);
   if (markersIn(sealed).some(({ path }) => path.length > 0))
-    out.note('warning: each field is encrypted by itself, and the keys stay readable');
+    out.note('warning: each field is encrypted separately, and the keys stay readable');
   return sealed;
 }
 
-/** The `value` or `outline` of a new pillar. @throws as `askForSecrets` */
+/**
+ * Builds the `value` or `outline` for a new pillar.
+ * @throws the same errors as `askForSecrets`
+ */
 export async function newContent(
   out: Output,
   content: Value,
@@ -97,7 +106,7 @@ export async function newContent(
 }
 
 /**
- * Asks for the text of each empty `!secret` that keeps no stored field.
+ * Prompts for the value of each empty `!secret`, unless it stands for a field that is already stored.
  * @throws ColonnadeError `misconfigured` without a terminal | `value_invalid`
  */
 export async function askForSecrets(outline: Value, stored: Value): Promise<Value> {
@@ -121,7 +130,9 @@ async function askForSecret(found: Found): Promise<string> {
     const how = isInList(found)
       ? 'in a list, keep a field with the !sealed ID that "pillar get" shows, or write !secret TEXT'
       : 'no secret field is stored there, so write !secret TEXT';
-    throw usageError(`the !secret at ${path} is empty, and there is no terminal to ask on; ${how} in a file`);
+    throw usageError(
+      `the !secret at ${path} is empty, and there is no terminal to prompt on; ${how} in a file`,
+    );
   }
   const text = await askHiddenTwice(`Secret for ${path}`);
   if (text.trim() !== '') return text;

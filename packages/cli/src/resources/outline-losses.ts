@@ -10,11 +10,9 @@ import {
   writePath,
 } from '@colonnade/value/outline';
 
-/** What a change of an outline does to its secrets. A person is asked about these first. */
-
 const MOST_NAMED = 10;
 
-/** The paths of markers, for a message. */
+/** Formats marker paths for a message, abbreviating a long list. */
 export function pathsText(found: readonly Pick<Found, 'path'>[]): string {
   const named = found.slice(0, MOST_NAMED).map(({ path }) => showPath(path));
   return `${named.join(', ')}${found.length > MOST_NAMED ? ` and ${found.length - MOST_NAMED} more` : ''}`;
@@ -24,7 +22,7 @@ function tagged(outline: Value, tag: Found['tag']): Found[] {
   return markersIn(outline).filter((found) => found.tag === tag);
 }
 
-/** The secret fields and generated values that a write drops, each kind as the object of "drop". */
+/** Describes the secret fields and generated values that a write would lose, as phrases to follow the word "drop". */
 export function lossesOf(before: Value, after: Value): string[] {
   const ids = new Set(tagged(after, '!sealed').map(({ marker }) => contentOf(marker)));
   const rewritten = new Set(tagged(after, '!secret').map(({ path }) => writePath(path)));
@@ -39,7 +37,9 @@ export function lossesOf(before: Value, after: Value): string[] {
   ];
 }
 
-/** A generated value stays while the path, `type` and `per` of its recipe stay. */
+/**
+ * Finds the recipes that `other` lacks. A generated value survives as long as its path, `type` and `per` are unchanged.
+ */
 export function recipesOnlyIn(outline: Value, other: Value): Found[] {
   const keyOf = ({ path, marker }: Found) => {
     const { type = null, per = null } = recipeOf(marker);
@@ -49,7 +49,7 @@ export function recipesOnlyIn(outline: Value, other: Value): Found[] {
   return tagged(outline, '!generate').filter((found) => !others.has(keyOf(found)));
 }
 
-/** Whether a new secret field was readable until now. pillar-api then purges the history. */
+/** Whether a new secret field holds a value that used to be readable, in which case pillar-api purges the history. */
 export function sealsPlainValue(before: Value, after: Value): boolean {
   const textsIn = (outline: Value) =>
     tagged(outline, '!secret')
@@ -60,7 +60,7 @@ export function sealsPlainValue(before: Value, after: Value): boolean {
   return textsIn(after).some((text) => readable.has(text));
 }
 
-/** The secret fields and generated values of an earlier outline that were replaced or removed since. */
+/** Finds the secret fields and generated values of an earlier outline that have since been replaced or removed. */
 export function revivedBy(earlier: Value, present: Value): Found[] {
   const ids = new Set(sealedIn(present).map(({ id }) => id));
   const recipes = new Set(recipesOnlyIn(earlier, present).map(({ marker }) => marker));

@@ -21,7 +21,10 @@ import { askForSecrets } from './outline-input.ts';
 import { lossesOf, pathsText, recipesOnlyIn, sealsPlainValue } from './outline-losses.ts';
 import { resolvePid, type TargetOptions } from './target.ts';
 
-/** The pillar that a command names. Its `etag` is that of --if-match, if that is given. @throws ColonnadeError */
+/**
+ * Reads the pillar named on the command line. --if-match overrides its `etag`.
+ * @throws ColonnadeError
+ */
 export async function readPillar(
   session: Session,
   given: { args: { pillar: string }; options: TargetOptions & { 'if-match'?: string | undefined } },
@@ -31,12 +34,15 @@ export async function readPillar(
   return { ...pillar, pid, etag: given.options['if-match'] ?? pillar.etag };
 }
 
-/** What a change of this pillar sends beside its body. */
+/** Returns the path parameters and conditional headers for a request that changes this pillar. */
 export function requestFor({ pid, etag }: Pillar) {
   return { params: { pid }, headers: conditionOn(etag) };
 }
 
-/** The outline of a pillar, also of a plain one. @throws ColonnadeError `secret_immutable` for a whole secret */
+/**
+ * Returns a pillar's outline, deriving one if the pillar is plain.
+ * @throws ColonnadeError `secret_immutable` for a whole secret
+ */
 export function outlineIn(pillar: Pillar): Value {
   if (!isWholeSecret(pillar)) return pillar.outline === undefined ? outlineOf(pillar.value) : pillar.outline;
   throw new ColonnadeError(
@@ -51,19 +57,19 @@ export function requireField(outline: Value, keys: readonly string[]): { path: S
   if (found !== undefined) return found;
   throw new ColonnadeError(
     'not_found',
-    `the pillar has no field ${showPath(keys)}: write its keys from the top, joined by colons`,
+    `the pillar has no field ${showPath(keys)}: specify the full path, with keys separated by colons`,
   );
 }
 
 type Write = {
-  /** Undefined: as it is. */
+  /** Undefined keeps the current setting. */
   hidden?: boolean | undefined;
   yes: boolean;
 };
 
 /**
- * Stores an outline, and shows the pillar. It first asks for empty secrets, and about what would be lost. A plain pillar
- * that stays plain is sent as a value, which every pillar-api takes.
+ * Stores an outline and shows the pillar, after confirming any losses and prompting for empty secrets. A plain pillar
+ * that stays plain is sent as a value, which every version of pillar-api accepts.
  * @throws ColonnadeError
  */
 export async function writeOutline(
@@ -88,15 +94,15 @@ export async function writeOutline(
 }
 
 export function historyLoss(name: string) {
-  return { text: `the history of ${name} loses its plain values, for good`, isLoss: true };
+  return { text: `the history of ${name} permanently loses its plain values`, isLoss: true };
 }
 
-/** Says what each written secret field is without showing it, and where a value is generated. */
+/** Describes each secret field that was written, without revealing it, and lists newly generated values. */
 export function describeFields(out: Output, sent: Value, before: Value): void {
   for (const { path, marker } of markersIn(sent).filter(({ tag }) => tag === '!secret')) {
     const content = contentOf(marker);
     const what = path.length === 0 ? 'the secret' : `the secret field ${showPath(path)}`;
-    out.note(content === null ? `${what} stays as it is` : `${what} is saved: ${describeScalar(content)}`);
+    out.note(content === null ? `${what} is unchanged` : `${what} is saved: ${describeScalar(content)}`);
   }
   const made = recipesOnlyIn(sent, before);
   if (made.length > 0) out.note(`newly generated: ${pathsText(made)}`);

@@ -27,19 +27,19 @@ const AUDIT_COLUMNS = {
   STATUS: 'status',
 } as const;
 
-/** Commands that sum up the estate and the installation. */
+/** Commands that summarize the estate and the installation. */
 export const OVERVIEW = [
   defineCommand({
     path: 'audit list',
-    summary: 'list finished requests of the audit log over HTTP, the newest first',
+    summary: 'list completed requests from the audit log over HTTP, newest first',
     details:
-      'It needs the role admin or auditor, and no access to the log file. "audit find" shows whole records. Exit code 8 if it left out lines that do not fit the hash chain.',
+      'Requires the admin or auditor role, but no access to the log file. Use "audit find" to see full records. Exits with code 8 if any lines were skipped because they do not match the hash chain.',
     options: {
       ...QUERY_OPTIONS,
       kind: {
         value: 'KIND',
         choices: [...AUDIT_KINDS, 'notable'],
-        help: 'the outcome; notable: all but read',
+        help: 'only this outcome; notable means everything except read',
       },
       ...LIMIT_OPTION,
     },
@@ -59,16 +59,16 @@ export const OVERVIEW = [
       await showPages(session, options.limit, read, AUDIT_COLUMNS);
       if (unverified === 0) return EXIT.ok;
       session.out.note(
-        `warning: lines that do not fit the hash chain were left out: ${unverified}. Run "colonnade audit verify".`,
+        `warning: skipped lines that do not match the hash chain: ${unverified}. Run "colonnade audit verify".`,
       );
       return EXIT.differs;
     },
   }),
   apiCommand('health', {
-    summary: 'list the problems that need attention, and what to do',
+    summary: 'list the problems that need attention, and what to do about them',
     examples: [
       ['health', 'problems, services, readers and expiry dates'],
-      ['colonnade health --json | jq .problems', 'for a program'],
+      ['colonnade health --json | jq .problems', 'in a script'],
     ],
     calls: 'GET /health',
     async shows(session, report) {
@@ -77,7 +77,7 @@ export const OVERVIEW = [
     },
   }),
   apiCommand('minion changes', {
-    summary: 'list the changes in the scopes of a minion, the newest first',
+    summary: 'list the changes to a minion’s scopes, newest first',
     args: { master: { help: 'logical master' }, id: { help: 'minion' } },
     options: TIME_OPTIONS,
     examples: [['minion changes salt-east shop-1.example --since 12h', 'what changed overnight']],
@@ -95,7 +95,7 @@ export const OVERVIEW = [
   }),
   apiCommand('minion count', {
     summary: 'count the minions of each master and collection',
-    examples: [['minion count', 'a collection counts with the collections below it']],
+    examples: [['minion count', 'a collection’s count includes its descendants']],
     calls: 'GET /counts',
     fields: ({ minions, masters, collections }) => [
       ['all', textOf(minions)],
@@ -127,7 +127,7 @@ function healthFields({ problems, services, readers, ends }: Answer<'GET /health
   ];
 }
 
-/** The detail of a failed hook is only what the hook wrote, so the command adds where to look. */
+/** Tells the user where to look next, because a failed hook's detail contains only the hook's own output. */
 function nextSteps({ problems }: Answer<'GET /health'>): string[] {
   if (problems.length === 0) return [];
   const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));

@@ -4,8 +4,8 @@ import { findField, generatedNameOf, markersIn, showPath, tagOf } from '@colonna
 import { readPath } from './outline-input.ts';
 
 /**
- * The error of a refused reveal, with the command that shows a minion's own value.
- * Undefined: the refusal has another cause.
+ * Rewrites the error from a refused reveal to suggest the command that shows a per-minion value. Returns undefined if
+ * the reveal was refused for another reason.
  */
 export async function adviseOnOwnValue(
   api: Api,
@@ -19,7 +19,7 @@ export async function adviseOnOwnValue(
   if (pillar?.outline === undefined) return undefined;
   const { outline, name, pillarenv } = pillar;
   const keys = readPath(field);
-  // The path may go on into the generated value, as to the private part of a key.
+  // The path may continue into the generated value, for example to the private half of a key pair.
   const depth = keys.findIndex((_, i) => tagOf(findField(outline, keys.slice(0, i))?.value) === '!generate');
   const [outer, inner] = depth < 0 ? [keys, []] : [keys.slice(0, depth), keys.slice(depth)];
   const found = findField(outline, outer);

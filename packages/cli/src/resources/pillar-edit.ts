@@ -37,7 +37,7 @@ export const pillarEdit = defineCommand({
   path: 'pillar edit',
   summary: 'edit the value of a pillar in $EDITOR',
   details:
-    'You edit YAML in a private temporary file. A secret field is shown as !sealed ID, which moves with its list item. For a new one, write an empty !secret, and the command asks for its text. If somebody changes the pillar meanwhile, the command overwrites nothing. It shows their change, and keeps your text.',
+    'Opens the value as YAML in a private temporary file. A secret field appears as !sealed ID and moves with its list item. To add one, write an empty !secret, and the command prompts for its value. If someone else changes the pillar in the meantime, nothing is overwritten: the command shows their change and keeps your edits.',
   args: PILLAR_ARGUMENT,
   options: { ...TARGET_OPTIONS, ...YES_OPTION },
   examples: [
@@ -65,7 +65,7 @@ export const pillarEdit = defineCommand({
     await writeOutline(session, pillar, edited.value, given.options).catch(async (thrown) => {
       if (thrown instanceof ProposalWaits) throw thrown;
       const file = draft.keep();
-      session.out.note(`your text is kept in ${file}`);
+      session.out.note(`your edits are saved in ${file}`);
       if (thrown instanceof ColonnadeError && thrown.code === 'precondition_failed') {
         await showTheirs(session, pillar.pid, outlineToYaml(before));
       }
@@ -77,19 +77,22 @@ export const pillarEdit = defineCommand({
 async function showTheirs(session: Session, pid: string, before: string): Promise<void> {
   const pillar = await session.api().call('GET /pillars/:pid', { params: { pid } });
   const theirs = outlineToYaml(isWholeSecret(pillar) ? pillar.value : withoutState(outlineIn(pillar)));
-  const patch = createTwoFilesPatch('as you read it', 'as it is now', before, theirs);
+  const patch = createTwoFilesPatch('when you opened it', 'current version', before, theirs);
   process.stderr.write(escapeText(patch));
 }
 
-/** A value in a private file that a person edits. It goes when disposed of, unless it is kept. */
+/** A private file in which the user edits a value. Disposing of the draft deletes the file unless `keep` was called. */
 type Draft = AsyncDisposable & {
-  /** Opens the editor until the text is a value. @throws ColonnadeError `misconfigured` when the editor fails or the person gives up */
+  /**
+   * Reopens the editor until the file holds a valid value.
+   * @throws ColonnadeError `misconfigured` if the editor fails or the user gives up
+   */
   edit(): Promise<Typed>;
-  /** @returns where the text stays */
+  /** @returns the path of the kept file */
   keep(): string;
 };
 
-/** @param name of the file; characters that do not belong into one are left out */
+/** @param name the basis of the file name; unsafe characters are replaced */
 async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Promise<Draft> {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-edit-'));
   const file = path.join(dir, `${name.replaceAll(/[^A-Za-z0-9_-]/gu, '_').slice(0, 64)}.yaml`);
@@ -105,9 +108,11 @@ async function openDraft(name: string, text: string, env: NodeJS.ProcessEnv): Pr
         const again = canAsk() ? await ask('Edit again? (yes/no) ') : 'no';
         if (again.trim().toLowerCase().startsWith('y')) continue;
         if (/!secret[ \t]+[^\s#,\]}]/u.test(await readFile(file, 'utf8')))
-          throw refusal('the YAML is not a valid value; it holds the text of a !secret, so it is not kept');
+          throw refusal(
+            'the YAML is not a valid value, and the file was deleted because it contains the text of a !secret',
+          );
         kept = true;
-        throw refusal(`the YAML is not a valid value; your text is in ${file}`);
+        throw refusal(`the YAML is not a valid value; your edits are saved in ${file}`);
       }
     },
     keep() {
@@ -134,7 +139,10 @@ async function readDraft(file: string): Promise<Typed | string> {
   }
 }
 
-/** A draft may be kept, so it loses the text of each `!secret` at once. @returns the refusal, if there was such a text */
+/**
+ * Strips the text of every `!secret` immediately, because the draft may be kept on disk.
+ * @returns an error message if anything was stripped
+ */
 async function removeSecrets(file: string, outline: Value): Promise<string | undefined> {
   const written = markersIn(outline).filter(
     ({ tag, marker }) => tag === '!secret' && contentOf(marker) !== null,
@@ -144,17 +152,18 @@ async function removeSecrets(file: string, outline: Value): Promise<string | und
     tag === '!secret' ? markerOf(tag, null) : marker,
   );
   await writeFile(file, outlineToYaml(emptied));
-  return `${pathsText(written)}: a secret does not belong in this file, so its text was removed. An empty !secret asks for a new field, and keeps a stored one: "colonnade pillar replace --field" changes that`;
+  return `${pathsText(written)}: a secret does not belong in this file, so its text was removed. An empty !secret prompts for a new field or keeps a stored one; to change a stored one, use "colonnade pillar replace --field"`;
 }
 
 async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {
   const editor = env.VISUAL || env.EDITOR || 'vi';
-  // As git does: the variable may hold options, so the shell reads it; the file is an argument of its own.
+  // Like git, run the editor through the shell, because the variable may include options. The file is a separate
+  // argument.
   const child = spawn('sh', ['-c', `${editor} "$@"`, editor, file], { stdio: 'inherit', env });
   const code = await new Promise<number | null>((resolve, reject) => {
     child.once('error', reject);
     child.once('exit', resolve);
   });
   if (code !== 0)
-    throw refusal(`the editor "${editor}" ended with ${code ?? 'a signal'}; nothing was changed`);
+    throw refusal(`the editor "${editor}" exited with ${code ?? 'a signal'}; nothing was changed`);
 }

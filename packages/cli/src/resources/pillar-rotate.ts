@@ -11,13 +11,13 @@ export const PILLAR_ROTATION = [
     path: 'pillar rotate',
     summary: 'replace a generated value',
     details:
-      'Colonnade changes no database: apply your states afterwards. With "per: minion", the values of all minions are replaced in the background. --minion MASTER/ID replaces the value of one minion at once.',
+      'Colonnade does not update the systems that use the value, so apply your states afterward. With "per: minion", every minion’s value is replaced in the background. --minion MASTER/ID replaces a single minion’s value immediately.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
       minion: {
         value: 'ID',
-        help: 'the target is this minion (with --master); MASTER/ID: rotate only its value',
+        help: 'target this minion (with --master), or MASTER/ID to rotate only that minion’s value',
       },
       field: { value: 'PATH', help: 'the generated field (default: the only one)' },
       'drop-previous': { help: 'do not keep the replaced value as "previous"' },
@@ -25,7 +25,7 @@ export const PILLAR_ROTATION = [
     },
     examples: [
       ['pillar rotate cache --base', 'a new password'],
-      ['pillar rotate cache --base --drop-previous', 'after a leak: the old one goes at once'],
+      ['pillar rotate cache --base --drop-previous', 'after a leak, discard the old value immediately'],
     ],
     async run(session, { args, options }) {
       const api = session.api();
@@ -51,13 +51,13 @@ function describeRotation({ name, outline = null }: Pillar, field?: string, mini
   );
   const what = showPath(rotated?.path ?? [], name);
   if (minion !== undefined)
-    return `${what} is replaced for ${minion} alone; this is no version of ${name}, and cannot be undone`;
+    return `${what} is replaced for ${minion} only; this creates no new version of ${name} and cannot be undone`;
   if (rotated !== undefined && recipeOf(rotated.marker).per === 'minion')
     return `the values of all minions at ${what} are being replaced in the background; this cannot be undone`;
   return `${what} is replaced for all minions that get it`;
 }
 
-/** `--minion` names the pillar's target, unless it has the form MASTER/ID or stands beside another target. */
+/** `--minion` is the pillar's target, unless it has the form MASTER/ID or is combined with another target. */
 function splitMinion(options: TargetOptions): { target: TargetOptions; minion: string | undefined } {
   const { base, env, collection, minion, master } = options;
   const hasTarget = base || env !== undefined || collection !== undefined;

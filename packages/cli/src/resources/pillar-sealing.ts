@@ -30,15 +30,14 @@ import { PILLAR_ARGUMENT, TARGET_OPTIONS } from './target.ts';
 
 type Keys = readonly string[];
 
-const READERS = 'to all who may read the estate';
+const READERS = 'to everyone who can read the estate';
 
-/** What makes a stored value secret, or plain. */
 export const PILLAR_SEALING = [
   defineCommand({
     path: 'pillar seal',
     summary: 'make a plain pillar, or one of its fields, a secret',
     details:
-      'The plain values of its history are removed for good. If the field is a mapping or list, each value in it becomes a secret field.',
+      'The plain values in the pillar’s history are permanently removed. If the field is a mapping or a list, each value in it becomes a secret field.',
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...IF_MATCH_OPTION, ...LOSS_OPTION },
     examples: [
@@ -56,16 +55,16 @@ export const PILLAR_SEALING = [
         confirmLoss(session.out, pillar.is_secret ? undefined : historyLoss(given.args.pillar), yes);
       if (canAsk()) await tell();
       const answer = await session.api().call('POST /pillars/:pid/seal', requestFor(pillar));
-      // A request that is refused loses nothing, so a script is warned afterwards.
+      // Warn a script only after the request succeeds, because a refused request loses nothing.
       if (!canAsk()) await tell();
       await show(session, answer, pillarFields);
     },
   }),
   defineCommand({
     path: 'pillar unseal',
-    summary: 'make a secret, or a secret field, plain',
+    summary: 'turn a secret or a secret field into a plain value',
     details:
-      'Every reader of the estate can then see the value. It needs the permission secret:reveal. With --except, a whole secret gets secret fields in one write, so these are never stored readable.',
+      'Anyone who can read the estate can then see the value. Requires the secret:reveal permission. With --except, a whole secret is split into fields in a single write, so the excepted fields are never stored unencrypted.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -77,7 +76,7 @@ export const PILLAR_SEALING = [
     examples: [
       ['pillar unseal db_password --collection shop --yes', 'by name and target'],
       ['pillar unseal postgres --collection shop --field password --yes', 'one secret field'],
-      ['pillar unseal db --collection shop --except password --yes', 'all of a whole secret but one field'],
+      ['pillar unseal db --collection shop --except password --yes', 'unseal everything except one field'],
     ],
     calls: 'POST /pillars/:pid/unseal',
     async run(session, given) {
@@ -101,7 +100,7 @@ export const PILLAR_SEALING = [
 function needsField({ name }: Pillar, verb: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
-    `${name} has an outline: "colonnade pillar ${verb} --field PATH" ${verb}s one field, and --field '' all`,
+    `${name} is a structured value: "colonnade pillar ${verb} --field PATH" ${verb}s one field, and --field '' ${verb}s all of them`,
   );
 }
 
@@ -111,11 +110,11 @@ function sealField(outline: Value, keys: Keys): Value {
   if (markersIn(sealed).some(({ tag }) => tag === '!secret')) return setField(outline, keys, sealed);
   throw new ColonnadeError(
     'conflict',
-    `${showPath(keys)} has no plain value to seal: it is empty, a secret already, or a reference`,
+    `${showPath(keys)} has no plain value to seal: it is empty, already a secret, or a reference`,
   );
 }
 
-/** The outline of a whole secret in which only the excepted fields are secret. */
+/** Reveals a whole secret and returns an outline in which only the excepted fields stay secret. */
 async function openWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
   const kept = pathsText(except.map((path) => ({ path })));
   await confirm(`show all of the secret ${pillar.name} but ${kept} ${READERS}`, yes);
@@ -127,7 +126,7 @@ async function openWhole(session: Session, pillar: Pillar, except: Keys[], yes: 
   );
 }
 
-/** The outline with the secret fields at and below a path opened. Only these are revealed. */
+/** Returns the outline with the secret fields at and below a path decrypted. No other fields are revealed. */
 async function openFields(
   session: Session,
   pillar: Pillar,

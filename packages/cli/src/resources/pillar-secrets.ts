@@ -37,7 +37,6 @@ import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 type ReplaceOptions = ValueOptions & { yes: boolean };
 
-/** What shows or replaces a secret, or a secret field. */
 export const PILLAR_SECRETS = [
   defineCommand({
     path: 'pillar replace',
@@ -46,8 +45,8 @@ export const PILLAR_SECRETS = [
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...FIELD_OPTION, ...VALUE_OPTIONS, ...IF_MATCH_OPTION, ...LOSS_OPTION },
     examples: [
-      ['pillar replace db_password --collection shop', 'asked for and not shown'],
-      ['pillar replace tls_key --collection shop --value-file tls.key', 'a text from a file'],
+      ['pillar replace db_password --collection shop', 'prompt for the value without echoing it'],
+      ['pillar replace tls_key --collection shop --value-file tls.key', 'a string from a file'],
       ['pillar replace db --collection shop --value-file db.yaml', 'a mapping from a file'],
       ['pillar replace postgres --collection shop --field password', 'one secret field'],
     ],
@@ -67,15 +66,15 @@ export const PILLAR_SECRETS = [
     args: PILLAR_ARGUMENT,
     summary: 'show the value of a secret',
     details:
-      'The audit log records every reveal. Text is printed as it is, and a pipe gets no added newline. Bytes go into a pipe or file as they are; a terminal shows them in base64. Other values are printed as JSON. References are not followed.',
+      'Every reveal is recorded in the audit log. Strings are printed as is, with no newline added when piped. Binary values are written raw to a pipe or file, and shown as base64 on a terminal. Other values are printed as JSON. References are not followed.',
     options: {
       ...TARGET_OPTIONS,
       ...FIELD_OPTION,
-      'output-file': { value: 'FILE', help: 'write it to a new file of mode 0600 instead' },
+      'output-file': { value: 'FILE', help: 'write the value to a new file with mode 0600 instead' },
     },
     examples: [
       ['pillar reveal db_password --collection shop', 'on the terminal'],
-      ['pillar reveal tls_key --collection shop --output-file tls.key', 'into a private file'],
+      ['pillar reveal tls_key --collection shop --output-file tls.key', 'to a private file'],
       ['pillar reveal postgres --collection shop --field password', 'one secret field'],
     ],
     calls: 'POST /pillars/:pid/reveal',
@@ -98,7 +97,7 @@ export const PILLAR_SECRETS = [
   }),
 ];
 
-/** @param isShown it goes to a terminal, which gets no raw bytes */
+/** @param isShown whether the output is a terminal, which must not receive raw bytes */
 async function printedSecret(
   session: Session,
   { pid, value }: { pid: string; value: Value },
@@ -115,7 +114,7 @@ async function printedSecret(
 
 async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOptions): Promise<void> {
   const [api, request] = [session.api(), requestFor(pillar)];
-  // Asked for only when there is something to replace.
+  // Prompt only now that we know there is a secret to replace.
   const read = await readValue(session.out, options, { isSecret: true });
   const typed = plainOf(read);
   if (typed === undefined) {
@@ -123,7 +122,7 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
     return await writeOutline(session, pillar, asSecretFields(session.out, read), options);
   }
   const isSealed = hasEncMarker(typed);
-  // An earlier pillar-api has no such route.
+  // Older versions of pillar-api lack this route.
   const found = isSealed
     ? undefined
     : await api.tryCall('GET /pillars/:pid/type', { params: request.params });
@@ -155,7 +154,7 @@ async function replaceField(
   if (tagOf(secret) !== '!secret')
     throw new ColonnadeError(
       'value_invalid',
-      'a secret field holds one text, number, boolean or binary value, so nothing was stored; for the input as it is, give --as text',
+      'a secret field holds a single string, number, boolean or binary value, so nothing was stored; to store the input unparsed, use --as text',
     );
   const text = type && typeWarning(value, type, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
@@ -169,5 +168,5 @@ function whyNotReplaced({ name }: Pillar, keys: readonly string[], field: Value)
   const inner = markersIn(field).find(({ tag }) => tag === '!sealed');
   if (inner !== undefined)
     return `${what} has secret fields: name one, as in --field ${showPath([...keys, ...inner.path])}`;
-  return `${what} is no secret field: "colonnade pillar set --field" changes it, and with --secret encrypts it`;
+  return `${what} is not a secret field: change it with "colonnade pillar set --field", and add --secret to encrypt it`;
 }

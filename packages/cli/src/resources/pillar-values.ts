@@ -41,15 +41,14 @@ import { pointOutTextField } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
 
 const TAG_DETAILS =
-  'YAML may have the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate, !remove and !!binary. Standard input, --value and .sls files are not read as YAML without --as yaml. An empty !secret keeps the secret field at its path. In a list, or for a new field, the command asks for it.';
+  'YAML may use the tags !secret, !ref, !text, !secret-ref, !secret-text, !generate, !remove and !!binary. Standard input, --value and .sls files are parsed as YAML only with --as yaml. An empty !secret keeps the secret field stored at that path; in a list, or for a new field, the command prompts for the value.';
 const HIDDEN_OPTION = { hidden: { help: 'minions get the pillar only through references' } };
 
-/** What reads or writes the value of a pillar. */
 export const PILLAR_VALUES = [
   apiCommand('pillar create', {
     summary: 'create a pillar, plain or secret',
     details: `${VALUE_DETAILS} ${TAG_DETAILS}`,
-    args: { name: { help: 'the name under which minions get it' } },
+    args: { name: { help: 'the key under which minions receive it' } },
     options: {
       ...TARGET_OPTIONS,
       secret: { help: 'encrypt the value before it is stored' },
@@ -59,15 +58,18 @@ export const PILLAR_VALUES = [
       ...HIDDEN_OPTION,
     },
     examples: [
-      [`pillar create motd --base --value 'good morning'`, 'a text for every minion'],
+      [`pillar create motd --base --value 'good morning'`, 'a string for every minion'],
       ['pillar create vhosts --collection shop --value-file vhosts.yaml', 'a value from a file'],
-      ['pillar create db_password --collection shop --secret', 'a secret, asked for and not shown'],
+      ['pillar create db_password --collection shop --secret', 'a secret, entered at a hidden prompt'],
       [
         'pass show db | colonnade pillar create db_password --collection shop --secret',
         'a secret from a program',
       ],
-      ['pillar create shared/mail --base --hidden --generate password', 'a password for references'],
-      ['pillar create greeting --base --ref motd', 'what each minion gets as motd'],
+      [
+        'pillar create shared/mail --base --hidden --generate password',
+        'a password that other pillars can refer to',
+      ],
+      ['pillar create greeting --base --ref motd', 'a reference to each minion’s motd'],
     ],
     calls: 'POST /pillars',
     async body({ args: { name }, options }, out) {
@@ -86,12 +88,12 @@ export const PILLAR_VALUES = [
     ...PILLAR,
     summary: 'show one pillar',
     details:
-      'A secret’s value is masked, and a secret field is shown as !sealed ID: see "pillar reveal". References are not followed: see "explain".',
-    options: { ...TARGET_OPTIONS, 'value-only': { help: 'print the value alone, as JSON' }, ...FIELD_OPTION },
+      'A secret’s value is masked, and a secret field appears as !sealed ID; see "pillar reveal". References are not followed; see "explain".',
+    options: { ...TARGET_OPTIONS, 'value-only': { help: 'print only the value, as JSON' }, ...FIELD_OPTION },
     examples: [
       ['pillar get motd --base', 'by name and target'],
       ['pillar get 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', 'by pid'],
-      ['pillar get motd --base --value-only', 'its value, for a program'],
+      ['pillar get motd --base --value-only', 'only the value, for a script'],
       ['pillar get postgres --collection shop --field port', 'one field'],
     ],
     calls: 'GET /pillars/:pid',
@@ -106,8 +108,8 @@ export const PILLAR_VALUES = [
   }),
   defineCommand({
     path: 'pillar set',
-    summary: 'give a pillar, or one of its fields, another value',
-    details: `${VALUE_DETAILS} ${TAG_DETAILS} It asks before it drops a secret field or a generated value. A secret is changed with "pillar replace". --hidden or --visible alone keeps the value, and reads no input.`,
+    summary: 'change the value of a pillar or one of its fields',
+    details: `${VALUE_DETAILS} ${TAG_DETAILS} The command asks before dropping a secret field or a generated value. To change a secret, use "pillar replace". On its own, --hidden or --visible keeps the value and reads no input.`,
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
@@ -117,7 +119,7 @@ export const PILLAR_VALUES = [
       ...VALUE_OPTIONS,
       ...MARKER_OPTIONS,
       ...HIDDEN_OPTION,
-      visible: { help: 'minions get a hidden pillar again; needs the permission secret:reveal' },
+      visible: { help: 'deliver a hidden pillar to minions again; requires the secret:reveal permission' },
       ...IF_MATCH_OPTION,
       ...YES_OPTION,
     },
@@ -127,7 +129,7 @@ export const PILLAR_VALUES = [
       ['pillar set postgres --collection shop --field port --value 5433', 'one field'],
       [
         'pillar set postgres --collection shop --field banner --ref motd',
-        'a field that follows another pillar',
+        'a field that refers to another pillar',
       ],
       ['pillar set postgres --collection shop --field admin --generate password', 'a generated field'],
     ],
@@ -137,7 +139,7 @@ export const PILLAR_VALUES = [
       const { field, secret, yes } = options;
       if (options.hidden && options.visible) throw usageError('give --hidden or --visible, not both');
       if (secret && field === undefined)
-        throw usageError('--secret goes with --field; a whole secret is changed with "pillar replace"');
+        throw usageError('--secret requires --field; to change a whole secret, use "pillar replace"');
       const hidden = options.hidden || options.visible ? options.hidden : undefined;
       const keys = field === undefined ? undefined : readPath(field);
       const pillar = await readPillar(session, given);
@@ -159,14 +161,14 @@ export const PILLAR_VALUES = [
       const content = await readContent(session.out, options);
       const value = plainOf(content);
       if (isWholeSecret(pillar) && hidden === undefined && value !== undefined) {
-        // pillar-api refuses this, and records the attempt.
+        // Send the request anyway, so that pillar-api refuses it and records the attempt.
         const answer = await session
           .api()
           .call('PUT /pillars/:pid', { ...requestFor(pillar), body: { value } });
         return await show(session, answer, pillarFields);
       }
       if (holdsSecret(outlineIn(pillar)) && value !== undefined) throw plainOverOutline(pillar);
-      // `get --value-only` prints markers as JSON, where they would now be read as ordinary keys.
+      // `get --value-only` prints markers as JSON. Feeding that back in would turn them into ordinary keys.
       if (pillar.outline !== undefined && value !== undefined && plainOf(value) === undefined)
         throw new ColonnadeError(
           'conflict',
@@ -177,7 +179,10 @@ export const PILLAR_VALUES = [
   }),
 ];
 
-/** A generated value counts with its parts, so that a public key can be read. @throws ColonnadeError */
+/**
+ * Formats one field. The path may lead into a generated value, for example to read a public key.
+ * @throws ColonnadeError
+ */
 function fieldText(pillar: Pillar, field: string, isJson: boolean): string {
   const delivered = mapMarkers(
     outlineIn(pillar),
@@ -202,7 +207,10 @@ function refusePlainOverSecret(before: Value, keys: readonly string[], value: Va
   );
 }
 
-/** Items of lists may have moved, so they are not compared. @throws ColonnadeError `conflict` */
+/**
+ * Skips list items, because they may have moved.
+ * @throws ColonnadeError `conflict`
+ */
 function refuseUnsealing(before: Value, after: Value): void {
   for (const { path } of markersIn(before)) {
     const keys = path.filter((step) => typeof step === 'string');

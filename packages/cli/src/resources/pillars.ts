@@ -30,24 +30,24 @@ export const PILLARS = [
   apiCommand('pillar delete', {
     group: 'create, read, change and undo pillars, plain or secret',
     ...PILLAR,
-    summary: 'delete a pillar; its history stays',
+    summary: 'delete a pillar, keeping its history',
     examples: [
-      ['pillar delete motd --base', 'asks first'],
+      ['pillar delete motd --base', 'with a confirmation prompt'],
       ['pillar delete motd --base --yes', 'without asking'],
     ],
     asks: ({ pillar }, pid) => `delete pillar ${pillar} (${pid})`,
     calls: 'DELETE /pillars/:pid',
   }),
   apiCommand('pillar for-target', {
-    summary: 'list the pillars of exactly one environment of a target',
+    summary: 'list the pillars in exactly one environment of a target',
     args: { type: { help: TGT_TYPES.join(', ') }, id: { help: 'the target' } },
     options: {
-      user: { value: 'NAME', help: 'the environment is TYPE:ID;user:NAME, without it TYPE:ID' },
-      pillarenv: { value: 'TEXT', help: 'the environment itself, instead of --user' },
+      user: { value: 'NAME', help: 'use the environment TYPE:ID;user:NAME instead of TYPE:ID' },
+      pillarenv: { value: 'TEXT', help: 'the full environment name, instead of --user' },
     },
     examples: [
-      ['pillar for-target collection shop --user ann', 'of a collection that ann owns'],
-      ['pillar for-target root root --pillarenv base', 'of base'],
+      ['pillar for-target collection shop --user ann', 'a collection that ann owns'],
+      ['pillar for-target root root --pillarenv base', 'the pillars in base'],
     ],
     calls: 'GET /pillars/for-target',
     query({ args: { type, id }, options: { user, pillarenv } }) {
@@ -61,26 +61,26 @@ export const PILLARS = [
     path: 'pillar list',
     summary: 'list pillars',
     details:
-      'Without a target it lists all pillars, by target and name. Secrets are masked. With --collection it shows only the names.',
+      'Without a target, lists all pillars, sorted by target and name. Secrets are masked. With --collection, only the names are shown.',
     options: {
       ...TARGET_OPTIONS,
-      name: { value: 'NAME', orArgument: true, help: 'only of this name' },
+      name: { value: 'NAME', orArgument: true, help: 'only pillars with this name' },
       ...LIMIT_OPTION,
     },
     examples: [
       ['pillar list', 'all pillars'],
-      ['pillar list --minion shop-1.example --master salt-east', 'those of one minion'],
+      ['pillar list --minion shop-1.example --master salt-east', 'one minion’s pillars'],
       ['pillar list --collection shop', 'the names of a collection’s pillars'],
-      ['colonnade pillar list --base --json | jq .items[].name', 'for a program'],
+      ['colonnade pillar list --base --json | jq .items[].name', 'in a script'],
     ],
     async run(session, { options }) {
       const { collection, name, limit, master, minion } = options;
       if (collection !== undefined) return await showNamesIn(session, collection, options);
-      // A master alone is a filter; with a minion it is part of the target.
+      // On its own, --master is a filter. With --minion, it is part of the target.
       const target = readTarget({ ...options, master: minion === undefined ? undefined : master });
       if (target === undefined && master === undefined)
         return await showFound(session, 'POST /pillars/search', { name }, limit);
-      // `--collection` was answered above.
+      // The cast is safe because `--collection` was handled above.
       const filter = { ...target, name, master } as Body<'POST /pillars/list'>;
       await showFound(session, 'POST /pillars/list', filter, limit);
     },
@@ -94,7 +94,7 @@ export const PILLARS = [
       'to-env': { value: 'NAME', help: 'to this Salt environment' },
       'to-collection': { value: 'ID', help: 'to this collection' },
       'to-minion': { value: 'ID', help: 'to this minion (with --to-master)' },
-      'to-master': { value: 'ID', help: 'master of that minion' },
+      'to-master': { value: 'ID', help: 'that minion’s master' },
     },
     examples: [
       ['pillar move motd --base --to-collection shop', 'from base to a collection'],
@@ -117,10 +117,10 @@ export const PILLARS = [
     ...PILLAR,
     summary: 'list the minions a pillar reaches',
     details:
-      'It uses the present collections, memberships and tasks. "explain" shows whether another scope overrides the pillar for a minion.',
+      'Based on the current collections, memberships and tasks. Use "explain" to see whether another scope overrides the pillar for a minion.',
     examples: [
-      ['pillar reach motd --collection shop', 'the members of shop and of all below it'],
-      ['colonnade pillar reach motd --base --json | jq .items[].minion_id', 'for a program'],
+      ['pillar reach motd --collection shop', 'the members of shop and its descendants'],
+      ['colonnade pillar reach motd --base --json | jq .items[].minion_id', 'in a script'],
     ],
     calls: 'GET /pillars/:pid/reach',
     query: () => ({}),
@@ -141,13 +141,13 @@ export const PILLARS = [
   defineCommand({
     path: 'pillar search',
     summary: 'find pillars across all scopes',
-    details: 'A pillar must match all options. Values of secrets are not searched.',
+    details: 'A pillar must match all options. Secret values are not searched.',
     options: {
-      name: { value: 'NAME', orArgument: true, help: 'of exactly this name' },
+      name: { value: 'NAME', orArgument: true, help: 'only pillars with exactly this name' },
       'name-prefix': { value: 'TEXT', help: 'only names with this prefix' },
       value: {
         value: 'TEXT',
-        help: 'only plain values whose JSON contains this text (keys sorted, no blanks)',
+        help: 'only plain values whose JSON contains this string (keys sorted, no spaces)',
       },
       scope: { value: 'PILLARENV', repeat: true, help: 'in this scope; repeatable' },
       'tgt-type': {
@@ -161,8 +161,8 @@ export const PILLARS = [
       ...LIMIT_OPTION,
     },
     examples: [
-      ['pillar search --value ntp1.example', 'where a host is named'],
-      ['pillar search --name motd --updated-by ann --since 7d', 'what she changed this week'],
+      ['pillar search --value ntp1.example', 'find where a host is mentioned'],
+      ['pillar search --name motd --updated-by ann --since 7d', 'what ann changed in the last week'],
     ],
     async run(session, { options: { name, value, scope, since, until, limit, ...more } }) {
       const filter = {
@@ -183,7 +183,7 @@ export const PILLARS = [
 
 type Finder = 'POST /pillars/list' | 'POST /pillars/search';
 
-/** Prints the pillars that a filter finds. The filter is a body, not a query, because it may hold names. */
+/** Prints the pillars that match a filter. The filter is sent in the body to keep names out of the URL. */
 function showFound<Name extends Finder>(
   session: Session,
   name: Name,
@@ -206,7 +206,10 @@ function compareTexts(a: string, b: string): number {
   return Number(a > b) - Number(a < b);
 }
 
-/** Reads the pillars that a collection names, by pid: its own answer lacks their outlines. Most share one scope. */
+/**
+ * Fetches a collection's pillars, keyed by pid, because the collection response omits their outlines. Most of them
+ * share a scope, so whole scopes are read at once.
+ */
 async function readNamed(api: Api, named: readonly { pid: string }[]): Promise<Map<string, Pillar>> {
   const read = new Map<string, Pillar>();
   for (const { pid } of named) {

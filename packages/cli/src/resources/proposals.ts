@@ -23,8 +23,8 @@ const args = { id: { help: 'proposal' } } as const;
 
 export const PROPOSALS = [
   apiCommand('proposal list', {
-    group: 'approve or reject changes that wait for a second person',
-    summary: 'list proposals and emergencies, the newest first',
+    group: 'approve or reject changes that are waiting for a second person',
+    summary: 'list proposals and emergency writes, newest first',
     options: {
       state: {
         value: 'STATE',
@@ -32,7 +32,7 @@ export const PROPOSALS = [
         help: 'only open, applied, closed or overridden ones',
       },
     },
-    examples: [['proposal list --state open', 'those that wait']],
+    examples: [['proposal list --state open', 'the proposals awaiting approval']],
     calls: 'GET /proposals',
     columns: {
       ID: 'id',
@@ -45,7 +45,7 @@ export const PROPOSALS = [
   }),
   defineCommand({
     path: 'proposal get',
-    summary: 'show a proposal; for an open one also its effects, and the approvals that it needs',
+    summary: 'show a proposal and, if it is open, its effects and required approvals',
     args,
     examples: [['proposal get 0my5sy05jf91', 'before you approve it']],
     async run(session, { args: params }) {
@@ -56,16 +56,16 @@ export const PROPOSALS = [
   }),
   defineCommand({
     path: 'proposal approve',
-    summary: 'approve a proposal of somebody else',
+    summary: 'approve someone else’s proposal',
     details:
-      'It shows the plan, and asks. The approval counts only while the changes, their effects and the protections stay the same. With --apply, the exit code is 9 if further approvals are needed.',
+      'Shows the plan and asks for confirmation. The approval is valid only as long as the changes, their effects and the protections stay the same. With --apply, the exit code is 9 if more approvals are needed.',
     args,
     options: {
-      apply: { help: 'also write it, if it has enough approvals then' },
+      apply: { help: 'also apply the proposal if it then has enough approvals' },
       confirm: { value: 'DIGEST', help: 'approve only the plan with this digest' },
       ...YES_OPTION,
     },
-    examples: [['proposal approve 0my5sy05jf91 --apply', 'read it, approve it and write it']],
+    examples: [['proposal approve 0my5sy05jf91 --apply', 'review, approve and apply it']],
     async run(session, { args: params, options }) {
       checkDigest(options.confirm, 'proposal get');
       const api = session.api();
@@ -87,23 +87,23 @@ export const PROPOSALS = [
     },
   }),
   apiCommand('proposal apply', {
-    summary: 'write an approved proposal, as its author or an approver',
+    summary: 'apply an approved proposal, as its author or an approver',
     args,
-    examples: [['proposal apply 0my5sy05jf91', 'when it has its approvals']],
+    examples: [['proposal apply 0my5sy05jf91', 'once it has enough approvals']],
     calls: 'POST /proposals/:id/apply',
     fields: proposalFields,
   }),
   apiCommand('proposal close', {
-    summary: 'withdraw your proposal, or reject that of somebody else',
+    summary: 'withdraw your own proposal, or reject someone else’s',
     args,
-    examples: [["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'it loses its values']],
+    examples: [["proposal close 0my5sy05jf91 --reason 'Wrong servers'", 'close it and discard its values']],
     calls: 'POST /proposals/:id/close',
     fields: proposalFields,
   }),
   apiCommand('proposal acknowledge', {
-    summary: 'end the alert for a write in an emergency, as another approver',
+    summary: 'acknowledge someone else’s emergency write as an approver, clearing its alert',
     args,
-    examples: [['proposal acknowledge 0my5sy05jf91', 'after you have read what was changed']],
+    examples: [['proposal acknowledge 0my5sy05jf91', 'after reviewing what changed']],
     calls: 'POST /proposals/:id/acknowledge',
     fields: proposalFields,
   }),
@@ -124,12 +124,12 @@ async function showProposal(
   answer?: Answer<'GET /proposals/:id/effects'>,
 ) {
   if (answer === undefined) return await show(session, proposal, proposalFields);
-  // A stale plan has no changes, so the proposal's own list names them.
+  // A stale plan lists no changes, so fall back to the proposal's own list.
   await show(session, proposal, answer.changes.length === 0 ? proposalFields : headFields);
   const plan = decodeTree(tolerant(zProposalPlan), answer);
   const sections = [
     { title: 'Refused', lines: plan.problems.map((problem) => `! ${escapeLine(problem)}`), more: 0 },
-    // An approver must see each value to its end.
+    // Never truncate values, because an approver must see them in full.
     ...viewChanges(plan, { values: true, valueChars: Number.POSITIVE_INFINITY }),
     { title: 'Notes', lines: plan.notes.map((note) => `* ${escapeLine(note)}`), more: 0 },
   ].filter(({ lines }) => lines.length > 0);
@@ -140,13 +140,15 @@ async function showProposal(
 function summaryOf({ needs, problems, effects, notes }: ProposalPlan): string {
   if (problems.length > 0) return 'It cannot be applied.';
   const lines = needs.map(({ protection, approvals, approvers, approved_by: given }) => {
-    const has = given.length === 0 ? 'none' : `that of ${given.join(' and of ')}`;
+    const has = given.length === 0 ? 'none' : `been approved by ${given.join(' and ')}`;
     return escapeLine(
-      `Protection ${protection} needs ${quantity(approvals, 'approval')} of ${approvers.join(', ')}, and has ${has}.`,
+      `Protection ${protection} needs ${quantity(approvals, 'approval')} from ${approvers.join(', ')}, and has ${has}.`,
     );
   });
   const reach =
-    effects?.affected === 0 && notes.length === 0 ? ['It changes the pillar of no present minion.'] : [];
+    effects?.affected === 0 && notes.length === 0
+      ? ['It does not change the pillar of any current minion.']
+      : [];
   return [...reach, ...(lines.length === 0 ? ['No protection holds it.'] : lines)].join('\n');
 }
 
@@ -169,14 +171,14 @@ function proposalFields(proposal: Proposal): Field[] {
   const { state, changes, changes_more: more, approvals, ended } = proposal;
   const end =
     ended && `by ${ended.by}, at ${ended.at}${ended.reason === undefined ? '' : `: ${ended.reason}`}`;
-  const closedBySeal = state === 'closed' ? 'because a pillar of it was sealed or purged' : undefined;
+  const closedBySeal = state === 'closed' ? 'because one of its pillars was sealed or purged' : undefined;
   return [
     ...headFields(proposal),
     ['protections', textOf(proposal.protections)],
     ...changes.map(({ op, scope, path }): Field => [op, `${scope} ${path}`.trim()]),
     ...(more > 0 ? [['more changes', String(more)] as const] : []),
     ...(state === 'overridden'
-      ? [['values', '"colonnade history NAME" shows those of a pillar'] as const]
+      ? [['values', 'use "colonnade history NAME" to see a pillar’s values'] as const]
       : []),
     ...approvals.map(({ by, at }): Field => ['approved', `by ${by}, at ${at}`]),
     [state === 'overridden' ? 'acknowledged' : 'ended', textOf(end ?? closedBySeal)],

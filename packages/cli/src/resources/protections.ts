@@ -13,24 +13,28 @@ export const PROTECTIONS = [
     group: 'require a second person for changes to some minions',
     summary: 'create a protection, or replace all its settings',
     details:
-      'A change of a protection needs its own approvals. An API token that is created later counts as its maker, until --token lists it. So create the tokens of approvers first.',
+      'Changing a protection requires approval under that protection. An API token created after the protection counts as the user who created it, unless --token lists it, so create the approvers’ tokens first.',
     args: { name: { help: 'its name: a–z 0–9 . _ -' } },
     options: {
-      collection: { value: 'ID', help: 'protect the members of this collection and of all below it' },
+      collection: { value: 'ID', help: 'protect the members of this collection and its descendants' },
       base: { alias: 'root', help: 'protect all minions' },
-      approver: { value: 'USER', repeat: true, help: 'who may approve; repeatable' },
-      approvals: { value: 'N', help: 'how many of them must approve (default: 1)' },
-      via: { value: 'REPOSITORY', help: 'the CI of this repository applies without approvals' },
+      approver: { value: 'USER', repeat: true, help: 'a user who may approve; repeatable' },
+      approvals: { value: 'N', help: 'number of approvals required (default: 1)' },
+      via: { value: 'REPOSITORY', help: 'let this repository’s CI apply changes without approval' },
       trust: {
         value: 'USER',
         repeat: true,
-        help: 'who may write tasks, delete minions, and send inventories that change memberships; repeatable',
+        help: 'a user who may write tasks, delete minions, and send inventories that change memberships; repeatable',
       },
-      'on-call': { value: 'USER', repeat: true, help: 'who may use --emergency, beside admins; repeatable' },
+      'on-call': {
+        value: 'USER',
+        repeat: true,
+        help: 'a user who may use --emergency, besides admins; repeatable',
+      },
       token: {
         value: 'ID',
         repeat: true,
-        help: 'a later API token that counts under its own name; repeatable',
+        help: 'a newer API token that counts as its own user rather than its creator; repeatable',
       },
     },
     examples: [
@@ -61,14 +65,19 @@ export const PROTECTIONS = [
     },
   }),
   apiCommand('protection delete', {
-    summary: 'delete a protection; that needs its approvals',
+    summary: 'delete a protection, subject to its own approvals',
     args,
-    examples: [["protection delete prod --yes --propose --reason 'The site is closed'", 'ask its approvers']],
+    examples: [
+      [
+        "protection delete prod --yes --propose --reason 'The site is closed'",
+        'propose the deletion to its approvers',
+      ],
+    ],
     asks: ({ name }) => `delete protection ${name}`,
     calls: 'DELETE /protections/:id',
   }),
   apiCommand('protection get', {
-    summary: 'show whom a protection covers, and who may approve',
+    summary: 'show which minions a protection covers and who may approve',
     args,
     examples: [['protection get prod', 'one protection']],
     calls: 'GET /protections/:id',

@@ -3,7 +3,7 @@ import { targetText } from '../terminal/answers.ts';
 
 export const usedByCommand = apiCommand('pillar used-by', {
   summary: 'list the pillars that refer to a name',
-  args: { name: { help: 'name of the pillar that is referred to' } },
+  args: { name: { help: 'name of the referenced pillar' } },
   examples: [['pillar used-by db', 'before you delete or rename it']],
   calls: 'GET /references',
   query: ({ args }) => ({ name: args.name }),

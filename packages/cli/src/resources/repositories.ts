@@ -10,10 +10,10 @@ type Repository = Answer<'GET /repositories/:id'>;
 
 const args = { name: { help: 'repository' } } as const;
 const SCOPE_OPTIONS = {
-  all: { help: 'the whole estate; membership rules need this' },
+  all: { help: 'the whole estate; required for membership rules' },
   base: { alias: 'root', help: 'the pillars of base' },
   env: { value: 'NAME', repeat: true, help: 'an environment; repeatable' },
-  collection: { value: 'ID', repeat: true, help: 'a collection with all below it; repeatable' },
+  collection: { value: 'ID', repeat: true, help: 'a collection and its descendants; repeatable' },
   master: { value: 'ID', repeat: true, help: 'the minions of a master; repeatable' },
 } as const;
 const CI_OPTION = {
@@ -26,33 +26,34 @@ const reviewFields = ({ enabled }: { enabled: boolean }): Field[] => [
 
 export const REPOSITORIES = [
   apiCommand('review enable', {
-    group: 'switch on repositories, schemas and protections',
-    summary: 'enable reviews, which repositories, schemas and protections need',
+    group: 'turn on repositories, schemas and protections',
+    summary: 'enable reviews, which repositories, schemas and protections require',
     details:
-      'From then on, services of earlier releases refuse the estate. So it is refused while one of them runs.',
+      'Services from earlier releases refuse to open an estate with reviews enabled, so this command fails while any of them is running.',
     examples: [['review enable', 'after all services are upgraded']],
     calls: 'PUT /review',
     body: () => ({ enabled: true }),
     fields: reviewFields,
   }),
   apiCommand('review disable', {
-    summary: 'disable reviews, so that an earlier release opens the estate again',
+    summary: 'disable reviews so that an earlier release can open the estate again',
     details: 'Delete all repositories, schemas and protections first.',
-    examples: [['review disable', 'before you go back to an earlier release']],
+    examples: [['review disable', 'before rolling back to an earlier release']],
     calls: 'PUT /review',
     body: () => ({ enabled: false }),
     fields: reviewFields,
   }),
   apiCommand('review status', {
-    summary: 'say whether reviews are enabled',
+    summary: 'show whether reviews are enabled',
     examples: [['review status', 'enabled or disabled']],
     calls: 'GET /review',
     fields: reviewFields,
   }),
   apiCommand('repository create', {
     group: 'choose which pillars a folder in git manages',
-    summary: 'let the files of a folder in git own some scopes',
-    details: 'No scope can belong to two repositories. New trees of collections in its files belong to you.',
+    summary: 'manage a set of scopes from a folder in git',
+    details:
+      'A scope can belong to only one repository. You own any new collection trees that the repository’s files create.',
     args: { name: { help: 'its name: a–z 0–9 . _ -' } },
     options: SCOPE_OPTIONS,
     examples: [
@@ -64,14 +65,14 @@ export const REPOSITORIES = [
     fields: repositoryFields,
   }),
   apiCommand('repository delete', {
-    summary: 'delete a repository; its pillars stay',
+    summary: 'delete a repository, keeping its pillars',
     args,
     examples: [['repository delete main --yes', 'without asking']],
     asks: ({ name }) => `delete repository ${name}`,
     calls: 'DELETE /repositories/:id',
   }),
   apiCommand('repository get', {
-    summary: 'show the scopes of a repository, the CI rules that it trusts, and its applied commit',
+    summary: 'show a repository’s scopes, trusted CI rules and last applied commit',
     args,
     examples: [['repository get main', 'one repository']],
     calls: 'GET /repositories/:id',
@@ -85,8 +86,8 @@ export const REPOSITORIES = [
   }),
   defineCommand({
     path: 'repository set',
-    summary: 'give a repository other scopes',
-    details: 'Name all scopes that it is to have. Its files must be pulled again before the next plan.',
+    summary: 'change the scopes that a repository owns',
+    details: 'List every scope that the repository should own. Pull its files again before the next plan.',
     args,
     options: SCOPE_OPTIONS,
     examples: [['repository set main --base --collection shop', 'only these two']],
@@ -97,9 +98,9 @@ export const REPOSITORIES = [
   }),
   defineCommand({
     path: 'repository trust',
-    summary: 'let the jobs of a CI rule plan or apply the files of a repository',
+    summary: 'let jobs that match a CI rule plan or apply a repository’s files',
     details:
-      'A job that may plan can learn all plain values, as a viewer can. A job that may apply is an editor of the scopes of the repository. No job decrypts a secret.',
+      'A job that may plan can read all plain values, like a viewer. A job that may apply is an editor of the repository’s scopes. Neither can decrypt secrets.',
     args,
     options: {
       ...CI_OPTION,
@@ -107,7 +108,7 @@ export const REPOSITORIES = [
         value: 'WHAT',
         required: true,
         choices: ['plan', 'apply'],
-        help: 'plan (and pull), or also apply',
+        help: 'plan (includes pull) or apply (includes plan)',
       },
       allow: {
         value: 'WHAT',
@@ -121,7 +122,7 @@ export const REPOSITORIES = [
       ['repository trust main --ci estate-apply --may apply --allow secret-refs', 'for the main branch'],
     ],
     run(session, { args: { name }, options: { ci, may, allow } }) {
-      if (may === 'plan' && allow.length > 0) throw usageError('--allow goes with --may apply');
+      if (may === 'plan' && allow.length > 0) throw usageError('--allow requires --may apply');
       const trust = { ci, may, allow: [...new Set(allow)] };
       return change(session, name, ({ trusts }) => ({
         trusts: [...trusts.filter((one) => one.ci !== ci), trust],
@@ -130,14 +131,14 @@ export const REPOSITORIES = [
   }),
   defineCommand({
     path: 'repository untrust',
-    summary: 'take the right to plan or apply from a CI rule',
+    summary: 'revoke a CI rule’s permission to plan or apply',
     args,
     options: CI_OPTION,
-    examples: [['repository untrust main --ci estate-plan', 'from the next request on']],
+    examples: [['repository untrust main --ci estate-plan', 'takes effect on the next request']],
     run: (session, { args: { name }, options: { ci } }) =>
       change(session, name, ({ trusts }) => {
         if (trusts.some((one) => one.ci === ci)) return { trusts: trusts.filter((one) => one.ci !== ci) };
-        throw new ColonnadeError('not_found', `the repository ${name} trusts no CI rule ${ci}`);
+        throw new ColonnadeError('not_found', `the repository ${name} does not trust the CI rule ${ci}`);
       }),
   }),
 ];

@@ -12,18 +12,18 @@ type Schema = Answer<'GET /schemas/:id'>;
 
 const args = { name: { help: 'the name of the pillar' } } as const;
 const SCOPE_OPTIONS = {
-  base: { alias: 'root', help: 'the schema in base, which holds for every minion' },
-  collection: { value: 'ID', help: 'the schema for the members of this collection, and of all below it' },
+  base: { alias: 'root', help: 'the schema in base, which applies to every minion' },
+  collection: { value: 'ID', help: 'the schema for the members of this collection and its descendants' },
 } as const;
 
 type Given = { args: { name: string }; options: Options<typeof SCOPE_OPTIONS> };
 
 export const SCHEMAS = [
   apiCommand('schema set', {
-    group: 'refuse values that do not fit a JSON Schema',
+    group: 'reject values that do not match a JSON Schema',
     summary: 'create or replace the schema of a pillar',
     details:
-      'From then on, a change that makes the merged pillar of a minion break the schema is refused, with exit code 7. So is a schema that a minion breaks now. It needs "colonnade review enable".',
+      'Once a schema is set, any change that would make a minion’s merged pillar violate it is refused with exit code 7. A schema that a minion already violates is refused too. Requires "colonnade review enable".',
     args,
     options: {
       ...SCOPE_OPTIONS,
@@ -31,10 +31,13 @@ export const SCHEMAS = [
         value: 'FILE',
         help: 'a JSON Schema, YAML or JSON; "-": standard input (default: any value)',
       },
-      required: { help: 'every minion of the scope must get the pillar' },
+      required: { help: 'every minion in the scope must get the pillar' },
     },
     examples: [
-      [`echo 'type: string' | colonnade schema set timezone --base --schema -`, 'text, wherever it is set'],
+      [
+        `echo 'type: string' | colonnade schema set timezone --base --schema -`,
+        'must be a string wherever it is set',
+      ],
       ['schema set motd --collection shop --required', 'every member must get it'],
     ],
     calls: 'PUT /schemas/:id',
@@ -47,7 +50,7 @@ export const SCHEMAS = [
     fields: schemaFields,
   }),
   apiCommand('schema delete', {
-    summary: 'delete the schema of a pillar; the pillar stays',
+    summary: 'delete a pillar’s schema, keeping the pillar',
     args,
     options: SCOPE_OPTIONS,
     examples: [['schema delete timezone --base --yes', 'without asking']],
@@ -59,7 +62,7 @@ export const SCHEMAS = [
     summary: 'show the schema of a pillar',
     args,
     options: SCOPE_OPTIONS,
-    examples: [['schema get timezone --base', 'with its JSON Schema as YAML']],
+    examples: [['schema get timezone --base', 'prints the JSON Schema as YAML']],
     calls: 'GET /schemas/:id',
     find,
     shows: showSchema,
@@ -81,7 +84,7 @@ export const SCHEMAS = [
 /** @throws ColonnadeError `misconfigured` */
 async function find(_: unknown, { args: { name }, options: { base, collection } }: Given): Promise<string> {
   if (base === (collection !== undefined)) throw usageError('give either --base or --collection ID');
-  if (collection?.includes(':')) throw usageError('--collection: the id of a collection has no colon');
+  if (collection?.includes(':')) throw usageError('--collection: a collection ID cannot contain a colon');
   return schemaIdOf({ collectionId: collection, name });
 }
 

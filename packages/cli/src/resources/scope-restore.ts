@@ -14,10 +14,10 @@ type Part = Answer<'POST /scopes/restore'>;
 export const scopeRestore = defineCommand({
   path: 'scope restore',
   group: 'restore all pillars of base, a collection or a minion',
-  summary: 'restore a whole scope to a point in time, after showing the changes',
+  summary: 'preview and restore a whole scope to a point in time',
   details:
-    'If a pillar cannot be restored, nothing is restored and the exit code is 8. Use --pid to choose the other pillars. Each transaction restores up to 200 pillars. After an interruption, repeat the command with the clock that it showed.',
-  args: { pillarenv: { help: 'the scope: base, or as pillars show it' } },
+    'If any pillar cannot be restored, nothing is restored and the exit code is 8; use --pid to restore only the others. Each transaction restores up to 200 pillars. If the command is interrupted, run it again with the clock that it printed.',
+  args: { pillarenv: { help: 'the scope: base, or a pillarenv as shown by "pillar get"' } },
   options: {
     at: {
       value: 'WHEN',
@@ -29,7 +29,7 @@ export const scopeRestore = defineCommand({
     ...YES_OPTION,
   },
   examples: [
-    ['scope restore base --at 42 --dry-run', 'what base was at clock 42'],
+    ['scope restore base --at 42 --dry-run', 'preview restoring base to clock 42'],
     ['scope restore "collection:shop;user:ann" --at 12h', 'as it was twelve hours ago'],
   ],
   async run(session, { args, options }) {
@@ -56,7 +56,7 @@ function askPart({ api }: Session, body: Restore, headers?: Record<string, strin
   return api().call('POST /scopes/restore', { body, headers });
 }
 
-/** All parts as one. */
+/** Fetches every part of the preview and joins them. */
 async function readPreview(session: Session, body: Restore): Promise<Part> {
   using progress = createProgress();
   const ask = { ...body, dry_run: true };
@@ -68,7 +68,9 @@ async function readPreview(session: Session, body: Restore): Promise<Part> {
   return all;
 }
 
-/** Restores part by part, each with the ETag of the part before. After a fault, it says how to continue and rethrows. */
+/**
+ * Restores one part at a time, passing along the previous part's ETag. On failure, prints how to resume and rethrows.
+ */
 async function restoreParts(session: Session, body: Restore, preview: Part): Promise<Part> {
   using progress = createProgress();
   const total = countOf(preview);

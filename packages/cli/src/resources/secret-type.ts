@@ -14,8 +14,8 @@ import type { Output } from '../terminal/output.ts';
 const BEGINS_AS_JSON = /^\s*[[{]/u;
 
 /**
- * Reads text without a named format as JSON, if that gives the type of the secret that it replaces. A lone number that
- * would lose its spelling, such as `1.10`, stays text.
+ * Parses input of unspecified format as JSON if the result has the same type as the secret it replaces. A bare number
+ * that parsing would respell, such as `1.10`, stays a string.
  */
 export function inOldType(
   out: Output,
@@ -31,23 +31,26 @@ export function inOldType(
   return read.value;
 }
 
-/** The input as it was given, if it was read as text only because no --as says otherwise. */
+/** Returns the raw input if it was read as a string by default, rather than because of --as. */
 function unparsedText(value: Value, options: ValueOptions): string | undefined {
   const isUnparsed = options.as === undefined && (formatNamedBy(options) ?? 'text') === 'text';
   return isUnparsed && typeof value === 'string' ? value : undefined;
 }
 
-/** Warns of text in a secret field that may be meant as another type, where no earlier type is known. */
+/** Warns when a secret field is stored as a string but looks like another type. Used when no previous type is known. */
 export function pointOutTextField(out: Output, value: Value, options: ValueOptions): void {
   const read = tryJson(unparsedText(value, options) ?? '');
   const type = read && typeOfValue(read.value);
   if (type === 'number' || type === 'boolean')
     out.note(
-      `warning: the field is stored as text, although it reads as ${nameType(type)}; for that type, repeat this with --as json`,
+      `warning: the field is stored as text, although it looks like ${nameType(type)}; to store that type, repeat the command with --as json`,
     );
 }
 
-/** Refuses to replace a mapping or a list with text that was meant as JSON. @throws ColonnadeError `value_invalid` */
+/**
+ * Refuses to replace a mapping or a list with a string that was meant to be JSON.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function refuseJsonAsText(value: Value, old: ValueType | undefined, options: ValueOptions): void {
   const text = unparsedText(value, options);
   if ((old !== 'mapping' && old !== 'list') || text === undefined || !BEGINS_AS_JSON.test(text)) return;
@@ -66,8 +69,8 @@ export function refuseJsonAsText(value: Value, old: ValueType | undefined, optio
 }
 
 /**
- * How a secret changes its type without --as. Undefined: it does not, or there is no sign of it.
- * @param old undefined: the services do not say it
+ * Describes how a secret's type would change when --as is omitted. Returns undefined if no change is apparent.
+ * @param old undefined if the server does not report the type
  */
 export function typeWarning(
   value: Value,

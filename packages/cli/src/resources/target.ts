@@ -5,16 +5,15 @@ import type { OptionSpec } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Place } from '../terminal/answers.ts';
 
-/** Names the target of a pillar. */
 export const TARGET_OPTIONS = {
-  base: { alias: 'root', help: 'the target is base: every minion' },
-  env: { value: 'NAME', help: 'the target is every minion in this Salt environment' },
-  collection: { value: 'ID', help: 'the target is this collection' },
-  minion: { value: 'ID', help: 'the target is this minion (with --master)' },
-  master: { value: 'ID', help: 'master of the minion' },
+  base: { alias: 'root', help: 'target base, which applies to every minion' },
+  env: { value: 'NAME', help: 'target every minion in this Salt environment' },
+  collection: { value: 'ID', help: 'target this collection' },
+  minion: { value: 'ID', help: 'target this minion (with --master)' },
+  master: { value: 'ID', help: 'the minion’s master' },
 } satisfies Record<string, OptionSpec>;
 
-/** How the options of a target are called, for those who are told that one is missing. */
+/** The option names to use in errors about a missing or ambiguous target. */
 const TARGET_NAMES = { base: '--base', collection: '--collection', minion: '--minion', master: '--master' };
 export const DESTINATION_NAMES: typeof TARGET_NAMES = {
   base: '--to-base',
@@ -33,10 +32,10 @@ export type TargetOptions = {
 
 /** For commands that take a pid, or a name together with a target. */
 export const PILLAR_ARGUMENT = {
-  pillar: { help: 'pid; or the name, together with --base, --collection or --minion' },
+  pillar: { help: 'a pid, or a name together with --base, --collection or --minion' },
 } as const;
 
-/** For a command about one pillar: a request to `/pillars/:pid…`. */
+/** Shared settings for commands that call a `/pillars/:pid…` route. */
 export const PILLAR = {
   args: PILLAR_ARGUMENT,
   options: TARGET_OPTIONS,
@@ -44,7 +43,7 @@ export const PILLAR = {
   idField: 'pid',
 } as const;
 
-/** For a command that also takes a deleted pillar by its name. */
+/** Like `PILLAR`, but also finds a deleted pillar by name. */
 export const PILLAR_OR_DELETED = {
   ...PILLAR,
   find: (api: Api, given: Parameters<typeof resolvePid>[1]) => resolvePid(api, given, { orDeleted: true }),
@@ -56,7 +55,10 @@ type Target =
   | { tgt_type: 'collection'; collection_id: string }
   | { tgt_type: 'minion'; minion_id: string; master: string };
 
-/** The fields of a target as `POST /pillars` has them; undefined when none is given. @throws ColonnadeError `misconfigured` */
+/**
+ * Converts the options to the target fields of `POST /pillars`, or undefined if there is no target.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target | undefined {
   const { base, env, collection, minion, master } = options;
   const given = [base || env !== undefined, collection !== undefined, minion !== undefined].filter(
@@ -64,13 +66,15 @@ export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target
   ).length;
   if (given > 1) throw usageError(`give one target: ${choicesOf(names)}`);
   if (master !== undefined && minion === undefined)
-    throw usageError(`${names.master} goes with ${names.minion}`);
+    throw usageError(`${names.master} requires ${names.minion}`);
   if (env !== undefined) return { tgt_type: 'root', env };
   if (base) return { tgt_type: 'root' };
   if (collection !== undefined) return { tgt_type: 'collection', collection_id: collection };
   if (minion === undefined) return undefined;
   if (master === undefined)
-    throw usageError(`${names.minion} needs ${names.master}: several masters can have a minion with this id`);
+    throw usageError(
+      `${names.minion} needs ${names.master}: several masters can have a minion with the same ID`,
+    );
   return { tgt_type: 'minion', minion_id: minion, master };
 }
 
@@ -85,7 +89,10 @@ function choicesOf({ base, collection, minion, master }: typeof TARGET_NAMES): s
   return `${base}, ${collection} ID, or ${minion} ID with ${master} ID`;
 }
 
-/** The pid of a pillar given by pid, or by name and target. @throws ColonnadeError `not_found` */
+/**
+ * Resolves a pid, or a name and a target, to a pid.
+ * @throws ColonnadeError `not_found`
+ */
 export async function resolvePid(
   api: Api,
   { args: { pillar }, options }: { args: { pillar: string }; options: TargetOptions },
@@ -109,7 +116,7 @@ export async function resolvePid(
   throw new NotFoundWithHint(`${why}: ${deleted}; "colonnade pillar restore" brings it back`);
 }
 
-/** Deleted pillars of a name, the last deletion first. An older pillar-api knows none. */
+/** Lists the deleted pillars with this name, most recent first. Older versions of pillar-api report none. */
 async function findDeleted(api: Api, name: string): Promise<Item<'GET /history/deleted'>[]> {
   const found = await api.readAll('GET /history/deleted', { name }).catch((thrown: ColonnadeError) => {
     if (thrown.retryable) throw thrown;
@@ -118,7 +125,7 @@ async function findDeleted(api: Api, name: string): Promise<Item<'GET /history/d
   return found.sort((a, b) => Number(b.clock) - Number(a.clock));
 }
 
-/** The target of a pillar or a version. Undefined for those of tasks and templates. */
+/** Returns the target of a pillar or a version, or undefined if it belongs to a task or a template. */
 export function targetOf({ tgt_type, tgt_id, pillarenv }: Place): Target | undefined {
   if (tgt_type === 'root') return pillarenv === 'base' ? { tgt_type } : { tgt_type, env: pillarenv };
   if (tgt_type === 'collection') return { tgt_type, collection_id: tgt_id };
@@ -128,11 +135,14 @@ export function targetOf({ tgt_type, tgt_id, pillarenv }: Place): Target | undef
     : undefined;
 }
 
-/** The form of the pids that Colonnade makes. Adopted pillars may have others. */
+/** Matches the pids that Colonnade generates. Adopted pillars may use other formats. */
 const PID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/iu;
 const MOST_NAMED = 10;
 
-/** A name without a target may stand for several pillars. @throws ColonnadeError `not_found` that says how to name each */
+/**
+ * Rejects a name without a target, because it may be ambiguous.
+ * @throws ColonnadeError `not_found`, listing the options that select each match
+ */
 async function refuseName(api: Api, name: string): Promise<void> {
   const body = { name, limit: BigInt(MOST_NAMED) };
   const page = await api.tryCall('POST /pillars/search', { body });
@@ -144,11 +154,11 @@ async function refuseName(api: Api, name: string): Promise<void> {
   if (found.length === 0) return;
   const more = typeof page?.next_cursor === 'string' ? ['…'] : [];
   throw new NotFoundWithHint(
-    `"${name}" is the name of a pillar, not a pid; add where it is:\n    ${[...found, ...more].join('\n    ')}`,
+    `"${name}" is the name of a pillar, not a pid; add its target:\n    ${[...found, ...more].join('\n    ')}`,
   );
 }
 
-/** What names a pillar beside its own name. */
+/** Returns the options that, together with its name, identify a pillar. */
 function wayTo(pillar: Place & { pid: string }): string {
   const target = targetOf(pillar);
   if (target === undefined) return `${pillar.pid} instead of the name`;
@@ -163,7 +173,7 @@ async function findInList(
   name: string,
 ): Promise<string | undefined> {
   const { items } = await api.call('POST /pillars/list', { body: { ...target, name } });
-  // The root has a name once in each environment.
+  // Root pillars can share a name across environments.
   const env = 'env' in target ? target.env : 'base';
   return items.find(({ tgt_type, pillarenv }) => tgt_type !== 'root' || pillarenv === env)?.pid;
 }

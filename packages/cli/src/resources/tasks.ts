@@ -7,17 +7,17 @@ import { allFields, show, textOf } from '../terminal/answers.ts';
 import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
 import { listIfGiven, secondsIfGiven } from '../terminal/option-values.ts';
 
-/** The API checks what the file holds. */
+/** The file's contents are cast to this type unchecked, because the API validates them. */
 type IdentityBlock = Body<'POST /tasks'>['identity'];
 
 const args = { id: { help: 'task' } } as const;
-/** The states that a person may report. */
+/** The states that a user can report. */
 const STATES = ['running', 'succeeded', 'failed', 'cancelled'] as const;
 
 export const TASKS = [
   defineCommand({
     path: 'task create',
-    group: 'give minions extra pillars for the time of one job',
+    group: 'give minions extra pillars for the duration of a job',
     summary: 'create a task with its pillars',
     args: { template: { help: 'task template' } },
     options: {
@@ -30,7 +30,7 @@ export const TASKS = [
       collection: {
         value: 'ID',
         repeat: true,
-        help: 'add the members of this collection and of those below it; repeatable',
+        help: 'add the members of this collection and its descendants; repeatable',
       },
       ...NAMED_VALUES_OPTIONS,
       default: {
@@ -38,7 +38,7 @@ export const TASKS = [
         repeat: true,
         help: 'use your saved default with this name, plain or secret; repeatable',
       },
-      save: { value: 'DIR', help: 'write the task’s token to the file "token" in this folder, mode 0600' },
+      save: { value: 'DIR', help: 'write the task’s token to the file "token" in this folder (mode 0600)' },
       identity: {
         value: 'FILE',
         help: 'its identity block, YAML or JSON, such as {file: true}; "-": standard input',
@@ -82,23 +82,23 @@ export const TASKS = [
     },
   }),
   apiCommand('task delete', {
-    summary: 'delete a task that has ended, with its pillars',
+    summary: 'delete a finished task and its pillars',
     args,
     examples: [['task delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
     asks: ({ id }) => `delete task ${id} with its pillars`,
     calls: 'DELETE /tasks/:task_id',
   }),
   apiCommand('task get', {
-    summary: 'show a task and what pillars it has',
+    summary: 'show a task and its pillars',
     args,
     examples: [['task get 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11', 'one task']],
     calls: 'GET /tasks/:task_id',
   }),
   apiCommand('task list', {
-    summary: 'list tasks, the oldest first',
+    summary: 'list tasks, oldest first',
     options: {
       state: { value: 'STATE', choices: ['created', ...STATES], help: 'only tasks in this state' },
-      template: { value: 'ID', help: 'only those of this template' },
+      template: { value: 'ID', help: 'only tasks that use this template' },
     },
     examples: [
       ['task list', 'all of them'],
@@ -117,11 +117,11 @@ export const TASKS = [
     },
   }),
   apiCommand('task state', {
-    summary: 'report that a task runs, or has ended',
+    summary: 'report that a task is running or has ended',
     args: { ...args, state: { help: 'running, succeeded, failed or cancelled' } },
-    options: { 'if-match': { value: 'ETAG', help: 'change it only if it still has this ETag' } },
+    options: { 'if-match': { value: 'ETAG', help: 'change the task only if it still has this ETag' } },
     examples: [
-      ['task state 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 running', 'it has begun'],
+      ['task state 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 running', 'the task has started'],
       ['task state 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 succeeded', 'its minions no longer get its pillars'],
     ],
     calls: 'POST /tasks/:task_id/state',
@@ -134,9 +134,9 @@ export const TASKS = [
   apiCommand('task token', {
     summary: 'create another token for a task that has not ended',
     details:
-      'The token can read the task’s pillars with their secrets, and your saved defaults of its template. It expires after 15 minutes, or when the task ends.',
+      'The token can read the task’s pillars, including secrets, and your saved defaults for its template. It expires after 15 minutes, or when the task ends.',
     args,
-    examples: [['task token 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --save run', 'into a file']],
+    examples: [['task token 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --save run', 'save the token to a file']],
     calls: 'POST /tasks/:task_id/token',
     makesToken: true,
   }),

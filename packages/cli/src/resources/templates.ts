@@ -10,9 +10,9 @@ export const TEMPLATES = [
   apiCommand('template create', {
     group: 'define which pillars a task takes',
     summary: 'create a task template',
-    args: { id: { help: 'its id; it cannot be changed' } },
+    args: { id: { help: 'the template’s ID, which cannot be changed later' } },
     options: {
-      name: { value: 'NAME', orArgument: true, help: 'display name (default: the id)' },
+      name: { value: 'NAME', orArgument: true, help: 'display name (default: the ID)' },
       schema: { value: 'FILE', required: true, help: 'its JSON Schema, YAML or JSON; "-": standard input' },
     },
     examples: [['template create deploy --name "Deploy a version" --schema deploy.json', 'from a file']],
@@ -25,8 +25,9 @@ export const TEMPLATES = [
   }),
   defineCommand({
     path: 'template defaults',
-    summary: 'show your defaults of a task template, or change them',
-    details: 'Saves the values named and removes those of --remove; the others stay. Secrets are masked.',
+    summary: 'show or change your defaults for a task template',
+    details:
+      'Saves the values you specify and removes those named by --remove. Other defaults are kept. Secrets are masked.',
     args,
     options: {
       ...NAMED_VALUES_OPTIONS,
@@ -34,7 +35,10 @@ export const TEMPLATES = [
     },
     examples: [
       ['template defaults deploy', 'what you saved'],
-      ['template defaults deploy --values defaults.yaml --remove version', 'change some'],
+      [
+        'template defaults deploy --values defaults.yaml --remove version',
+        'change some defaults and remove one',
+      ],
     ],
     async run(session, { args: { id }, options }) {
       const api = session.api();
@@ -51,7 +55,7 @@ export const TEMPLATES = [
     },
   }),
   apiCommand('template delete', {
-    summary: 'delete a task template, with everybody’s defaults',
+    summary: 'delete a task template and everyone’s defaults for it',
     args,
     examples: [['template delete deploy --yes', 'without asking']],
     asks: ({ id }) => `delete template ${id}, with everybody's defaults`,
@@ -62,11 +66,11 @@ export const TEMPLATES = [
     summary: 'show a task template with its JSON Schema',
     args,
     options: {
-      'with-defaults': { help: 'put your saved defaults into the schema; secrets are only named' },
+      'with-defaults': { help: 'include your saved defaults in the schema; secrets appear by name only' },
     },
     examples: [
-      ['template get deploy', 'as it is'],
-      ['template get deploy --with-defaults', 'with your defaults in it'],
+      ['template get deploy', 'the template alone'],
+      ['template get deploy --with-defaults', 'with your defaults filled in'],
     ],
     async run(session, { args, options }) {
       const name = options['with-defaults']
@@ -90,7 +94,7 @@ export const TEMPLATES = [
       schema: { value: 'FILE', help: 'its JSON Schema, YAML or JSON; "-": standard input' },
       ...IF_MATCH_OPTION,
     },
-    examples: [['template set deploy --schema deploy.json', 'another schema']],
+    examples: [['template set deploy --schema deploy.json', 'replace the schema']],
     run(session, { args: { id }, options }) {
       const record = { params: { tpl_id: id }, etag: options['if-match'] };
       return changeAsRead(session, 'PUT /tasks/templates/:tpl_id', record, async (before) => ({

@@ -4,23 +4,22 @@ import { usageError } from '../errors.ts';
 import { allFields } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 
-/** The commands for API tokens, their roles and their rates. */
 export const TOKENS = [
   apiCommand('limits', {
-    summary: 'show every limit of the API and the rates it allows',
+    summary: 'show the API’s limits and allowed request rates',
     examples: [['limits', 'all of them']],
     calls: 'GET /limits',
     fields: ({ limits, rates }) => [...allFields(rates), ...allFields(limits)],
   }),
   apiCommand('revocation create', {
-    group: 'end the sign-ins and OpenID Connect tokens of a user',
-    summary: 'revoke tokens of the OpenID Connect issuer: all of a user up to now, or one',
+    group: 'revoke a user’s sign-ins and OpenID Connect tokens',
+    summary: 'revoke one OpenID Connect token, or all that a user has been issued so far',
     options: {
-      user: { value: 'NAME', help: 'every token of this user up to now, and their sign-ins' },
-      jti: { value: 'ID', help: 'the token of this id; not the token itself' },
+      user: { value: 'NAME', help: 'revoke this user’s sign-ins and every token issued to them so far' },
+      jti: { value: 'ID', help: 'revoke the token with this ID (not the token itself)' },
     },
     examples: [
-      ['revocation create --user ann', 'all present tokens of one user'],
+      ['revocation create --user ann', 'all of one user’s current tokens'],
       ['revocation create --jti 5f1c9b7e02d4a683', 'one token'],
     ],
     calls: 'POST /revocations',
@@ -31,7 +30,7 @@ export const TOKENS = [
   }),
   apiCommand('revocation delete', {
     summary: 'delete a revocation',
-    args: { id: { help: 'id of the revocation' } },
+    args: { id: { help: 'revocation ID' } },
     examples: [['revocation delete 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 --yes', 'without asking']],
     asks: ({ id }) => `delete revocation ${id}`,
     calls: 'DELETE /revocations/:id',
@@ -46,7 +45,9 @@ export const TOKENS = [
     group: 'create and revoke API tokens for people and programs',
     summary: 'create an API token for a person or a program',
     details: 'The token is shown only once; only its hash is kept.',
-    args: { user: { help: 'its user, as audit records will name it; token/NAME where people sign in' } },
+    args: {
+      user: { help: 'the user name that audit records will show; token/NAME if sign-in is configured' },
+    },
     options: {
       role: {
         value: 'ROLE',
@@ -58,7 +59,7 @@ export const TOKENS = [
       scope: {
         value: 'SCOPE',
         repeat: true,
-        help: 'a role for a part of the estate: ROLE:tgt_types=…;collections=…;name_prefixes=…, lists with commas; repeatable',
+        help: 'a role for part of the estate: ROLE:tgt_types=…;collections=…;name_prefixes=…, with comma-separated lists; repeatable',
       },
       'expires-in': {
         value: 'SPAN',
@@ -69,9 +70,9 @@ export const TOKENS = [
       ['token create ann --role editor --role secret-reader --expires-in 1d', 'two roles, for a day'],
       [
         'token create bot --scope "editor:collections=shop,web;name_prefixes=app_"',
-        'a role for a part of the estate',
+        'a role for part of the estate',
       ],
-      ['token create backup --role viewer --save backup-token', 'into a file'],
+      ['token create backup --role viewer --save backup-token', 'save the token to a file'],
     ],
     calls: 'POST /tokens',
     body: ({ args: { user }, options: { role, scope, 'expires-in': expires } }) => ({
@@ -83,8 +84,8 @@ export const TOKENS = [
     makesToken: true,
   }),
   apiCommand('token delete', {
-    summary: 'delete an API token; it is refused from the next request on',
-    args: { id: { help: 'id of the token, not the token' } },
+    summary: 'delete an API token, effective from the next request',
+    args: { id: { help: 'the token’s ID (not the token itself)' } },
     examples: [['token delete 5f1c9b7e02d4a683 --yes', 'without asking']],
     asks: ({ id }) => `delete token ${id}`,
     calls: 'DELETE /tokens/:id',
@@ -104,19 +105,22 @@ export const TOKENS = [
   }),
   apiCommand('whoami', {
     summary: 'show whose token this is, its roles, and what it may do',
-    examples: [['whoami', 'of the current profile']],
+    examples: [['whoami', 'for the current profile']],
     calls: 'GET /whoami',
   }),
 ];
 
 const SCOPES = ['tgt_types', 'collections', 'name_prefixes'];
 
-/** Only its form is checked here: the API knows the roles and the types. @throws ColonnadeError `misconfigured` */
+/**
+ * Checks only the syntax; the API validates the roles and target types.
+ * @throws ColonnadeError `misconfigured`
+ */
 function readScope(text: string): ScopedRole {
   const [, role = '', rest = ''] = /^([a-z-]+):(.+)$/u.exec(text) ?? [];
   const parts = rest.split(';').map((part) => /^([a-z_]+)=(.+)$/u.exec(part) ?? []);
   if (role === '' || parts.some(([, name]) => name === undefined || !SCOPES.includes(name))) {
-    throw usageError(`--scope: "${text}" is not ROLE:NAME=A,B;… with names of ${SCOPES.join(', ')}`);
+    throw usageError(`--scope: "${text}" is not ROLE:NAME=A,B;… where NAME is one of ${SCOPES.join(', ')}`);
   }
   const lists = parts.map(([, name = '', list = '']) => [name, list.split(',')]);
   return { role, ...Object.fromEntries(lists) } as ScopedRole;

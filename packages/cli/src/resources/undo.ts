@@ -11,19 +11,18 @@ import { type Diff, diffLines } from './history.ts';
 import { pathsText, revivedBy } from './outline-losses.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS, targetOf } from './target.ts';
 
-/** Commands that take a change of one pillar back. */
 export const UNDO = [
   defineCommand({
     path: 'pillar restore',
     summary: 'restore an earlier value, or a deleted pillar',
     details:
-      'If several deleted pillars had this name and target, the one deleted last comes back. "pillar deleted" lists them. It asks before it brings back an earlier secret field or generated value. It warns of every earlier secret, also with --yes.',
+      'If several deleted pillars had this name and target, the most recently deleted one is restored; "pillar deleted" lists them all. The command asks before restoring an earlier secret field or generated value, and warns about every earlier secret it restores, even with --yes.',
     args: PILLAR_ARGUMENT,
     options: {
       ...TARGET_OPTIONS,
       clock: {
         value: 'N',
-        help: 'the version, as "history" shows it (default for a deleted pillar: its last)',
+        help: 'the version’s clock, as shown by "history" (default for a deleted pillar: its last version)',
       },
       ...IF_MATCH_OPTION,
       ...YES_OPTION,
@@ -56,17 +55,17 @@ export const UNDO = [
     path: 'pillar undo',
     summary: 'revert the last change of a pillar',
     details:
-      'It shows the change and asks. It reverts a new value, a rename, a move, a deletion or a creation. The undo is a change too, so a second undo reverts the first.',
+      'Shows the change and asks for confirmation. It can revert a new value, a rename, a move, a deletion or a creation. An undo is itself a change, so a second undo reverts the first.',
     args: PILLAR_ARGUMENT,
     options: { ...TARGET_OPTIONS, ...YES_OPTION },
     examples: [
-      ['pillar undo motd --base', 'shows the last change, and asks'],
+      ['pillar undo motd --base', 'review the last change and confirm'],
       ['pillar undo motd --base --yes', 'without asking'],
     ],
     async run(session, given) {
       const api = session.api();
       const params = { pid: await resolvePid(api, given, { orDeleted: true }) };
-      // Read before the diff, so that a later change makes the undo fail.
+      // Read the ETag before the diff, so that a concurrent change makes the undo fail.
       const pillar = await api.tryCall('GET /pillars/:pid', { params });
       const headers = conditionOn(pillar?.etag);
       const diff = await api.call('GET /pillars/:pid/diff', { params });
@@ -88,7 +87,7 @@ export const UNDO = [
   }),
 ];
 
-/** Names the secrets of a version that the newest version no longer has. Undefined: there are none. */
+/** Describes the secrets in a version that the newest version no longer has, or returns undefined if there are none. */
 async function findRevived({ api }: Session, pid: string, clock: bigint): Promise<string | undefined> {
   const read = (tick: bigint) =>
     api().tryCall('GET /pillars/:pid/versions/:tick', { params: { pid, tick: String(tick) } });
@@ -111,10 +110,13 @@ function warnOfRevived({ out }: Session, revived: string | undefined): void {
 
 type Reverting = `POST /pillars/:pid/${'restore' | 'rename' | 'move'}`;
 type Post = { [Name in Reverting]: { name: Name; body: Body<Name> } }[Reverting];
-/** Without `post`, the pillar is deleted. */
+/** If `post` is absent, the undo deletes the pillar. */
 type Undo = { question: string; post?: Post };
 
-/** The request that reverts the change between two versions. @throws ColonnadeError `conflict` if no single request does */
+/**
+ * Chooses the request that reverts the change between two versions.
+ * @throws ColonnadeError `conflict` if no single request can
+ */
 function planUndo({ from, to }: Diff): Undo {
   const [name, oldName, target] = [to.name, from.name, targetOf(from)];
   const restore = ({ clock }: Diff['to']): Post => ({
@@ -132,7 +134,7 @@ function planUndo({ from, to }: Diff): Undo {
   if (isWholeSecret(from) !== isWholeSecret(to))
     throw refuse(`use "colonnade pillar ${to.is_secret ? 'unseal' : 'seal'}"`);
   if (name === oldName && from.pillarenv === to.pillarenv)
-    return { question: `give ${name} its value of clock ${from.clock}`, post: restore(from) };
+    return { question: `restore ${name} to its value at clock ${from.clock}`, post: restore(from) };
   if (to.op === 'move' && name !== oldName)
     return {
       question: `rename ${name} to ${oldName}`,

@@ -33,7 +33,7 @@ export const POLICY_STEPS: readonly Step[] = [
   {
     command: 'minion compliance',
     args: () => ['salt', 'db-1', '--returns', 'returns.json'],
-    shows: /no states of db-1: Minion did not return/,
+    shows: /no states for db-1: Minion did not return/,
     reads: true,
   },
   {
