@@ -52,7 +52,7 @@ describe('the installation of one host', () => {
     const { kms } = stack.stack;
     const watching = keepRunning('crypto-kms', kms, (text) => said.push(text), stopped.signal);
     process.kill(kms.pid, 'SIGKILL');
-    await waitFor('it to run again', () => said.some((text) => text.endsWith('runs again')), {
+    await waitFor('it to run again', () => said.some((text) => text.endsWith('is running again')), {
       limitMs: 30_000,
     });
     assert.match(said[0] ?? '', /SIGKILL.*crypto-kms\.log/u);

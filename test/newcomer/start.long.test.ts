@@ -64,7 +64,7 @@ test('settings reach the services, those of its own are named, and a new master 
   await mkdir(at('.colonnade/data'), { recursive: true });
   await writeFile(at('.colonnade/data/redis-port'), String(redisPort));
   await using started = await start(['--empty'], settings);
-  assert.match(started.told, /ignored, .*: REDIS_URL, STORE_PATH$/mu);
+  assert.match(started.told, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
   assert.equal((await fetch(`${started.url}/metrics`)).status, 200);
   const refusal = await fetch(`${started.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
   assert.match(await refusal.text(), /no OpenID Connect issuer/u);

@@ -20,37 +20,43 @@ export type BridgeClientOptions = {
   password: string;
   master: string;
   token: string;
-  /** The mergers' public key. With it, `ask` seals its requests, and takes only sealed replies. */
+  /** The mergers' public key. When it is set, `ask` encrypts its requests and accepts only encrypted replies. */
   bridgeKey?: string | undefined;
   tls?: RedisOptions['tls'];
-  /** Sentinels that name the Redis; they replace `host` and `port`. */
+  /** Finds Redis through these Sentinels instead of `host` and `port`. */
   through?: Pick<RedisOptions, 'sentinels' | 'name' | 'sentinelPassword'>;
-  /** All replies over one connection, for a client that lives long and asks much at once; Salt's workers have one each. */
+  /**
+   * Reads all replies over one connection, which suits a long-lived client with many concurrent requests. Salt's
+   * workers use one connection each.
+   */
   sharedReader?: boolean;
-  /** Instead of the strict parser, which keeps every number exactly. */
+  /** Replaces the default strict parser, which preserves every number exactly. */
   readReply?: (text: string) => BridgeReply;
 };
 
 export type AskBridge = (question: {
   minionId: string;
   pillarenv: string;
-  /** Milliseconds, counted by Redis from the moment the request is added. */
+  /** The request's lifetime, which Redis counts from the moment the request is added. */
   ttlMs?: number;
-  /** `false`: the minion is not registered. */
+  /** Set to `false` to get the pillar without registering the minion. */
   register?: boolean;
 }) => Promise<BridgeReply>;
 
-/** A Salt master's side of the bridge, for tests and demonstrations: the same function, stream and reply key. */
+/** Acts as a Salt master on the bridge, for tests and demos. It uses the same Redis function, stream and reply key. */
 export type BridgeClient = AsyncDisposable & {
-  /** @throws ColonnadeError `unavailable` (no merger, no reply in time, a reply that does not open), `overloaded`, `redis_unavailable` */
+  /**
+   * @throws ColonnadeError `unavailable` (no merger, no reply in time, or a reply that cannot be decrypted),
+   * `overloaded`, `redis_unavailable`
+   */
   ask: AskBridge;
-  /** Adds a payload as it is and returns the entry's id: for trying what a broken master would send. */
+  /** Adds a payload unchanged and returns the entry's ID, so that tests can send what a broken master would. */
   sendRaw(payload: string | Buffer): Promise<string>;
-  /** Waits for the plain reply of an entry; undefined when none came. */
+  /** Waits for the unencrypted reply to an entry. Returns undefined if none arrives in time. */
   receive(entryId: string, waitMs: number): Promise<BridgeReply | undefined>;
 };
 
-/** This client asks on hosts that are busy with starting or testing everything else. */
+/** Use the longest lifetime, because this client runs on hosts that are busy starting or testing everything else. */
 const DEFAULT_TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 export function connectBridge(options: BridgeClientOptions): BridgeClient {
@@ -111,7 +117,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
       if (json === undefined)
         throw new ColonnadeError('unavailable', 'the reply is not sealed for the request');
       const reply = readReply(json.toString());
-      if (reply.id !== id) throw new ColonnadeError('internal', 'a reply to another request');
+      if (reply.id !== id) throw new ColonnadeError('internal', 'received the reply to a different request');
       return reply;
     },
     async [Symbol.asyncDispose]() {
@@ -121,7 +127,7 @@ export function connectBridge(options: BridgeClientOptions): BridgeClient {
   };
 }
 
-/** One connection for each awaited reply, as Salt's workers have, since BLPOP blocks its connection. */
+/** Uses one connection per pending reply, as Salt's workers do, because BLPOP blocks its connection. */
 function createReaders(open: () => Redis): ReplyReader {
   const idle: Redis[] = [];
   const all = new Set<Redis>();
@@ -138,7 +144,7 @@ function createReaders(open: () => Redis): ReplyReader {
   };
 }
 
-/** Connection faults reach the caller through the command that fails. */
+/** Ignores error events, because connection errors reach the caller through the command that fails. */
 function quiet(redis: Redis): Redis {
   redis.on('error', () => {});
   return redis;
@@ -148,7 +154,7 @@ function fromRedisError(thrown: unknown): ColonnadeError {
   const message = thrown instanceof Error ? thrown.message : '';
   if (message.startsWith('OVERLOADED')) return new ColonnadeError('overloaded', 'the request stream is full');
   if (message.startsWith('NO_MERGER') || /function not found/iu.test(message)) {
-    return new ColonnadeError('unavailable', 'no live merger', { cause: thrown });
+    return new ColonnadeError('unavailable', 'no merger is running', { cause: thrown });
   }
-  return new ColonnadeError('redis_unavailable', 'Redis does not take the request', { cause: thrown });
+  return new ColonnadeError('redis_unavailable', 'could not send the request to Redis', { cause: thrown });
 }

@@ -7,9 +7,9 @@ type Asked = Pick<Stack, 'dir' | 'api' | 'nats' | 'auditLog'> & {
 };
 
 /**
- * Writes the settings of the command `colonnade` for a shell to read: `. cli.env`. The addresses change with each
- * start. The file names the files of secrets, and holds no secret.
- * @returns the file
+ * Writes the CLI's settings to a file that a shell can source with `. cli.env`. The addresses can change on each start.
+ * The file contains the paths of secrets, but no secrets.
+ * @returns the path of the file
  */
 export async function writeCliEnv({ dir, api, nats, auditLog, secrets }: Asked): Promise<string> {
   const variables = {

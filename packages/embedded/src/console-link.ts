@@ -3,8 +3,8 @@ import { writeSecret } from './secrets.ts';
 import type { Stack } from './stack.ts';
 
 /**
- * Makes an address that opens a screen of the console as the first admin, once. Earlier addresses stop working.
- * The code stands after `#`, so it is in no request line and no log.
+ * Creates a single-use link that opens a console screen as the first admin. Earlier links stop working. The code is in
+ * the URL fragment, so it never appears in a request line or a log.
  */
 export async function createConsoleLink({ api, secrets }: Stack, screen: string): Promise<string> {
   const code = randomBytes(16).toString('hex');

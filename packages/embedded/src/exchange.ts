@@ -15,8 +15,9 @@ type ExchangeOptions = {
 };
 
 /**
- * Starts the nats-server for outside services, if it has a port. `apiEnv` has the settings for pillar-api.
- * @throws ColonnadeError `unavailable` when it does not start
+ * Starts the nats-server for outside services if `exchangePort` is set. The result's `apiEnv` holds the settings for
+ * pillar-api.
+ * @throws ColonnadeError `unavailable` if the server fails to start
  */
 export async function startExchange({ dir, report, exchangePort, syncAlways = true }: ExchangeOptions) {
   if (exchangePort === undefined) return undefined;

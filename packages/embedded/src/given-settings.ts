@@ -1,7 +1,7 @@
-// Which settings of the environment `colonnade start` passes on to its services.
+// Selects the environment variables that `colonnade start` passes on to its services.
 import { SETTING_NAMES } from './setting-names.generated.ts';
 
-/** They say where the parts of this installation, their keys and their data are. */
+/** Settings that `colonnade start` controls itself: the locations of the components, their keys and their data. */
 const OWN = [
   /^(?:NATS|REDIS|EXCHANGE|OPS|HTTP|PILLARS)_/u,
   /^BRIDGE_(?:KEY_FILES|PUBLIC_KEY)$/u,
@@ -17,7 +17,7 @@ const ALL = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH
 
 const isOwn = (name: string) => ALL.has(name) && OWN.some((pattern) => pattern.test(name));
 
-/** The settings of one service that the environment has. */
+/** Returns the environment variables to pass on to one service. */
 export function givenSettings(
   service: keyof typeof SETTING_NAMES,
   env: NodeJS.ProcessEnv,
@@ -30,7 +30,7 @@ export function givenSettings(
   return Object.fromEntries(names.map((name) => [name, String(env[name])]));
 }
 
-/** The settings in the environment that no service gets, because `colonnade start` decides them. */
+/** Lists the settings in the environment that are ignored because `colonnade start` controls them. */
 export function ignoredSettings(env: NodeJS.ProcessEnv): string[] {
   return [...ALL].filter((name) => isOwn(name) && env[name]).sort();
 }

@@ -4,12 +4,12 @@ import type { RunningServer } from './servers/index.ts';
 import type { Report } from './servers/tools.ts';
 
 const BACKOFF: Backoff = { firstMs: 500, maxMs: 30_000 };
-/** After running this long, a process counts as started well, and its restarts begin with the shortest pause again. */
+/** Once a process has run this long, it counts as stable and its restart backoff is reset. */
 const SETTLED_MS = 60_000;
 
 /**
- * Restarts a part whenever it ends by itself, after growing pauses, and reports it.
- * Ends with the signal.
+ * Restarts a server with increasing delays whenever it exits unexpectedly, and reports each restart, until `stopped` is
+ * aborted.
  */
 export async function keepRunning(
   name: string,
@@ -24,7 +24,7 @@ export async function keepRunning(
     if (stopped.aborted) return;
     if (performance.now() - since > SETTLED_MS) restarts = 0;
     report(
-      `${name} ended by itself (${exit.signal ?? `exit code ${exit.code}`}); starting it again. Its log: ${server.logFile}`,
+      `${name} exited unexpectedly (${exit.signal ?? `exit code ${exit.code}`}); restarting it. Its log: ${server.logFile}`,
     );
     for (;;) {
       restarts += 1;
@@ -32,8 +32,8 @@ export async function keepRunning(
       if (stopped.aborted) return;
       const fault = await server.restart().catch((error: Error) => error);
       if (!(fault instanceof Error)) break;
-      report(`${name} does not start: ${fault.message}`);
+      report(`${name} failed to start: ${fault.message}`);
     }
-    report(`${name} runs again`);
+    report(`${name} is running again`);
   }
 }

@@ -5,11 +5,11 @@ import { freePort, reserve } from './servers/free-port.ts';
 import { type HeldPort, holdPort } from './servers/hold-port.ts';
 
 /**
- * Takes the port of a part before anything starts. An installation gets the port of its last start again if that is
- * free: the port of pillar-api is in the issuer of identities, and that of Redis in the configuration of Salt masters.
- * @param dir folder of the installation
- * @param wanted 0: the last port, or any free one
- * @throws ColonnadeError `unavailable`: another process has the wanted port
+ * Reserves a component's port before anything starts. The previous port is reused if it is free, because pillar-api's
+ * port is part of the identity issuer URL and Redis's port is in the Salt masters' configuration.
+ * @param dir the installation's folder
+ * @param wanted the port to use, or 0 for the previous port or any free one
+ * @throws ColonnadeError `unavailable` if another process is using the requested port
  */
 export async function holdLastingPort(dir: string, part: 'api' | 'redis', wanted = 0): Promise<HeldPort> {
   const file = path.join(dir, `${part}-port`);
@@ -18,7 +18,7 @@ export async function holdLastingPort(dir: string, part: 'api' | 'redis', wanted
     wanted === 0
       ? await holdLastOrFreePort(last)
       : await holdPort(wanted).catch((cause: Error) => {
-          const why = `pillar-api cannot listen on port ${wanted}: ${cause.message}. Choose another one, or 0`;
+          const why = `pillar-api cannot listen on port ${wanted}: ${cause.message}. Choose another port, or 0 for any free port`;
           throw new ColonnadeError('unavailable', why, { cause });
         });
   await reserve(held.port);

@@ -5,14 +5,14 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { lockFolder } from './lock-folder.ts';
 
-describe('the lock of a data folder', () => {
+describe('the data folder lock', () => {
   let dir: string;
   before(async () => {
     dir = await mkdtemp(path.join(tmpdir(), 'colonnade-lock-'));
   });
   after(() => rm(dir, { recursive: true, force: true }));
 
-  test('keeps a second one out until the first has let go', async () => {
+  test('blocks a second caller until the first releases it', async () => {
     const deep = path.join(dir, 'a', 'b');
     const first = await lockFolder(deep);
     await assert.rejects(lockFolder(deep), { code: 'conflict' });
@@ -21,18 +21,18 @@ describe('the lock of a data folder', () => {
   });
 
   for (const [what, text] of [
-    ['a process that is gone', '999999999 x'],
-    ['an earlier process with a number that is in use again', `${process.pid} another-boot/1`],
-    ['nobody', ''],
-    ['garbage', 'x\u0000y'],
+    ['a process that has exited', '999999999 x'],
+    ['a process whose PID has been reused', `${process.pid} another-boot/1`],
+    ['an empty lock file', ''],
+    ['a corrupt lock file', 'x\u0000y'],
   ] as const) {
-    test(`of ${what} is taken over`, async () => {
+    test(`can be taken over from ${what}`, async () => {
       await writeFile(path.join(dir, 'lock'), text);
       await (await lockFolder(dir))[Symbol.asyncDispose]();
     });
   }
 
-  test('a folder that cannot be is named, with what to do', async () => {
+  test('names a folder that cannot be created, and says what to do', async () => {
     const file = path.join(dir, 'file');
     await writeFile(file, '');
     for (const bad of [file, path.join(file, 'below'), '/proc/x/y']) {

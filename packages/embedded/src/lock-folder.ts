@@ -4,9 +4,10 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 
 /**
- * Makes a folder and keeps a second start out of it. The lock is a file that names our process; one whose process is
- * gone is taken over, also when another process has its number today.
- * @throws ColonnadeError `conflict` that names the process which holds the folder, `unavailable` when it cannot be made
+ * Creates a folder and locks it against a second `colonnade start`. The lock is a file that identifies this process. A
+ * lock whose process has exited is taken over, even if its PID has since been reused.
+ * @throws ColonnadeError `conflict` naming the process that holds the lock, or `unavailable` if the folder cannot be
+ * created
  */
 export async function lockFolder(dir: string): Promise<AsyncDisposable> {
   makeFolder(dir);
@@ -25,15 +26,15 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
     if (isHeld(Number(pid), birth)) {
       throw new ColonnadeError(
         'conflict',
-        `${dir} is in use by process ${pid}; stop it, or choose another --data (its lock is ${file})`,
+        `${dir} is in use by process ${pid}; stop it, or choose another folder with --data (the lock file is ${file})`,
       );
     }
     await rm(file, { force: true });
   }
-  throw new ColonnadeError('conflict', `another process is locking ${dir} at this moment; try again`);
+  throw new ColonnadeError('conflict', `another process is locking ${dir} right now; try again`);
 }
 
-/** One level after the other: Node's own recursive mkdir never returns below `/proc`. */
+/** Creates one level at a time, because Node's recursive mkdir hangs on paths under `/proc`. */
 function makeFolder(dir: string): void {
   try {
     mkdirSync(dir, { mode: 0o700 });
@@ -53,7 +54,7 @@ function makeFolder(dir: string): void {
 function cannotUse(dir: string, error: NodeJS.ErrnoException): ColonnadeError {
   return new ColonnadeError(
     'unavailable',
-    `${dir} cannot be used as the data folder (${error.code}); choose a folder you may write to with --data`,
+    `${dir} cannot be used as the data folder (${error.code}); choose a writable folder with --data`,
     { cause: error },
   );
 }
@@ -68,12 +69,12 @@ function isHeld(pid: number, birth: string): boolean {
   return birth === birthOf(pid);
 }
 
-/** When a process began, as boot and clock tick; nothing where there is no /proc. */
+/** Returns a process's start time as a boot ID and a clock tick, or an empty string on systems without /proc. */
 function birthOf(pid: number): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name in parentheses may hold blanks; the start is the 20th field after it.
+    // The name in parentheses may contain spaces. The start time is the 20th field after it.
     return `${boot}/${stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]}`;
   } catch {
     return '';

@@ -5,14 +5,14 @@ import { startJob } from '@colonnade/service-kit/jobs';
 import { Redis } from 'ioredis';
 import type { RedisServer, Report } from './servers/index.ts';
 
-/** Runs commands as the administrator of a Redis, and saves its users for its next start. */
+/** Runs ACL commands as the Redis administrator, then saves the users so that they survive a restart. */
 export async function changeRedisUsers(
   redis: RedisServer,
   changes: readonly (readonly string[])[],
 ): Promise<void> {
   const { host, port, adminUser: username, adminPassword: password } = redis;
   const admin = new Redis({ host, port, username, password, maxRetriesPerRequest: 1 });
-  // The command that fails has the reason too.
+  // The failing command reports the same error.
   admin.on('error', () => {});
   try {
     for (const change of changes) await admin.call('ACL', ...change);
@@ -22,7 +22,10 @@ export async function changeRedisUsers(
   }
 }
 
-/** Keeps the users of Redis equal to the files that pillar-api writes into its REDIS_USERS_DIR. They are there on return. */
+/**
+ * Keeps Redis's users in sync with the files that pillar-api writes to its REDIS_USERS_DIR. The first sync finishes
+ * before this returns.
+ */
 export async function followRedisUsers(
   dir: string,
   redis: RedisServer,
@@ -41,14 +44,15 @@ export async function followRedisUsers(
   };
   await load();
   const following = new AsyncDisposableStack();
-  const logFailure = (error: unknown) => report(`Redis did not get the users of ${dir}: ${String(error)}`);
+  const logFailure = (error: unknown) =>
+    report(`could not load the Redis users from ${dir}: ${String(error)}`);
   const job = following.use(startJob({ everyMs: 5000, run: load, logFailure }));
   const watcher = watch(dir, () => job.wake()).on('error', logFailure);
   following.defer(() => watcher.close());
   return following;
 }
 
-/** The rules of each user. A file is one line: `user NAME RULES`. */
+/** Returns each user's ACL rules. Each file has one line: `user NAME RULES`. */
 async function readUsers(dir: string): Promise<Map<string, string>> {
   const users = new Map<string, string>();
   for (const name of (await readdir(dir)).filter((one) => one.endsWith('.acl'))) {

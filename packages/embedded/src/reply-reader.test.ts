@@ -36,7 +36,7 @@ after(async () => {
   await server[Symbol.asyncDispose]();
 });
 
-test('everybody gets his own reply, in whatever order they come, over one connection', async () => {
+test('routes each reply to its caller over one connection, in any order', async () => {
   const keys = keysOf('own', 300);
   const replies = keys.map((key) => reader.receive(key, 20_000));
   const isLate = (i: number) => i % 7 === 0;
@@ -50,12 +50,12 @@ test('everybody gets his own reply, in whatever order they come, over one connec
   reader.close();
 });
 
-test('many that never come hold up nobody', async () => {
+test('does not let many missing replies block other callers', async () => {
   const lost = Promise.all(keysOf('lost', 100).map((key) => reader.receive(key, 4000)));
   const behind = reader.receive('behind', 20_000);
   await pusher.rpush('behind', 'here');
   assert.equal(String(await behind), 'here');
-  // Nor one that asks while they are still waited for.
+  // A new request is not blocked either, even while the missing replies are still pending.
   const newcomer = reader.receive('newcomer', 20_000);
   await pusher.rpush('newcomer', 'here too');
   assert.equal(String(await newcomer), 'here too');
@@ -64,7 +64,7 @@ test('many that never come hold up nobody', async () => {
   reader.close();
 });
 
-test('one that was held up gets its reply when it comes', async () => {
+test('delivers a delayed reply when it arrives', async () => {
   const replies = keysOf('slow', 20).map((key) => reader.receive(key, 20_000));
   await waitFor('the second connection', () => opened.length === 2);
   for (const key of keysOf('slow', 20)) await pusher.rpush(key, key);
@@ -75,8 +75,8 @@ test('one that was held up gets its reply when it comes', async () => {
   reader.close();
 });
 
-test('a connection that is lost is an error for those who wait, and not for the next', async () => {
-  // Each pop ahead takes 100 ms, so this one is still on the first connection when that is killed.
+test('fails pending requests when the connection is lost, but not later ones', async () => {
+  // Each earlier pop takes 100 ms, so this request is still on the first connection when that connection is killed.
   for (const key of keysOf('ahead', 200)) reader.receive(key, 20_000).catch(() => {});
   const waiting = reader.receive('never', 20_000);
   await waitFor('the connection', () => opened[0]?.status === 'ready');

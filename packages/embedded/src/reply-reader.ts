@@ -1,26 +1,30 @@
 import type { Redis } from 'ioredis';
 
-/** Takes the replies of many requests at once. */
+/** Receives the replies to many concurrent requests. */
 export type ReplyReader = {
-  /** The reply under a key, or undefined when none came in time. @throws what Redis or the client throws */
+  /**
+   * Returns the reply stored under a key, or undefined on timeout.
+   * @throws any error from Redis or the client
+   */
   receive(key: string, waitMs: number): Promise<Buffer | undefined>;
   close(): void;
 };
 
 type Waiter = { resolve: (reply: Buffer | undefined) => void; reject: (thrown: unknown) => void };
 
-/** How long one pop may hold up those behind it, milliseconds. */
+/** The longest that one pop may block the pops queued behind it. */
 const TURN_MS = 100;
-/** The longest that a new key waits behind slow ones, in milliseconds. */
+/** The longest that a new key waits behind slow ones. */
 const SLOW_TURN_MS = 20;
-/** Keys of one command. */
+/** The maximum number of keys in one BLPOP command. */
 const MAX_KEYS = 256;
 
 /**
- * Reads all replies over one connection, for a client that lives long. Each reply is popped by its own command, in the
- * order of the requests, which is about the order of the answers. So a reply costs one command and no wake-up. A
- * missing reply holds up those behind it only for its turn. Then one command on a second connection also waits for all
- * outstanding replies, until the first connection has caught up. Whichever pops a reply hands it over.
+ * Reads all replies over one connection, for a long-lived client. Each reply is popped by its own command in request
+ * order, which is roughly the order in which replies arrive, so a reply costs one command and no wake-up.
+ * A missing reply blocks the queue for at most `TURN_MS`. After that, a second connection also waits for all
+ * outstanding replies with a single command, until the first connection catches up. Whichever connection pops a reply
+ * delivers it.
  */
 export function createReplyReader(open: () => Redis): ReplyReader {
   const waiting = new Map<string, Waiter>();
@@ -70,7 +74,7 @@ export function createReplyReader(open: () => Redis): ReplyReader {
   };
 }
 
-/** The second connection: one command for all keys it is given, again and again until none is left. */
+/** Runs the second connection, which waits on all of its keys with one command and repeats until none are left. */
 function createAside(open: () => Redis, settle: (key: string, end: (waiter: Waiter) => void) => void) {
   const keys = new Set<string>();
   let redis: Redis | undefined;
@@ -103,7 +107,7 @@ function createAside(open: () => Redis, settle: (key: string, end: (waiter: Wait
   };
 }
 
-/** Takes as many keys as one command holds, and moves them to the end, so that every key gets its turn. */
+/** Takes as many keys as fit in one command and moves them to the end, so that every key gets a turn. */
 function takeTurns(keys: Set<string>): readonly string[] {
   const taken = [...keys].slice(0, MAX_KEYS);
   if (taken.length < keys.size) {

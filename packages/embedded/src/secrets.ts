@@ -12,28 +12,30 @@ import {
 } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
-/** Paths of the secret files of one embedded installation, and what the starter itself needs of them. */
+/** The paths of an embedded installation's secret files, and the values that the launcher itself needs. */
 export type InstallationSecrets = {
   busNkeyFiles: Readonly<Record<BusUser, string>>;
   busNkeys: Readonly<Record<BusUser, UserNkey>>;
   redisMergerPasswordFile: string;
   redisMergerPassword: string;
   redisAdminPassword: string;
-  /** Undefined in a folder of an earlier release, until its owner creates the file. */
+  /** Undefined in a folder created by an earlier release, until its owner creates the file. */
   bridgeKey: { file: string; publicKey: string } | undefined;
-  /** It may be missing once the keyring has the KEK. */
+  /** This file may be missing once the KEK is in the keyring. */
   kekFile: string;
   rootKeyFile: string;
   adminTokenFile: string;
   adminToken: string;
-  /** It exists only while a link to the console is unused. */
+  /** This file exists only while there is an unused console link. */
   consoleCodeFile: string;
 };
 
 /**
- * Reads the secrets of an installation, making at first start what is missing: nkeys, passwords, a KEK and a root key of 32 bytes, the
- * first admin token. One file each, mode 0600, in a folder of mode 0700; what exists is never made again.
- * @param keyring the folder of crypto-kms' keys. If it exists, a new KEK or root key would not fit it.
+ * Reads an installation's secrets and generates any that are missing: nkeys, passwords, a 32-byte KEK and root key, and
+ * the first admin token. Each is a file with mode 0600 in a folder with mode 0700. Existing secrets are never
+ * regenerated.
+ * @param keyring the folder that holds crypto-kms's keys. If it exists, no KEK or root key is generated, because a new
+ * one would not match it.
  * @throws ColonnadeError `misconfigured` if the keyring's root key is missing
  */
 export async function loadSecrets(dir: string, keyring?: string): Promise<InstallationSecrets> {
@@ -42,7 +44,7 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
   if (hasKeyring && !existsSync(rootKeyFile))
     throw new ColonnadeError(
       'misconfigured',
-      `${rootKeyFile} is missing, and only that key opens ${keyring}: restore the file from your backup`,
+      `${rootKeyFile} is missing, and only that key can decrypt ${keyring}: restore the file from your backup`,
     );
   await mkdir(dir, { recursive: true, mode: 0o700 });
   const password = () => randomBytes(24).toString('base64url');
@@ -51,7 +53,7 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
     if (!existsSync(file)) await writeSecret(file, make());
     return { file, text: (await readFile(file, 'utf8')).trimEnd() };
   };
-  // The masters of an earlier release may have modules that refuse `bridge_key`, so only a new folder gets one.
+  // Masters set up with an earlier release may have modules that reject `bridge_key`, so only a new folder gets a key.
   const hasBridgeKey = existsSync(path.join(dir, 'bridge-key')) || !existsSync(path.join(dir, 'admin-token'));
   const bridge = hasBridgeKey ? await one('bridge-key', createBridgeKey) : undefined;
   const nkeySeed = () => createUserNkey().seed;
@@ -78,12 +80,12 @@ export async function loadSecrets(dir: string, keyring?: string): Promise<Instal
   };
 }
 
-/** An API token `col_<id>_<256 random bits>`. */
+/** Generates a token of the form `col_<id>_<256 random bits>`. */
 function newApiToken(): string {
   return `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`;
 }
 
-/** Whole or not at all: a start that is cut off leaves no half secret behind. */
+/** Writes atomically, so that an interrupted start never leaves a partial secret behind. */
 export async function writeSecret(file: string, text: string): Promise<void> {
   await replaceFile(file, `${text}\n`, { mode: 0o600 });
 }

@@ -8,19 +8,19 @@ import type { Report } from './servers/tools.ts';
 
 type ServiceName = BusUser & ProgramName;
 
-/** A service as a child process of its own; a restart keeps its environment and its port. */
+/** A service running as a child process. It keeps its environment and port across restarts. */
 export type ServiceProcess = RunningServer & { readonly name: ServiceName; readonly url: string };
 
 export type ServiceOptions = {
   name: ServiceName;
-  /** The program, where it is that of another version. */
+  /** Overrides the entry point, in order to run another version of the service. */
   main?: string | undefined;
-  /** The whole environment, beside PATH and where Node.js keeps compiled code. */
+  /** The service's environment. Only PATH, NODE_COMPILE_CACHE and the OTEL_ variables are inherited. */
   env: Readonly<Record<string, string>>;
-  /** Which variable holds the port, so that a restart comes back at the same address. */
+  /** The name of the variable that sets the port, so that the service restarts at the same address. */
   portVariable: string;
   logFile: string;
-  /** Told while the service takes long to start. */
+  /** Receives progress messages if the service is slow to start. */
   report?: Report;
 };
 
@@ -39,7 +39,7 @@ export async function startService(options: ServiceOptions): Promise<ServiceProc
       logFile,
       env: { ...launchEnv(), ...options.env, [portVariable]: port },
     });
-    // Above the level `info`, a service logs no ready line.
+    // At log levels above `info`, a service does not log its ready line.
     const isQuiet = ['warn', 'error', 'fatal', 'silent'].includes(options.env.LOG_LEVEL ?? '');
     const probe = () => (isQuiet ? askHealth(`http://127.0.0.1:${port}`) : readReadyUrl(logFile, from));
     const url = await waitReady(name, child, logFile, probe, options);
@@ -66,7 +66,7 @@ async function askHealth(url: string): Promise<string | undefined> {
   return answer?.ok ? url : undefined;
 }
 
-/** The URL in the ready line written after `from` bytes of the log; undefined while there is none. */
+/** Returns the URL from the ready line after byte `from` of the log, or undefined if there is no such line yet. */
 async function readReadyUrl(logFile: string, from: number): Promise<string | undefined> {
   const text = (await readFile(logFile)).subarray(from).toString('utf8');
   for (const line of text.split('\n')) {

@@ -21,26 +21,32 @@ import type { Report } from './servers/tools.ts';
 import { type ServiceProcess, startService } from './service-process.ts';
 
 export type StackOptions = {
-  /** Everything of this installation: secrets, store, streams, logs. */
+  /** The folder for the whole installation: secrets, store, streams and logs. */
   dir: string;
-  /** Told each step, for a person who waits. */
+  /** Receives a progress message for each step. */
   report: Report;
   mergers?: number;
-  /** Port of pillar-api's HTTP; 0: any free one. */
+  /** The HTTP port of pillar-api, or 0 for any free port. */
   httpPort?: number;
-  /** Port of the exchange; 0: any free one. Left out: no exchange. */
+  /** The exchange's port, or 0 for any free port. If it is omitted, no exchange is started. */
   exchangePort?: number | undefined;
-  /** Audit policy of all services; kubeconfig file of the webhook beside the log. Absolute paths. */
+  /**
+   * Absolute paths to the audit policy for all services, and to the kubeconfig of a webhook that also receives the
+   * audit log.
+   */
   auditPolicyFile?: string | undefined;
   auditWebhookFile?: string | undefined;
-  /** Space for files between minions. Default: none. */
+  /** The space for files shared between minions. Defaults to none. */
   maxSharedFilesBytes?: number;
-  /** Space of EVENTS and AUDIT, MiB. A stream that is larger already keeps its size. */
+  /** The sizes of the EVENTS and AUDIT streams. A stream that is already larger keeps its size. */
   eventsMib?: number | undefined;
   auditMib?: number | undefined;
-  /** More environment: for all services, or what a function says for each. */
+  /** Extra environment variables, either the same for all services or computed for each. */
   env?: ServiceEnv | ((service: LaunchedService) => Promise<ServiceEnv>);
-  /** Off only where a test restarts nothing: an acknowledged message then survives a power cut. */
+  /**
+   * Syncs every write so that acknowledged messages survive a power failure. Turn it off only in tests that restart
+   * nothing.
+   */
   syncAlways?: boolean;
 };
 
@@ -49,17 +55,18 @@ type ServiceEnv = Readonly<Record<string, string>>;
 /** A service that is about to start, and the servers it would talk to. */
 export type LaunchedService = {
   name: Exclude<ServiceProcess['name'], 'tls-rotator'>;
-  /** A merger's number, from 1. Other services have 0. */
+  /** The merger's number, starting at 1. It is 0 for other services. */
   index: number;
   nats: NatsServer;
   redis: RedisServer;
 };
 
-/** Redis user of the mergers. */
 const REDIS_MERGER_USER = 'pillar-merger';
 const MIB = 1024 * 1024;
 
-/** A whole Colonnade on one host: real servers and the services as child processes, which end with this one. */
+/**
+ * A complete Colonnade installation on one host. Its servers and services are child processes that exit with this one.
+ */
 export type Stack = AsyncDisposable & {
   dir: string;
   storePath: string;
@@ -70,17 +77,20 @@ export type Stack = AsyncDisposable & {
   kms: ServiceProcess;
   sink: ServiceProcess;
   hooks: ServiceProcess;
-  /** A folder of hooks for each event. */
+  /** Contains one folder of hooks per event. */
   hooksDir: string;
-  /** The audit log: one event a line. */
+  /** The path of the audit log, which has one event per line. */
   auditLog: string;
   api: ServiceProcess;
   mergers: ServiceProcess[];
-  /** One more merger of the group. */
+  /** Adds another merger to the group. */
   startMerger(): Promise<ServiceProcess>;
 };
 
-/** Starts everything, side by side where one part does not need the other. @throws ColonnadeError when a part does not start; what ran is stopped */
+/**
+ * Starts all components, in parallel where possible.
+ * @throws ColonnadeError if a component fails to start, after stopping the others
+ */
 export async function startStack(options: StackOptions): Promise<Stack> {
   await using started = new AsyncDisposableStack();
   const { dir, report } = options;
@@ -123,7 +133,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
     await apiPort[Symbol.asyncDispose]();
     return await launch('pillar-api', { ...apiEnv(storePath, secrets, apiPort.port), ...exchange?.apiEnv });
   });
-  // pillar-api creates the store, and migrates an older one.
+  // pillar-api creates or migrates the store, so a merger may have to wait for it.
   const launchMergerSoon = (index: number) => {
     const afterApi = () => startingApi.then(() => launchMerger(index));
     return isFirstStart ? afterApi() : startingKms.then(() => launchMerger(index).catch(afterApi));
@@ -137,7 +147,7 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   ]);
   for (const service of [kms, api, ...mergers]) await untilReady(service, report);
   const owned = started.move();
-  // A merger that is started later must be stopped too, so it has a stack of its own.
+  // Mergers that start later must be stopped too, so they get their own disposal stack.
   const later = new AsyncDisposableStack();
   return {
     dir,
@@ -165,7 +175,9 @@ export async function startStack(options: StackOptions): Promise<Stack> {
   };
 }
 
-/** Waits for parts that start side by side. `owner` stops them from the last to the first, also if one of them fails. */
+/**
+ * Waits for components that start in parallel. `owner` stops them in reverse order, even if one of them fails to start.
+ */
 async function useAll<const Starts extends readonly Promise<AsyncDisposable | undefined>[]>(
   owner: AsyncDisposableStack,
   starts: Starts,
@@ -176,8 +188,8 @@ async function useAll<const Starts extends readonly Promise<AsyncDisposable | un
 }
 
 /**
- * A service announces itself before it has reached the others, which the next steps need.
- * @throws ColonnadeError `unavailable`: the service has ended
+ * Waits for /readyz, because a service logs its ready line before it has connected to the others.
+ * @throws ColonnadeError `unavailable` if the service exits
  */
 async function untilReady(service: ServiceProcess, report: Report): Promise<void> {
   const { name, url, logFile } = service;
@@ -193,10 +205,10 @@ async function untilReady(service: ServiceProcess, report: Report): Promise<void
     tell();
     await delay(25);
   }
-  throw new ColonnadeError('unavailable', `${name} ended before it was ready; its log: ${logFile}`);
+  throw new ColonnadeError('unavailable', `${name} exited before it was ready; its log: ${logFile}`);
 }
 
-/** @returns whether the process that runs now has ended by itself */
+/** Returns a function that reports whether the current process has exited unexpectedly. */
 function watchEnd(server: RunningServer): () => boolean {
   let hasEnded = false;
   void server.endedByItself().then(() => {
@@ -213,10 +225,11 @@ async function launchNats(options: StackOptions, secrets: InstallationSecrets): 
     port: -1,
     publicKeys: publicKeysOf(secrets.busNkeys),
     syncAlways,
-    // Each stream has its own limit, and may have been larger at an earlier start.
+    // Effectively unlimited, because each stream has its own limit, which may have been higher on an earlier start.
     maxFileBytes: 2 ** 50,
   });
-  // While nats-server shuts down, it can acknowledge an audit record and drop it. A kill loses nothing that is synced.
+  // During a graceful shutdown, nats-server can acknowledge an audit record and then drop it. SIGKILL loses nothing
+  // that was synced.
   const stopSignal = syncAlways ? 'SIGKILL' : 'SIGTERM';
   return startNats({ binary, dir: path.join(options.dir, 'nats'), configText, report, stopSignal });
 }
@@ -236,7 +249,7 @@ async function launchRedis(options: StackOptions, secrets: InstallationSecrets):
   });
 }
 
-/** A busy host's server may answer slowly, so this retries for as long as the server lives. */
+/** Retries for as long as the server is alive, because it may respond slowly on a busy host. */
 async function provisionWithRetries(
   nats: NatsServer,
   secrets: InstallationSecrets,
@@ -259,7 +272,7 @@ async function provisionWithRetries(
   }
 }
 
-/** Makes the streams, as the only user that may. */
+/** Creates the streams as `provisioner`, the only user allowed to do so. */
 async function provision(
   nats: NatsServer,
   secrets: InstallationSecrets,

@@ -28,21 +28,22 @@ export type StartOptions = {
   exchangePort: number | undefined;
   eventsMib: number | undefined;
   auditMib: number | undefined;
-  /** Absolute. */
+  /** An absolute path. */
   auditPolicy: string | undefined;
   auditWebhook: string | undefined;
   json: boolean;
-  /** The settings of the services are taken from it. */
+  /** The source of the services' settings. */
   env: NodeJS.ProcessEnv;
-  /** How the user runs the command, such as `npx colonnade`. */
+  /** How the user invokes the CLI, such as `npx colonnade`. */
   command: string;
 };
 
 const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /**
- * `colonnade start`: everything on one host, the sample estate, one merged pillar with its reasons. Runs until a signal.
- * @throws ColonnadeError if a part does not start
+ * Implements `colonnade start`: runs everything on one host, loads the sample estate and explains one merged pillar. It
+ * keeps running until it receives a signal.
+ * @throws ColonnadeError if a component fails to start
  */
 export async function start(options: StartOptions): Promise<void> {
   const { env } = options;
@@ -52,8 +53,7 @@ export async function start(options: StartOptions): Promise<void> {
   await using cleanup = new AsyncDisposableStack();
   const dir = await prepareFolder(options, cleanup);
   const ignored = ignoredSettings(env);
-  if (ignored.length > 0)
-    report(`ignored, because this command sets up these parts itself: ${ignored.join(', ')}`);
+  if (ignored.length > 0) report(`ignoring settings that this command manages itself: ${ignored.join(', ')}`);
   const signals = watchSignals();
   const redisUsers = path.join(dir, 'redis-users');
   await mkdir(redisUsers, { recursive: true, mode: 0o700 });
@@ -70,7 +70,7 @@ export async function start(options: StartOptions): Promise<void> {
       auditPolicyFile: options.auditPolicy ?? (env.AUDIT_POLICY_FILE || undefined),
       auditWebhookFile: options.auditWebhook ?? (env.AUDIT_WEBHOOK_CONFIG_FILE || undefined),
       env: async ({ name }) => {
-        // These two came with the options above.
+        // These two were already passed as options above.
         const {
           AUDIT_POLICY_FILE: _policy,
           AUDIT_WEBHOOK_CONFIG_FILE: _webhook,
@@ -81,11 +81,11 @@ export async function start(options: StartOptions): Promise<void> {
     }),
   );
   const hasSample = await show(stack, options, report).catch((thrown: unknown) => {
-    // The owner of an installation may have changed or removed the sample, which is no reason to stop.
+    // The owner may have changed or removed the sample, which is not a reason to stop.
     if (options.once) throw thrown;
     report(`the sample cannot be shown: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
   });
-  // After the sample, whose first passwords a master of the same name may have replaced.
+  // Load the users after the sample, because a master with the same name may have replaced a sample password.
   cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
   const asked = signals.untilStop();
   if (options.once) return;
@@ -181,8 +181,9 @@ function partsOf({
 }
 
 /**
- * While parts are still being started, a signal ends us at once, and they end with us. After `untilStop`, it ends the
- * wait. A second signal changes nothing: one that is sent to the process group comes through npm too.
+ * During startup, a signal exits immediately and the children exit too. After `untilStop` is called, a signal resolves
+ * its promise instead. Further signals are ignored, because npm forwards a second copy of any signal sent to the
+ * process group.
  */
 function watchSignals(): { untilStop(): Promise<void> } {
   let onSignal = (): void => process.exit(130);

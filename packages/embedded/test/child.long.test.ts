@@ -12,20 +12,23 @@ import { startChild } from '../src/servers/index.ts';
 const skip = await skipWithout('nats', 'redis');
 const fixture = path.join(import.meta.dirname, 'fixtures', 'hold-servers.ts');
 
-/** Its first letter: R, S, T for stopped, Z for a zombie; empty for none. */
+/**
+ * Returns the first letter of a process's state (R, S, T for stopped, Z for zombie), or an empty string if it does not
+ * exist.
+ */
 async function stateOf(pid: number): Promise<string> {
   const { stdout } = spawn('ps', ['-o', 'stat=', '-p', String(pid)]);
   return (await stdout.setEncoding('utf8').toArray()).join('').trim().slice(0, 1);
 }
 
-/** A zombie is dead: it only waits for its parent to collect it. */
+/** A zombie counts as dead, because it is only waiting for its parent to reap it. */
 async function isAlive(pid: number): Promise<boolean> {
   return !['', 'Z'].includes(await stateOf(pid));
 }
 
-describe('child processes end with their parent', { skip, concurrency: 4 }, () => {
+describe('child processes exit with their parent', { skip, concurrency: 4 }, () => {
   for (const ending of ['exit', 'throw', 'SIGTERM', 'SIGKILL'] as const) {
-    it(`when it ends by ${ending}`, async () => {
+    it(`when the parent ends with ${ending}`, async () => {
       await using dir = await tempDir('orphans');
       const parent = spawn(process.execPath, [fixture, dir.path, ending], {
         stdio: ['ignore', 'pipe', 'ignore'],
@@ -50,7 +53,7 @@ describe('startChild', () => {
   const run = async (dir: string, script: string) =>
     await startChild({ command: '/bin/sh', args: ['-c', script], logFile: path.join(dir, 'log') });
 
-  it('reports exit code, signal and output as they are', async () => {
+  it('reports the exit code, signal and output unchanged', async () => {
     await using dir = await tempDir('child');
     const failing = await run(dir.path, 'echo out; echo err >&2; exit 7');
     assert.deepEqual(await failing.exited, { code: 7, signal: null });
@@ -60,7 +63,7 @@ describe('startChild', () => {
     assert.deepEqual(killed.exit, { code: null, signal: 'SIGKILL' });
   });
 
-  it('is the process itself, in a group of its own', async () => {
+  it("returns the program's own PID, in a separate process group", async () => {
     await using dir = await tempDir('child');
     await using child = await run(dir.path, 'echo $$; sleep 60');
     const text = await waitFor('its output', () => readFile(path.join(dir.path, 'log'), 'utf8'));
@@ -68,7 +71,7 @@ describe('startChild', () => {
     assert.doesNotThrow(() => process.kill(-child.pid, 0));
   });
 
-  it('stops one that ignores SIGTERM, and one that is stopped', async () => {
+  it('stops a child that ignores SIGTERM or is suspended', async () => {
     await using dir = await tempDir('child');
     const deaf = await run(dir.path, 'trap "" TERM; echo deaf; while :; do sleep 0.1; done');
     await waitFor('the trap', () => readFile(path.join(dir.path, 'log'), 'utf8'));
@@ -79,7 +82,7 @@ describe('startChild', () => {
     assert.deepEqual(await stopped.stop(), { code: null, signal: 'SIGTERM' });
   });
 
-  it('has an end when the program does not exist', async () => {
+  it('reports an exit when the program does not exist', async () => {
     await using dir = await tempDir('child');
     const missing = await startChild({ command: '/nowhere', args: [], logFile: path.join(dir.path, 'log') });
     assert.equal((await missing.exited).code, 127);

@@ -12,7 +12,7 @@ import { type RedisServer, startNats, startRedis } from '../src/servers/index.ts
 
 const skip = await skipWithout('nats', 'redis');
 
-/** As the administrator; failures show at the first command. */
+/** Connects as the administrator. Connection errors surface on the first command. */
 function connectAdmin(redis: RedisServer): Redis & AsyncDisposable {
   const { host, port, adminUser: username, adminPassword: password } = redis;
   const client = new Redis({ host, port, username, password, maxRetriesPerRequest: 0, lazyConnect: true });
@@ -20,7 +20,7 @@ function connectAdmin(redis: RedisServer): Redis & AsyncDisposable {
   return Object.assign(client, { [Symbol.asyncDispose]: async () => client.disconnect() });
 }
 
-/** The first words that a server sends to a new connection. */
+/** Returns the first data that a server sends on a new connection. */
 async function greeting(port: number): Promise<string> {
   const socket = connect(port, '127.0.0.1');
   const [text] = await once(socket, 'data');
@@ -29,7 +29,7 @@ async function greeting(port: number): Promise<string> {
 }
 
 describe('startNats', { skip }, () => {
-  it('listens on loopback only and comes back at the same port', async () => {
+  it('listens only on loopback and restarts on the same port', async () => {
     await using nats = await natsForTests({ configText: 'host: 0.0.0.0\nport: 4222' });
     const { port, pid } = nats;
     assert.notEqual(port, 4222);
@@ -41,7 +41,7 @@ describe('startNats', { skip }, () => {
     assert.match(await greeting(port), new RegExp(`^INFO .*"port":${port}`));
   });
 
-  it('stands still once SIGSTOP has been waited for', { skip: process.platform !== 'linux' }, async () => {
+  it('is fully suspended once a SIGSTOP call resolves', { skip: process.platform !== 'linux' }, async () => {
     await using nats = await natsForTests({ configText: '' });
     for (let round = 0; round < 20; round++) {
       await nats.kill('SIGSTOP');
@@ -52,7 +52,7 @@ describe('startNats', { skip }, () => {
     }
   });
 
-  it('keeps its configuration and store from other users of the machine', async () => {
+  it('hides its configuration and store from other local users', async () => {
     await using dir = await tempDir('nats');
     const { path: binary } = await findForTests('nats');
     await using nats = await startNats({ binary, dir: dir.path, configText: '' });
@@ -61,7 +61,7 @@ describe('startNats', { skip }, () => {
     assert.equal((await stat(nats.logFile)).mode & 0o777, 0o600);
   });
 
-  it('says why it does not start', async () => {
+  it('explains why it failed to start', async () => {
     await assert.rejects(natsForTests({ configText: 'authorization { oops' }), {
       name: 'ColonnadeError',
       code: 'unavailable',
@@ -71,7 +71,7 @@ describe('startNats', { skip }, () => {
 });
 
 describe('startRedis', { skip }, () => {
-  it('lets nobody in without a name, and the administrator with the generated password', async () => {
+  it('rejects anonymous clients and accepts the administrator with the generated password', async () => {
     await using redis = await redisForTests();
     await using admin = connectAdmin(redis);
     assert.equal(await admin.ping(), 'PONG');
@@ -83,7 +83,7 @@ describe('startRedis', { skip }, () => {
     );
   });
 
-  it('is set up so that nothing reaches a disk', async () => {
+  it('is configured to write no data to disk', async () => {
     await using dir = await tempDir('redis');
     const { path: binary } = await findForTests('redis');
     await using redis = await startRedis({ binary, dir: dir.path });
@@ -102,7 +102,7 @@ describe('startRedis', { skip }, () => {
     assert.equal((await stat(path.join(dir.path, 'users.acl'))).mode & 0o777, 0o600);
   });
 
-  it('keeps its port and saved users over a restart, and forgets its data', async () => {
+  it('keeps its port and saved users across a restart, but not its data', async () => {
     await using redis = await redisForTests({ aclUsers: ['user first on nopass +ping'] });
     await using admin = connectAdmin(redis);
     await admin.acl('SETUSER', 'second', 'on', 'nopass', '+ping');
@@ -117,12 +117,12 @@ describe('startRedis', { skip }, () => {
     assert.equal(await again.get('key'), null);
   });
 
-  it('listens on a unix socket too when asked', async () => {
+  it('also listens on a Unix socket if asked', async () => {
     await using redis = await redisForTests({ unixSocket: true });
     assert.ok((await stat(redis.unixSocket as string)).isSocket());
   });
 
-  it('refuses a rule that is more than one line, and a port that is taken', async () => {
+  it('rejects a multiline ACL rule and a port that is in use', async () => {
     await assert.rejects(redisForTests({ aclUsers: ['user a\nuser b on nopass +@all'] }), {
       code: 'bad_request',
     });

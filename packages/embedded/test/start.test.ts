@@ -7,7 +7,7 @@ import { holdLastingPort } from '../src/lasting-port.ts';
 import { loadSecrets } from '../src/secrets.ts';
 import { startChild, waitReady } from '../src/servers/index.ts';
 
-test('a part that takes hours to start is waited for, and told of', async (t) => {
+test('waits for a component that takes hours to start, and reports progress', async (t) => {
   await using dir = await tempDir('slow');
   const logFile = path.join(dir.path, 'log');
   await using child = await startChild({ command: 'sleep', args: ['600'], logFile: '/dev/null' });
@@ -30,7 +30,7 @@ test('a part that takes hours to start is waited for, and told of', async (t) =>
   ]);
 });
 
-test('a part that has ended is not waited for', async () => {
+test('stops waiting for a component that has exited', async () => {
   await using dir = await tempDir('ended');
   const logFile = path.join(dir.path, 'log');
   const child = await startChild({ command: 'sh', args: ['-c', 'echo no; exit 3'], logFile });
@@ -40,7 +40,7 @@ test('a part that has ended is not waited for', async () => {
   );
 });
 
-test('an installation gets its port again, or another one while somebody has it; a port that was asked for is given or refused', async () => {
+test('reuses the previous port if it is free, and never replaces an explicitly requested port', async () => {
   await using dir = await tempDir('port');
   const first = await holdLastingPort(dir.path, 'api', 0);
   await assert.rejects(holdLastingPort(dir.path, 'api', first.port), { code: 'unavailable' });
@@ -53,7 +53,7 @@ test('an installation gets its port again, or another one while somebody has it;
   }
 });
 
-test('beside a keyring, a missing root key is named, and no other takes its place', async () => {
+test('reports a missing root key instead of generating one when a keyring exists', async () => {
   await using dir = await tempDir('secrets');
   const secrets = path.join(dir.path, 'secrets');
   await assert.rejects(loadSecrets(secrets, dir.path), /kms-root-key is missing.*restore/u);

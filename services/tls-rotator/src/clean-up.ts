@@ -6,13 +6,13 @@ import { deleteOurs } from './secrets/write-target.ts';
 import { type IngressTls, mayWorkOnNodes, parseSpec, type Spec } from './spec.ts';
 import type { Status } from './status.ts';
 
-/** Between two tries to reach a node that holds a deletion up. */
+/** The delay between attempts to reach a node that is blocking a deletion. */
 const AGAIN_MS = 5000;
 
 /**
- * Cleans up a deleted IngressTLS. A node that was begun is finished first. Then our Secrets are deleted, if the spec
- * says so. Others' Secrets are not touched.
- * @returns when to look again, milliseconds
+ * Cleans up after a deleted IngressTLS. It first finishes any node in progress, then deletes the Secrets that we
+ * created if the spec asks for that. Other Secrets are left alone.
+ * @returns the milliseconds until the next check
  */
 export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<number> {
   const { metadata } = ingress;
@@ -36,7 +36,10 @@ export async function cleanUp(ingress: IngressTls, deps: PassDeps): Promise<numb
   return deps.resyncMs;
 }
 
-/** A spec that is no longer allowed may have left Secrets behind. An unreadable spec has done nothing. */
+/**
+ * Parses the spec without checking permissions, because a spec that is no longer allowed may have left Secrets behind.
+ * An invalid spec cannot have done anything.
+ */
 function readable(ingress: IngressTls): Spec | undefined {
   try {
     return parseSpec(ingress);
@@ -45,7 +48,7 @@ function readable(ingress: IngressTls): Spec | undefined {
   }
 }
 
-/** @returns what is still to be waited for */
+/** @returns the unfinished rollout, or undefined if there is nothing to wait for */
 async function finishNodes(
   ingress: IngressTls,
   spec: Spec,
@@ -61,7 +64,7 @@ async function finishNodes(
   return result.unfinished ? result : undefined;
 }
 
-/** Deletes the Secrets that were made for this IngressTLS in the namespaces asked for. */
+/** Deletes the Secrets that were created for this IngressTLS in the selected namespaces. */
 export async function deleteAllOurs(
   ingress: IngressTls,
   { secretName }: Spec,

@@ -5,7 +5,7 @@ import { readAddresses } from './spec.ts';
 
 const good = { ALLOWED_SOURCE_NAMESPACES: 'ingress', SPOOL_DIR: 'spool', NATS_NKEY_SEED: 'x' };
 
-test('faults are reported together', () => {
+test('reports all configuration errors together', () => {
   const env = {
     ...good,
     ALLOWED_NODE_PATHS: 'etc',
@@ -17,7 +17,7 @@ test('faults are reported together', () => {
   assert.equal(readTlsRotatorConfig(good).nodeAddresses, undefined);
 });
 
-test('addresses are taken from networks only', () => {
+test('allows only addresses within the listed networks', () => {
   const allowed = readAddresses('10.0.0.0/24, 10.1.0.7,fd00::/64');
   for (const address of ['10.0.0.1', '10.1.0.7', 'fd00::1']) assert.ok(allowed.check(address), address);
   for (const address of ['10.0.1.1', '10.1.0.8', 'fd01::1', 'node-1', '10.0.0', ''])

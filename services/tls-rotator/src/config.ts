@@ -19,53 +19,55 @@ import { readAddresses } from './spec.ts';
 const folder = withRule(
   plainText,
   (path) => /^(\/[A-Za-z0-9._-]+)+\/$/u.test(path),
-  'has an entry that is not a folder; set one such as /etc/kubernetes/, with a slash at both ends',
+  'has an entry that is not a folder; use a path with a slash at both ends, such as /etc/kubernetes/',
 );
 
-/** Shorter would keep a core busy. */
+/** A shorter interval would keep a core busy. */
 const pause = milliseconds({ min: 100 });
 
 export const tlsRotatorSettings = {
   kubeconfigFile: optionalSetting('KUBECONFIG_FILE', filePath, {
-    help: 'Kubeconfig of the cluster. Unset: the service account of the pod',
+    help: "Kubeconfig of the cluster. Unset: the pod's service account",
   }),
   namespace: setting('POD_NAMESPACE', plainText, {
-    help: 'Namespace of tls-rotator, with its Lease and its Secrets',
+    help: "Namespace that holds tls-rotator's Lease and Secrets",
     default: 'colonnade',
   }),
-  identity: optionalSetting('POD_NAME', plainText, { help: 'Name in the Lease. Unset: the host name' }),
+  identity: optionalSetting('POD_NAME', plainText, {
+    help: 'Name of this replica in the Lease. Unset: the host name',
+  }),
   sourceNamespaces: setting('ALLOWED_SOURCE_NAMESPACES', listOf(plainText, { min: 1 }), {
-    help: 'Namespaces that may have source Secrets, separated by commas',
+    help: 'Namespaces that may contain source Secrets, separated by commas',
   }),
   pathPrefixes: setting('ALLOWED_NODE_PATHS', listOf(folder, { min: 1 }), {
-    help: 'Folders of a node that may be written to, separated by commas',
+    help: 'Folders on a node that tls-rotator may write to, separated by commas',
     default: '/etc/kubernetes/',
   }),
   nodeAddresses: optionalSetting('ALLOWED_NODE_ADDRESSES', readAddresses, {
-    help: 'Addresses and networks of nodes, separated by commas. Unset: none',
+    help: 'Allowed node addresses and networks, separated by commas. Unset: none',
   }),
   leaseMs: setting('LEASE_MS', pause, {
-    help: 'Time until another replica takes over, milliseconds',
+    help: 'Time until another replica takes over, in milliseconds',
     default: '15000',
   }),
   resyncMs: setting('RESYNC_MS', pause, {
-    help: 'How often everything is read and compared again, milliseconds',
+    help: 'Interval between full resyncs, in milliseconds',
     default: '600000',
   }),
   watchSilenceMs: setting('WATCH_SILENCE_MS', pause, {
-    help: 'Time without an event after which a watch is opened again, milliseconds',
+    help: 'Time without an event before a watch is reopened, in milliseconds',
     default: '150000',
   }),
   nodePollMs: setting('NODE_POLL_MS', pause, {
-    help: 'Interval between checks of a node, milliseconds',
+    help: 'Interval between checks of a node, in milliseconds',
     default: '2000',
   }),
   writers: setting('SECRET_WRITERS', wholeNumber({ min: 1, max: 256 }), {
-    help: 'Secrets that are written at once',
+    help: 'Number of Secrets to write concurrently',
     default: '16',
   }),
   spoolDir: setting('SPOOL_DIR', filePath, {
-    help: 'Folder for audit records and events that wait for NATS',
+    help: 'Folder for audit records and events that are waiting for NATS',
   }),
   ...auditPolicySettings,
   ...busSettings('tls-rotator'),
@@ -75,7 +77,7 @@ export const tlsRotatorSettings = {
 
 export type TlsRotatorConfig = ConfigOf<typeof tlsRotatorSettings>;
 
-/** @throws ColonnadeError `misconfigured` naming every fault */
+/** @throws ColonnadeError `misconfigured` listing every problem */
 export function readTlsRotatorConfig(env: Readonly<Record<string, string | undefined>>): TlsRotatorConfig {
   return readConfig(tlsRotatorSettings, env);
 }

@@ -7,11 +7,11 @@ import type { IngressTls, Spec } from './spec.ts';
 import type { Status } from './status.ts';
 
 /**
- * Reads the source. A new certificate that clients of the present one may refuse is refused, until a person confirms it.
- * `status.source` names the last certificate that passed, so a target that somebody changes later holds up nothing.
- * A target that comes later is checked by itself, in the sync.
- * A source that is not valid yet is compared at once, so that the person can act before it is needed.
- * @throws ColonnadeError as `readSource` and `syncJobFor`
+ * Reads the source, and holds back a new certificate that existing clients might reject until someone confirms it.
+ * `status.source` records the last accepted certificate, so a later edit to a target does not block anything. Targets
+ * that appear later are checked individually during the sync. A source that is not valid yet is compared right away, so
+ * that there is time to act.
+ * @throws ColonnadeError from `readSource` and `syncJobFor`
  */
 export async function readConfirmedSource(
   ingress: IngressTls,
@@ -32,7 +32,7 @@ export async function readConfirmedSource(
   const held = job.selection.targets
     .filter((namespace) => job.rivalIn(namespace) === undefined)
     .flatMap((namespace) => job.targets.get(namespace)?.leaf ?? []);
-  // Before the first rotation, every certificate in a target counts.
+  // Before the first rotation, compare against the certificates in all targets.
   const ours = held.find(({ fingerprint }) => fingerprint === passed);
   const present = ours === undefined ? held : [ours];
   const next = isAccepted ? undefined : readLeaf(crt);
@@ -41,18 +41,18 @@ export async function readConfirmedSource(
   const mismatch =
     given === undefined ? '' : ` The annotation ${CONFIRM} is not this certificate's fingerprint.`;
   const confirm = confirmCommand(name, leafFingerprint);
-  const message = `${loss}. Nothing is written.${mismatch} Correct the source, or confirm it: ${confirm}`;
+  const message = `${loss}. Nothing was written.${mismatch} Correct the source, or confirm it: ${confirm}`;
   return { ok: false, reason: 'SourceUnconfirmed', message };
 }
 
-/** Says of a source that is not valid yet whether the present certificates last until it is. */
+/** For a source that is not valid yet, reports whether the current certificates will last until it is. */
 export function judgeWait(found: SourceResult, present: readonly Pick<Leaf, 'notAfterMs'>[]): SourceResult {
   if (found.ok || found.validAtMs === undefined) return found;
   const endMs = present.reduce((first, { notAfterMs }) => Math.min(first, notAfterMs), found.validAtMs);
-  // A certificate is still valid during the second that it names as its end.
+  // A certificate is still valid during its notAfter second.
   const leavesGap = endMs + 1000 < found.validAtMs;
   const outlook = leavesGap
-    ? `The present certificate ends before that, at ${new Date(endMs).toISOString()}`
-    : 'Nothing needs to be done: tls-rotator writes it then';
+    ? `The current certificate expires before that, at ${new Date(endMs).toISOString()}`
+    : 'No action is needed: tls-rotator will write it then';
   return { ...found, message: `${found.message}. ${outlook}`, leavesGap };
 }

@@ -9,13 +9,13 @@ import { startWatches, type Watches } from './watches.ts';
 export type ControllerDeps = Omit<PassDeps, 'watches' | 'prover' | 'stop'> & { silenceMs: number };
 
 export type Controller = AsyncDisposable & {
-  /** Checks every IngressTLS, because we have become the leader. */
+  /** Checks every IngressTLS. Call it when this replica becomes the leader. */
   kick(): void;
   isSynced(): boolean;
   watches: Watches;
 };
 
-/** Watches what an IngressTLS depends on, and starts a pass over it after each change. */
+/** Watches everything that an IngressTLS depends on, and starts a reconciliation pass after each change. */
 export function startController(deps: ControllerDeps): Controller {
   const { client, telemetry, resyncMs, silenceMs } = deps;
   const exists = (name: string): boolean => watches.ingresses.get(name) !== undefined;
@@ -42,11 +42,11 @@ export function startController(deps: ControllerDeps): Controller {
     silenceMs,
     watcher: telemetry,
     onIngress(name) {
-      // A claim that comes or goes changes what others may write.
+      // Adding or removing one IngressTLS's claim on a Secret changes what the others may write.
       wakeAll();
       if (exists(name)) return;
       telemetry.gone(name);
-      // Its last pass ends the watches that only it needed.
+      // Run one last pass to stop the watches that only this IngressTLS needed.
       passes.wake(name);
     },
     onNamespace(namespace) {
@@ -69,7 +69,7 @@ export function startController(deps: ControllerDeps): Controller {
   };
 }
 
-/** Secrets of the names in use are watched, and no others. */
+/** Watches only the Secrets whose names appear in a spec. */
 async function watchNames(watches: Watches, specs: readonly Spec[]): Promise<void> {
   const names = new Set(specs.flatMap((spec) => [spec.secretName, spec.sourceSecretRef.name]));
   for (const name of names) watches.secretsNamed(name);

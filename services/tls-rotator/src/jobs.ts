@@ -1,5 +1,5 @@
-// Everything that tls-rotator does by itself. packages/service-kit/README.md explains the fields.
-// Besides this table, pass-jobs.ts keeps one job for each IngressTLS. The Kubernetes watches in kube/ wake those jobs.
+// The background jobs of tls-rotator. packages/service-kit/README.md explains the fields. In addition, pass-jobs.ts
+// keeps one job per IngressTLS, which the Kubernetes watches in kube/ wake up.
 import { toColonnadeError } from '@colonnade/contracts';
 import { JITTER } from '@colonnade/service-kit/backoff';
 import type { JobTable } from '@colonnade/service-kit/jobs';
@@ -10,19 +10,19 @@ import type { Telemetry } from './telemetry.ts';
 
 type Parts = { leadership: Leadership; leaseMs: number; bus: LateBus; spool: Spool; telemetry: Telemetry };
 
-/** At the stop, the spool has so long to publish what is left. The rest stays on disk. */
+/** How long the spool may keep publishing during shutdown. Anything left stays on disk. */
 const FLUSH_MS = 2000;
 
 export function rotatorJobs({ leadership, leaseMs, bus, spool, telemetry }: Parts) {
   return {
-    // The Kubernetes Lease `tls-rotator`. Only its holder changes the cluster.
+    // Renews the Kubernetes Lease `tls-rotator`. Only the Lease holder changes the cluster.
     renewLease: {
       everyMs: leaseMs / 4,
       run: leadership.renew,
       finish: leadership.release,
       logFailure: (error) => telemetry.leaseFailed(toColonnadeError(error)),
     },
-    // Runs until it has succeeded once. After that, the client reconnects by itself.
+    // Retries until the first connection succeeds. After that, the client reconnects by itself.
     connectBus: {
       run: bus.connect,
       logFailure(error, { inARow }) {
@@ -30,7 +30,7 @@ export function rotatorJobs({ leadership, leaseMs, bus, spool, telemetry }: Part
         else if (inARow === 1) telemetry.busUnreachable(error);
       },
     },
-    // Woken by each record and event.
+    // Each new audit record or event wakes this job.
     publishSpool: {
       run: ({ signal }) => spool.drain(signal),
       finish: () => spool.drain(AbortSignal.timeout(FLUSH_MS)),

@@ -6,7 +6,7 @@ import { createPassJobs } from './pass-jobs.ts';
 
 type Pass = PromiseWithResolvers<number> & { name: string; stop: AbortSignal };
 
-/** Jobs on a stopped clock, without jitter. The test ends each pass itself. */
+/** Creates jobs with a frozen clock and no jitter. The test finishes each pass itself. */
 function setUp(t: TestContext) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   t.mock.method(Math, 'random', () => 1);
@@ -22,7 +22,7 @@ function setUp(t: TestContext) {
     exists: (name) => !deleted.has(name),
     telemetry,
   });
-  /** @returns the names of all passes that have begun, `ms` milliseconds from now */
+  /** Advances the clock by `ms` and returns the names of all passes started so far. */
   const begun = async (ms = 0): Promise<string> => {
     await nextTurn();
     t.mock.timers.tick(ms);
@@ -32,7 +32,7 @@ function setUp(t: TestContext) {
   return { jobs, passes, deleted, telemetry, begun };
 }
 
-test('four passes run at once, and changes during a pass bring one more after it', async (t) => {
+test('runs four passes at once, and one more for changes made during a pass', async (t) => {
   const { jobs, passes, begun } = setUp(t);
   for (const name of 'abcdea') jobs.wake(name);
   assert.equal(await begun(), 'abcd');
@@ -47,7 +47,7 @@ test('four passes run at once, and changes during a pass bring one more after it
   assert.equal(await begun(1), 'abcdeabc');
 });
 
-test('the pause grows with each failure, a change ends it, and a success resets it', async (t) => {
+test('backs off after each failure, retries at once on a change, and resets on success', async (t) => {
   const { jobs, passes, telemetry, begun } = setUp(t);
   const expectPause = async (ms: number) => {
     const before = await begun(0);
@@ -73,7 +73,7 @@ test('the pause grows with each failure, a change ends it, and a success resets 
   assert.equal(telemetry.passTimed.mock.callCount(), 5);
 });
 
-test('a deleted IngressTLS gets one last pass, unless it is created again', async (t) => {
+test('gives a deleted IngressTLS one last pass, unless it is recreated', async (t) => {
   const { jobs, passes, deleted, begun } = setUp(t);
   jobs.wake('a');
   await begun();
@@ -97,7 +97,7 @@ test('a deleted IngressTLS gets one last pass, unless it is created again', asyn
   assert.equal(await begun(), 'aaaaa');
 });
 
-test('the stop waits for the passes under way, and begins no other', async (t) => {
+test('waits for running passes when stopping, and starts no new ones', async (t) => {
   const { jobs, passes, begun } = setUp(t);
   for (const name of 'abcde') jobs.wake(name);
   await begun();

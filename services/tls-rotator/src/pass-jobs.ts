@@ -4,14 +4,14 @@ import { type NextRound, type RunningJob, startJob } from '@colonnade/service-ki
 import fastq from 'fastq';
 import type { Telemetry } from './telemetry.ts';
 
-/** Disposing aborts the signal of every pass under way, and waits for them. */
+/** Disposing aborts all running passes and waits for them. */
 export type PassJobs = AsyncDisposable & {
-  /** Asks for a pass over an IngressTLS now, or after the pass that is under way. */
+  /** Runs a pass over an IngressTLS now, or as soon as its current pass finishes. */
   wake(name: string): void;
 };
 
 export type PassJobsParts = {
-  /** @returns the pause before the next pass, milliseconds */
+  /** @returns the delay before the next pass, in milliseconds */
   runPass(name: string, stop: AbortSignal): Promise<number>;
   exists(name: string): boolean;
   telemetry: Pick<Telemetry, 'passFailed' | 'passTimed'>;
@@ -27,10 +27,10 @@ export function createPassJobs({ runPass, exists, telemetry }: PassJobsParts): P
 
   const start = (name: string): RunningJob => {
     let failures = 0;
-    // The kit never sees a failure, because a change must also end the pause after a failed pass.
+    // Failures are hidden from the service kit, because a change must be able to cut the backoff short.
     const pauseAfter = (thrown: unknown): number => {
       const error = toColonnadeError(thrown);
-      // Somebody changed the object meanwhile, and the watch reports that change.
+      // A conflict means that someone changed the object during the pass, and the watch will report that change.
       const isConflict = error.code === 'conflict';
       if (!isConflict) telemetry.passFailed({ name, error });
       failures += 1;

@@ -29,8 +29,8 @@ const row = (startedAt?: string, finishedAt?: string): NodeStatus => ({
 });
 const [ONE, TWO] = ['2026-01-01T00:00:00Z', '2026-01-01T00:00:01Z'];
 
-describe('what was begun', () => {
-  test('is known by its times, whatever the phase says by now', () => {
+describe('work in progress', () => {
+  test('is detected from its timestamps, regardless of the phase', () => {
     assert.deepEqual([row(), row(ONE), row(TWO, ONE), row(ONE, TWO), row(ONE, ONE)].map(isBegun), [
       false,
       true,
@@ -40,7 +40,7 @@ describe('what was begun', () => {
     ]);
   });
 
-  test('is finished after apiServerOIDC was switched off, where nodes may still be reached', () => {
+  test('is finished after apiServerOIDC is disabled, if the nodes are still accessible', () => {
     const left = (oidc: object, nodes = [row(ONE)]) =>
       isLeftBegun(parseSpec(ingress(oidc)), { nodes }, ALLOWED);
     assert.equal(left({ ssh }), true);
@@ -50,7 +50,7 @@ describe('what was begun', () => {
     assert.equal(left({ ssh, destCAPath: '/etc/passwd' }), false);
   });
 
-  test('is overtaken by another source, or by another spec by which nodes can be gone on with', () => {
+  test('is superseded by a new source, or by a new spec that still gives access to the nodes', () => {
     const first = ingress({ ssh, enabled: true });
     const spec = parseSpec(first);
     let [latest, version]: [IngressTls | undefined, string] = [first, '1'];

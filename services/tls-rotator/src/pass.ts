@@ -15,7 +15,7 @@ import type { Status } from './status.ts';
 import type { Telemetry } from './telemetry.ts';
 import type { Watches } from './watches.ts';
 
-/** What a pass over an IngressTLS works with. */
+/** The dependencies of a pass over an IngressTLS. */
 export type PassDeps = {
   client: KubeClient;
   watches: Watches;
@@ -29,13 +29,13 @@ export type PassDeps = {
   resyncMs: number;
   /** The rotator's own namespace. */
   namespace: string;
-  /** The rotator is being ended. */
+  /** Aborted when the rotator shuts down. */
   stop: AbortSignal;
 };
 
 /**
- * Whether a node was begun before `apiServerOIDC` was switched off, and can still be reached. It is finished all the
- * same, so that no node stays half done.
+ * Whether a node was in progress when `apiServerOIDC` was disabled, and is still accessible. That work is finished
+ * anyway, so that no node is left half done.
  */
 export function isLeftBegun(
   { apiServerOIDC: oidc }: Spec,
@@ -46,8 +46,8 @@ export function isLeftBegun(
 }
 
 /**
- * Returns a function that says whether the watches have seen another source or spec since this call. They see none
- * while the API server is away. A spec with which the nodes cannot go on does not count.
+ * Returns a function that reports whether the source or spec has changed since this call. The watches see no changes
+ * while the API server is down. A new spec counts only if it still gives access to the nodes.
  */
 export function watchChanges(
   { metadata: { name } }: IngressTls,
@@ -65,31 +65,37 @@ export function watchChanges(
   return () => version() !== began.version || (generation() !== began.generation && canGoOn());
 }
 
-/** Since when every Secret holds this very source. */
+/** Returns the time since which every Secret has held exactly this source, in epoch milliseconds. */
 export function servedSince({ trust }: Status, source: Source | undefined): number | undefined {
   if (source === undefined || trust?.fingerprint !== trustSign(source)) return undefined;
   return Date.parse(trust.servedSince);
 }
 
-/** Whether a host serves another certificate than the source. Nodes then keep the old CA, which that certificate may need. */
+/**
+ * Whether a host serves a certificate other than the source's. If so, nodes keep the old CA, which that certificate may
+ * need.
+ */
 export function keepsOldCa(status: Status): boolean {
   return servedVerdict(status).reason === 'OtherCertificate';
 }
 
-/** From when `dropOldCAAfterSeconds` counts, in epoch milliseconds. Undefined: the old CA stays. */
+/**
+ * Returns the start of the `dropOldCAAfterSeconds` period in epoch milliseconds, or undefined if the old CA must stay.
+ */
 export function dropCountsFrom(status: Status, source: Source | undefined): number | undefined {
   return keepsOldCa(status) ? undefined : servedSince(status, source);
 }
 
-/** Covers the whole served chain, because a leaf with another issuer needs other CAs. */
+/** Covers the whole served chain, because a leaf with a different issuer needs different CAs. */
 export function trustSign({ facts }: Source): string {
   return facts.chainFingerprint;
 }
 
 /**
- * What a sync of the Secrets of an IngressTLS has to know: which namespaces, whose they are, what is there.
- * @returns a text that says why, where the rotator may not list them
- * @throws ColonnadeError `unavailable`: they are not watched any more; `conflict`: the spec has changed
+ * Collects the input for syncing an IngressTLS's Secrets: the target namespaces, their owners and their current
+ * contents.
+ * @returns the job, or an explanation if the rotator is not allowed to list the Secrets
+ * @throws ColonnadeError `unavailable` if the Secrets are no longer watched, or `conflict` if the spec has changed
  */
 export async function syncJobFor(
   ingress: IngressTls,
@@ -103,16 +109,16 @@ export async function syncJobFor(
     await secrets.listed();
   } catch (thrown) {
     if (toColonnadeError(thrown).code !== 'forbidden') throw thrown;
-    return `Secrets ${secretName} may not be listed: ${GRANT}`;
+    return `tls-rotator is not allowed to list Secrets named ${secretName}: ${GRANT}`;
   }
   const namespaces = [...watches.namespaces.entries()].map(([, facts]) => facts);
   const labels = new Map(namespaces.map((facts) => [facts.name, facts.labels]));
   const claims = [...watches.ingresses.entries()].flatMap(([, other]) => claimOf(other, allowed) ?? []);
   const selection = selectNamespaces({ ...spec, source: spec.sourceSecretRef }, namespaces);
-  // The spec may have changed during this pass. A namespace that has left it must not get the key.
+  // The spec may have changed during this pass, and a namespace that was removed from it must not receive the key.
   const latest = watches.ingresses.get(ingress.metadata.name)?.metadata;
   if (latest?.generation !== ingress.metadata.generation)
-    throw new ColonnadeError('conflict', 'the IngressTLS has changed meanwhile');
+    throw new ColonnadeError('conflict', 'the IngressTLS changed while it was being processed');
   return {
     owner: ingress.metadata.uid,
     secretName,
@@ -132,18 +138,20 @@ export async function syncJobFor(
   };
 }
 
-/** Undefined for a source that a person has confirmed. */
+/**
+ * Returns a check that protects a target's existing certificate, or undefined if an operator has confirmed the source.
+ */
 function guardHosts({ metadata: { name, annotations } }: IngressTls, { facts }: Source): SyncJob['whyKeep'] {
   const next = readLeaf(facts.crt);
   if (next === undefined || isFingerprintOf(annotations?.[CONFIRM] ?? '', next.fingerprint)) return undefined;
   const remedy = `Exclude the namespace, correct the source, or confirm it: ${confirmCommand(name, next.fingerprint)}`;
   return (present) => {
     const loss = findLoss([present], next);
-    return loss && `${loss}. This Secret is not written. ${remedy}`;
+    return loss && `${loss}. This Secret was not written. ${remedy}`;
   };
 }
 
-/** One that is refused or on its way out claims nothing. */
+/** An IngressTLS that was rejected or is being deleted claims no Secrets. */
 function claimOf(ingress: IngressTls, allowed: Allowed) {
   const { metadata } = ingress;
   if (metadata.deletionTimestamp !== undefined) return undefined;

@@ -20,13 +20,14 @@ import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
 import { type Draft, judge } from './verdicts.ts';
 
-/** The shortest pause between two passes. */
+/** The shortest delay between two passes. */
 const SOON_MS = 100;
 
 /**
- * One pass over one IngressTLS: source, nodes, Secrets, status, in this order of trust.
- * @returns when to look again at the latest, milliseconds
- * @throws ColonnadeError `unavailable` and the like: the pass is to be tried again
+ * Runs one pass over an IngressTLS, in the order source, nodes, Secrets, status, so that nodes trust a certificate
+ * before it is served.
+ * @returns the longest delay before the next pass, in milliseconds
+ * @throws ColonnadeError such as `unavailable` if the pass should be retried
  */
 export async function reconcile(name: string, deps: PassDeps): Promise<number> {
   const { watches, resyncMs } = deps;
@@ -100,7 +101,8 @@ async function rollNodes(
   const finishOnly = !enabled || spec.paused || source === undefined || !isLeader();
   const onProgress = async (nodes: RollResult) => {
     const latest = watches.ingresses.get(ingress.metadata.name) ?? ingress;
-    // The API server that goes down may be the one we talk to: the next pass tells it.
+    // The API server that is restarting may be the one we talk to. If the write fails, the next pass updates the
+    // status.
     await writeStatus(latest, { source: found, nodes, paused: spec.paused, verify: spec.verify }, deps).catch(
       () => undefined,
     );
@@ -136,8 +138,9 @@ async function syncSecrets(
 }
 
 /**
- * Runs before the first Secret changes, since old and new certificates are served from then on. Otherwise a source that
- * went back would count as served all along, and the CA of the written certificate would be dropped at once.
+ * Runs before the first Secret changes, because both old and new certificates are served from then on. Otherwise a
+ * reverted source would look as if it had been served all along, and the CA of the certificate just written would be
+ * dropped immediately.
  */
 function forgetTrust(ingress: IngressTls, deps: PassDeps): Promise<void> {
   return patchStatus(ingress, { trust: null }, deps);
@@ -160,7 +163,7 @@ function trustAfter(
   servedSinceMs: number | undefined,
 ): Draft['trust'] {
   const { failed, contested } = secrets.counts;
-  // While one of them may still serve the old certificate, the old CA stays.
+  // Keep the old CA while any Secret may still hold the old certificate.
   if (failed + contested > 0 && servedSinceMs === undefined) return undefined;
   const since = servedSinceMs ?? Math.floor(Date.now() / 1000) * 1000;
   const { enabled, dropOldCAAfterSeconds } = spec.apiServerOIDC;
@@ -168,7 +171,7 @@ function trustAfter(
   if (!enabled) return base;
   const nowMs = Date.now();
   const at = dropAt({ source: '', servedSinceMs: since, dropAfterMs: dropOldCAAfterSeconds * 1000, nowMs });
-  // Due at once: the next pass does it.
+  // The drop is already due, so leave it to the next pass.
   if (at === undefined) return servedSinceMs === undefined ? { ...base, againMs: SOON_MS } : base;
   return { ...base, dropOldAt: new Date(at).toISOString(), againMs: Math.max(SOON_MS, at - nowMs) };
 }
@@ -181,7 +184,7 @@ async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassD
   );
 }
 
-/** Writes what has changed, and tells of it; a status that says the same is not written. */
+/** Writes the status if it has changed, and emits events for the changes. */
 async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): Promise<Status> {
   const before = (ingress.status ?? {}) as Status;
   const generation = ingress.metadata.generation ?? 0;
@@ -193,7 +196,7 @@ async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): P
   const isSame = sameStatus(before, after);
   if (isSame && !draft.secrets?.written.length) return after;
   if (!isSame) await patchStatus(ingress, statusPatch(before, after), deps);
-  // Events tell what this pass wrote.
+  // Events report the counts from this pass.
   const told = draft.secrets === undefined ? after : { ...after, targets: draft.secrets.counts };
   await deps.recorder.statusChanged(ingress, before, told);
   return after;

@@ -8,19 +8,19 @@ type Verdicts = Record<ConditionType, Verdict>;
 const MAX_CAUSE = 600;
 
 /**
- * Adds to the message of `Degraded` the command that ends it.
- * @param namespace of the rotator
+ * Appends the command that fixes the problem to the `Degraded` message.
+ * @param namespace the rotator's namespace
  */
 export function withRemedy(verdicts: Verdicts, ingress: IngressTls, namespace: string): Verdicts {
   const { Degraded, SecretsSynced } = verdicts;
-  // The message of an unconfirmed source has its command already.
+  // The message for an unconfirmed source already includes its command.
   if (Degraded.status !== 'True' || Degraded.reason === 'SourceUnconfirmed') return verdicts;
   const { reason } = Degraded.reason === 'TargetsNotEqual' ? SecretsSynced : Degraded;
   const message = `${Degraded.message?.slice(0, MAX_CAUSE)}. ${remedyFor(reason, ingress, namespace)}`;
   return { ...verdicts, Degraded: { ...Degraded, message } };
 }
 
-/** The command with which a person accepts a certificate that some clients may refuse. */
+/** Returns the command that confirms a certificate that some clients may reject. */
 export function confirmCommand(name: string, fingerprint: string): string {
   return `kubectl annotate ingresstls ${name} ${CONFIRM}=${fingerprint} --overwrite`;
 }
@@ -58,15 +58,15 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'OtherSecretType':
       return `With createIfMissing, this is enough: kubectl -n NAMESPACE delete secret ${secretName}`;
     case 'OtherCertificate':
-      return `No node drops an old CA meanwhile. Read the log of the ingress controller, or restart it. Then run: ${retry}`;
+      return `Nodes keep the old CA until this is fixed. Check the ingress controller's log, or restart it. Then run: ${retry}`;
     case 'HostNotNamed':
-      return `Have the source issued for that host too, or give its Ingress another Secret. Then run: ${retry}`;
+      return `Have the source issued for that host too, or give its Ingress a different Secret. Then run: ${retry}`;
     case 'HostKeyRefused':
       return `Store the verified host keys of all nodes: ${store(oidc?.ssh?.knownHostsSecretRef)}`;
     case 'SSHKeyRefused':
-      return `Add the public key to authorized_keys on the node, or store another key: ${store(oidc?.ssh?.keySecretRef)}`;
+      return `Add the public key to authorized_keys on the node, or store a different key: ${store(oidc?.ssh?.keySecretRef)}`;
     case 'ForwardingRefused':
-      return 'Set "AllowTcpForwarding local" in its sshd_config, then run there: systemctl reload sshd';
+      return 'Set "AllowTcpForwarding local" in its sshd_config, then run this on the node: systemctl reload sshd';
     case 'DowntimeNotAllowed':
       return `Allow it: kubectl patch ingresstls ${name} --type=merge -p '{"spec":{"apiServerOIDC":{"restart":{"allowDowntime":true}}}}'`;
     default:

@@ -20,7 +20,7 @@ type RouteDeps = Pick<PassDeps, 'client' | 'watches' | 'allowed' | 'sync' | 'rol
   leader: () => string | undefined;
 };
 
-/** What an operator may ask over the bus; every replica answers, and none changes anything for it. */
+/** Creates the read-only routes that operators call over the bus. Any replica can answer them. */
 export function createRoutes(deps: RouteDeps): Route[] {
   const { watches, leader } = deps;
   return [
@@ -42,9 +42,9 @@ type Found = Omit<TlsPlan, 'name' | 'steps_left_off'>;
 const NOTHING: Found = { blocked: null, steps: [], nodes_done: 0, targets: {}, failures: [] };
 
 /**
- * What a pass over an IngressTLS would do now, in its order: nodes, Secrets, old CAs. Reads as a pass does, and writes
- * nothing.
- * @throws ColonnadeError `unavailable` and the like: it cannot be told
+ * Lists what a pass over an IngressTLS would do now, in order: nodes, Secrets, old CAs. It reads the same data as a
+ * pass, but writes nothing.
+ * @throws ColonnadeError such as `unavailable` if the plan cannot be computed
  */
 async function planPass(ingress: IngressTls, deps: PlanDeps): Promise<TlsPlan> {
   const { steps, ...found } = await planAll(ingress, deps);
@@ -71,11 +71,13 @@ async function planAll(ingress: IngressTls, deps: PlanDeps): Promise<Found> {
   if (typeof job === 'string') return blocked('NotPermitted', job);
   const secrets = deps.sync.plan(job);
   const changes = secrets.changes.map(({ namespace, does }): TlsStep => {
-    const why = does === 'create' ? 'there is none' : 'its tls.crt or tls.key differs from the source';
+    const why = does === 'create' ? 'it does not exist' : 'its tls.crt or tls.key differs from the source';
     return { kind: 'secret', name: namespace, does, why };
   });
   return {
-    blocked: spec.paused ? { reason: 'Paused', message: 'nothing is begun' } : nodes.blocked,
+    blocked: spec.paused
+      ? { reason: 'Paused', message: 'no new work starts while the IngressTLS is paused' }
+      : nodes.blocked,
     steps: [...nodes.steps, ...changes, ...dropOf(spec, source, status)],
     nodes_done: nodes.done,
     targets: secrets.counts,
@@ -125,7 +127,7 @@ function dropOf({ apiServerOIDC: oidc }: Spec, source: Source, status: Status): 
   return at === undefined ? [] : step(`at ${new Date(at).toISOString()}`);
 }
 
-/** @throws ColonnadeError `unavailable`: not listed yet; `not_found` */
+/** @throws ColonnadeError `not_found`, or `unavailable` before the first list completes */
 function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): IngressTls {
   if (!watches.ingresses.isSynced() || !watches.namespaces.isSynced())
     throw new ColonnadeError(
@@ -137,7 +139,10 @@ function findIngress({ watches }: Pick<PlanDeps, 'watches'>, name: string): Ingr
   return found;
 }
 
-/** The status of an IngressTLS for callers on the bus. What the API server accepted is taken as it is. */
+/**
+ * Formats an IngressTLS's status for callers on the bus. Anything that the API server accepted is used without
+ * validation.
+ */
 function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
   const { sourceSecretRef, paused = false } = spec as {
     sourceSecretRef: { namespace: string; name: string };
@@ -183,7 +188,7 @@ function reportOf({ metadata, spec, status = {} }: IngressTls): TlsReport {
   };
 }
 
-/** The certificates that the ingress hosts and the API servers showed. */
+/** Lists the certificates that the ingress hosts and the API servers presented. */
 function servedBy({ status = {} }: IngressTls): NonNullable<TlsReport['served']> {
   const { served, nodes = [] } = status as Status;
   const { hosts = [], matching = 0, other = 0, unreachable = 0 } = served ?? {};

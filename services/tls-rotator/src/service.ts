@@ -32,12 +32,12 @@ const SERVICE = {
   name: 'tls-rotator',
   version: '0.4.0',
   description: 'Rotates the TLS material of a Kubernetes ingress.',
-  // A plan looks at every node by SSH.
+  // Keep this low, because each plan inspects every node over SSH.
   maxInFlight: 8,
 } as const;
 
 /**
- * Starts the rotator. It waits for an API server that is away, and keeps its messages while NATS is away.
+ * Starts the rotator. It waits for the API server if that is down, and spools its messages while NATS is unreachable.
  * @throws ColonnadeError `misconfigured`
  */
 export async function createTlsRotator(
@@ -120,7 +120,7 @@ function openRecorder(
   config: TlsRotatorConfig,
   { spool, client, telemetry, logger, metrics, started }: Parts,
 ): Recorder {
-  // A record is stored once it is in the spool: NATS may come later.
+  // A record counts as stored once it is in the spool, which delivers it to NATS later.
   const kept = {
     publishDurable: async (item: SpoolItem) => {
       await spool.put([item]);

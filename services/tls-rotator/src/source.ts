@@ -6,7 +6,7 @@ import type { Spec } from './spec.ts';
 
 export type Source = {
   facts: SourceFacts;
-  /** Base64 of what was checked: targets get exactly these bytes. */
+  /** The validated fields in base64. Targets receive exactly these bytes. */
   data: TargetData;
   /** The key for writeKey, if that is enabled. */
   caKey: string | undefined;
@@ -18,17 +18,17 @@ export type SourceResult =
       ok: false;
       reason: string;
       message: string;
-      /** The source becomes valid by itself at this moment, milliseconds since 1970. */
+      /** When the source will become valid, in epoch milliseconds. */
       validAtMs?: number;
-      /** The source as it is at `validAtMs`. */
+      /** The source as it will be at `validAtMs`. */
       coming?: Source;
-      /** A certificate in the targets ends before `validAtMs`. */
+      /** Whether a target's certificate expires before `validAtMs`. */
       leavesGap?: boolean;
     };
 
 /**
- * Reads and checks the source Secret. Nothing of it is kept beyond one pass.
- * @throws ColonnadeError `unavailable` and the like: it cannot be told what the source is
+ * Reads and validates the source Secret. Its contents are not kept beyond one pass.
+ * @throws ColonnadeError such as `unavailable` if the API server cannot provide the source
  */
 export async function readSource(client: KubeClient, spec: Spec): Promise<SourceResult> {
   const { namespace, name } = spec.sourceSecretRef;
@@ -37,13 +37,17 @@ export async function readSource(client: KubeClient, spec: Spec): Promise<Source
     return toColonnadeError(thrown).code === 'forbidden' ? 'forbidden' : undefinedIfNotFound(thrown);
   });
   if (secret === 'forbidden')
-    return { ok: false, reason: 'SourceForbidden', message: `${where} may not be read: ${GRANT}` };
+    return {
+      ok: false,
+      reason: 'SourceForbidden',
+      message: `tls-rotator is not allowed to read ${where}: ${GRANT}`,
+    };
   if (secret === undefined || secret.metadata.deletionTimestamp !== undefined)
     return { ok: false, reason: 'SourceMissing', message: `there is no Secret ${where}` };
   return judge(secret, spec, where);
 }
 
-/** What is missing where the API server says no. */
+/** The advice to give when the API server denies access to a Secret. */
 export const GRANT = "the rotator's ClusterRole (rbac.yaml) has to name that Secret";
 
 function judge({ data = {} }: Secret, { apiServerOIDC }: Spec, where: string): SourceResult {

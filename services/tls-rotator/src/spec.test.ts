@@ -24,14 +24,18 @@ const read = (oidc: object, namespace = 'ingress') =>
     ALLOWED,
   );
 
-test('a spec is held against what the settings allow', () => {
+test('a spec is checked against what the settings allow', () => {
   assert.equal(read({}).apiServerOIDC.destCAPath, '/etc/kubernetes/pki/ingress-ca.crt');
   const key = (path: string) => ({ writeKey: { enabled: true, path } });
   for (const [oidc, code, message] of [
     [{ destCAPath: '/etc/passwd' }, 'forbidden', /ALLOWED_NODE_PATHS does not allow \/etc\/passwd/u],
     [key('/opt/key'), 'forbidden', /ALLOWED_NODE_PATHS/u],
     [{ nodes: { list: [{ name: 'n', address: '10.0.0.2' }] } }, 'forbidden', /ALLOWED_NODE_ADDRESSES/u],
-    [key('/etc/kubernetes/pki/ingress-ca.crt'), 'unprocessable', /writeKey\.path is the file of the CA/u],
+    [
+      key('/etc/kubernetes/pki/ingress-ca.crt'),
+      'unprocessable',
+      /writeKey\.path is the same as the CA file/u,
+    ],
     [
       { destCAPath: '/etc/kubernetes/manifests/kube-apiserver.yaml' },
       'unprocessable',
@@ -49,7 +53,7 @@ test('a spec is held against what the settings allow', () => {
   assert.throws(() => read({}, 'elsewhere'), { code: 'forbidden', message: /ALLOWED_SOURCE_NAMESPACES/u });
 });
 
-test('a selector keeps a label named __proto__: without it, it would select every namespace', () => {
+test('a selector keeps a label named __proto__, because dropping it would select every namespace', () => {
   const matchLabels = JSON.parse('{"__proto__":"a"}');
   const spec = zSpec.parse({
     sourceSecretRef: { namespace: 'a', name: 'b' },
@@ -84,7 +88,7 @@ function compare(ours: Schema, crd: Schema | undefined, where: string): void {
     compare(field, crd?.properties?.[name], `${where}.${name}`);
 }
 
-test('crd.yaml has every field, default and limit of the spec, and no other field', async () => {
+test('crd.yaml has exactly the fields, defaults and limits of the spec', async () => {
   const file = new URL('../../../infra/kubernetes/tls-rotator/crd.yaml', import.meta.url);
   const [{ schema }] = parse(await readFile(file, 'utf8')).spec.versions;
   compare(

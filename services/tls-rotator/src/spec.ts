@@ -5,11 +5,11 @@ import { listOf, networkAddress } from '@colonnade/service-kit';
 import { z } from 'zod';
 import type { KubeObject } from './kube/client.ts';
 
-/** Names as Kubernetes has them; the CRD says the same, for those who apply. */
+/** Kubernetes naming rules. The CRD enforces the same rules when a resource is applied. */
 const zName = z.string().regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u);
 const zNamespace = z.string().regex(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/u);
 const zDataKey = z.string().regex(/^[-._a-zA-Z0-9]{1,253}$/u);
-/** Absolute, with plain characters and no `..`, so that it needs no quoting or resolving. */
+/** An absolute path with only plain characters and no `..`, so that it needs no quoting or resolving. */
 const zNodePath = z
   .string()
   .max(512)
@@ -114,7 +114,7 @@ export const zSpec = z.strictObject({
     .array(z.union([z.literal('*'), zNamespace]))
     .min(1)
     .max(1024)
-    // The CRD lets it be left out only beside a selector.
+    // The CRD allows this field to be omitted only if there is a selector.
     .default(['*']),
   excludeNamespaces: z.array(z.string()).optional(),
   namespaceSelector: zSelector.optional(),
@@ -129,7 +129,10 @@ export type Spec = z.infer<typeof zSpec>;
 export type OidcSpec = Spec['apiServerOIDC'];
 export type IngressTls = KubeObject & { spec: unknown; status?: unknown };
 
-/** What the operator of the rotator allows any IngressTLS: one is as powerful as root on the control plane. */
+/**
+ * The limits that the operator places on every IngressTLS. Without them, an IngressTLS is as powerful as root on the
+ * control plane.
+ */
 export type Allowed = {
   sourceNamespaces: readonly string[];
   pathPrefixes: readonly string[];
@@ -137,8 +140,8 @@ export type Allowed = {
 };
 
 /**
- * Reads the spec, with its defaults, and holds it against what the rotator's own configuration allows.
- * @throws ColonnadeError `unprocessable`, `forbidden`: what is refused and which setting would allow it
+ * Parses the spec, applies its defaults, and checks it against what the rotator's settings allow.
+ * @throws ColonnadeError `unprocessable`, or `forbidden` naming the setting that would allow it
  */
 export function readSpec(object: IngressTls, allowed: Allowed): Spec {
   const spec = parseSpec(object);
@@ -149,10 +152,10 @@ export function readSpec(object: IngressTls, allowed: Allowed): Spec {
   return spec;
 }
 
-/** Why something is refused: a word for programs, and what to do about it for people. */
+/** Why something was refused, as a machine-readable reason and a human-readable message. */
 export type Refusal = { reason: string; message: string };
 
-/** As `readSpec`, for who goes on without a spec that is refused. */
+/** Like `readSpec`, but returns a refusal instead of throwing. */
 export function judgeSpec(
   object: IngressTls,
   allowed: Allowed,
@@ -166,7 +169,7 @@ export function judgeSpec(
 }
 
 /**
- * The spec with its defaults, allowed or not.
+ * Parses the spec and applies its defaults, without checking whether it is allowed.
  * @throws ColonnadeError `unprocessable`
  */
 export function parseSpec(object: IngressTls): Spec {
@@ -181,7 +184,7 @@ export function parseSpec(object: IngressTls): Spec {
 }
 
 /**
- * Whether nodes may be worked on in this way.
+ * Checks that the spec's node paths and addresses are allowed.
  * @throws ColonnadeError `unprocessable`, `forbidden`
  */
 function requireNodeWork(oidc: OidcSpec, allowed: Allowed): void {
@@ -192,13 +195,13 @@ function requireNodeWork(oidc: OidcSpec, allowed: Allowed): void {
   if (writeKey.enabled && writeKey.path === file)
     throw new ColonnadeError(
       'unprocessable',
-      'spec.apiServerOIDC.writeKey.path is the file of the CA: choose another path',
+      'spec.apiServerOIDC.writeKey.path is the same as the CA file: choose another path',
     );
   for (const path of written) requireApart(path, restart.manifestPath);
   for (const { address } of nodes.list ?? []) requireAddress(address, allowed);
 }
 
-/** Whether `requireNodeWork` has nothing against it. */
+/** Whether `requireNodeWork` would pass. */
 export function mayWorkOnNodes(oidc: OidcSpec, allowed: Allowed): boolean {
   try {
     requireNodeWork(oidc, allowed);
@@ -208,7 +211,7 @@ export function mayWorkOnNodes(oidc: OidcSpec, allowed: Allowed): boolean {
   }
 }
 
-/** The kubelet runs every file in the manifest's folder as root, and our own folder on a node must stay ours. */
+/** Rejects paths in the manifest folder, whose files the kubelet runs as root, and in our own working folder. */
 function requireApart(path: string, manifestPath: string): void {
   const manifests = posix.dirname(manifestPath);
   const ours = posix.join(posix.dirname(manifests), 'colonnade-tls');
@@ -219,12 +222,12 @@ function requireApart(path: string, manifestPath: string): void {
   );
 }
 
-/** The file of a node that holds the CA: a bundle, or a configuration with the bundle in it. */
+/** Returns the path of the node file that holds the CA: a bundle, or a configuration that embeds it. */
 export function caFileOf({ destCAPath, reload }: OidcSpec): string {
   return reload.enabled ? reload.configPath : destCAPath;
 }
 
-/** A path that a node's own journal names. */
+/** Validates a path that was read from a node's journal. */
 export function isAllowedFile(path: string, { pathPrefixes }: Allowed): boolean {
   return zNodePath.safeParse(path).success && pathPrefixes.some((prefix) => path.startsWith(prefix));
 }
@@ -241,9 +244,9 @@ export function requireAddress(address: string, { nodeAddresses }: Allowed): voi
 }
 
 /**
- * The addresses of nodes that may be connected to, from a list such as `10.0.0.0/24,fd00::/64,10.1.0.7`. Names are
- * refused, because DNS could change what they mean.
- * @throws Error that says what is not an address
+ * Parses the allowed node addresses from a list such as `10.0.0.0/24,fd00::/64,10.1.0.7`. Host names are rejected,
+ * because DNS could change what they point to.
+ * @throws Error naming the invalid entry
  */
 export function readAddresses(text: string): { check(address: string): boolean } {
   const list = new BlockList();

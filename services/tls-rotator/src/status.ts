@@ -11,7 +11,7 @@ export type Condition = {
   lastTransitionTime: string;
 };
 
-/** This moment as Kubernetes writes times: without a fraction. */
+/** Returns the current time in Kubernetes format, without fractional seconds. */
 export function nowInSeconds(): string {
   return new Date().toISOString().replace(/\.\d+/u, '');
 }
@@ -33,15 +33,18 @@ export type NodeStatus = {
   address: string;
   phase: NodePhase;
   message?: string;
-  /** SHA-256 of the file on the node. */
+  /** The SHA-256 of the file on the node. */
   caHash?: string;
-  /** SHA-256 of the certificate that the node's API server showed. */
+  /** The SHA-256 of the certificate that the node's API server presented. */
   fingerprint?: string;
   startedAt?: string;
   finishedAt?: string;
 };
 
-/** What one address showed for one ingress host: the SHA-256 of its certificate, and why a client would fail. */
+/**
+ * The result of checking one ingress host at one address: its certificate's SHA-256, and any reason a client would
+ * fail.
+ */
 export type ServedHost = {
   namespace: string;
   host: string;
@@ -52,15 +55,15 @@ export type ServedHost = {
 
 /** The result of connecting to the ingress hosts. */
 export type Served = {
-  /** SHA-256 of the source's certificate at that time. */
+  /** The SHA-256 of the source's certificate at the time of the check. */
   expected: string;
   matching: number;
-  /** Hosts with another certificate, or with one that does not name them. */
+  /** The number of hosts that serve a different certificate, or one that does not cover them. */
   other: number;
   unreachable: number;
-  /** The first hundred: those with another certificate, then unreachable ones, then the rest. */
+  /** The first 100 hosts: those with the wrong certificate, then unreachable ones, then the rest. */
   hosts: readonly ServedHost[];
-  /** Why hosts may be missing. */
+  /** The reason the list of hosts may be incomplete. */
   error?: string;
 };
 
@@ -71,16 +74,16 @@ export type Status = {
   failures?: readonly Failure[];
   nodes?: readonly NodeStatus[];
   served?: Served;
-  /** Which source every Secret holds, since when, and when old CAs are dropped. */
+  /** Records which source every Secret holds, since when, and when the old CAs will be dropped. */
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string };
-  /** A rollout that stopped: it begins again when the source, the spec or the annotation `retry` changes. */
+  /** A stopped rollout. It restarts when the source, the spec or the `retry` annotation changes. */
   stopped?: { node: string; step: string; output: string; for: string };
   conditions?: readonly Condition[];
 };
 
 export type Verdict = { status: Condition['status']; reason: string; message?: string };
 
-/** The conditions after a pass; the time is that of the last change of a condition's status. */
+/** Computes the conditions after a pass. `lastTransitionTime` changes only when a condition's status does. */
 export function nextConditions(
   before: readonly Condition[],
   verdicts: Readonly<Record<ConditionType, Verdict>>,
@@ -102,7 +105,7 @@ export function nextConditions(
   });
 }
 
-/** Whether two statuses say the same; what is undefined is absent. */
+/** Compares two statuses, treating undefined fields as absent. */
 export function sameStatus(a: Status, b: Status): boolean {
   return canonical(a) === canonical(b);
 }
@@ -114,15 +117,13 @@ function canonical(x: unknown): string {
   });
 }
 
-/**
- * A merge patch that makes `before` into `after`: what is gone is null. Arrays are replaced whole.
- */
+/** Builds a merge patch that turns `before` into `after`. Removed fields become null, and arrays are replaced whole. */
 export function statusPatch(before: Status, after: Status): Record<string, unknown> {
   const gone = Object.keys(before).filter((key) => after[key as keyof Status] === undefined);
   return { ...withoutStale(before, after), ...Object.fromEntries(gone.map((key) => [key, null])) };
 }
 
-/** Objects are merged key by key, so a key that went has to be said too. */
+/** Nested objects are merged key by key, so their removed keys must be set to null too. */
 function withoutStale(before: object, after: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(after).map(([key, value]: [string, unknown]) => {

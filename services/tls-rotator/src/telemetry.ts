@@ -5,7 +5,9 @@ import { COUNTED, type SyncWatcher } from './secrets/sync.ts';
 import { CONDITIONS, type Status } from './status.ts';
 import { EXPIRY_WARNING_MS } from './verdicts.ts';
 
-/** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
+/**
+ * The events that an operator may want to see. Each has one function, which writes its log line and updates its metric.
+ */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
@@ -23,9 +25,9 @@ function watchEvents(
   logger: Logger,
   metrics: Metrics,
 ): ReflectorWatcher & { leaderIs(is: boolean): void; leaseFailed(error: ColonnadeError): void } {
-  const relists = metrics.counter('tls_relists_total', 'Lists of Kubernetes objects.', []);
-  const broken = metrics.counter('tls_watches_broken_total', 'Watches that failed or fell silent.', ['why']);
-  const leader = metrics.gauge('tls_leader', 'Whether this replica leads.', []);
+  const relists = metrics.counter('tls_relists_total', 'Full lists of Kubernetes objects requested.', []);
+  const broken = metrics.counter('tls_watches_broken_total', 'Watches that failed or went silent.', ['why']);
+  const leader = metrics.gauge('tls_leader', 'Whether this replica is the leader.', []);
   return {
     relisted: () => relists.inc(),
     watchSilent(path) {
@@ -45,7 +47,7 @@ function watchEvents(
 }
 
 function secretEvents(logger: Logger, metrics: Metrics): SyncWatcher {
-  const writes = metrics.counter('tls_secret_writes_total', 'Secrets written or not, by outcome.', [
+  const writes = metrics.counter('tls_secret_writes_total', 'Attempts to write a Secret, by outcome.', [
     'outcome',
   ]);
   return {
@@ -87,7 +89,7 @@ function nodeEvents(logger: Logger, metrics: Metrics) {
 function recordEvents(logger: Logger, metrics: Metrics) {
   const waiting = metrics.gauge(
     'tls_spool_pending',
-    'Audit records and events that NATS has not taken yet.',
+    'Audit records and events that NATS has not accepted yet.',
     [],
   );
   const gone = metrics.counter('tls_spool_lost_total', 'Audit records and events dropped.', []);
@@ -99,16 +101,17 @@ function recordEvents(logger: Logger, metrics: Metrics) {
     },
     lost(count: number, error?: unknown) {
       gone.inc(count);
-      logger.error({ count, err: error }, 'spool cannot keep a record');
+      logger.error({ count, err: error }, 'could not save a record to the spool');
     },
     publishFailed(error: ColonnadeError) {
-      if (!away) logger.warn({ code: error.code, err: error }, 'records wait for NATS');
+      if (!away) logger.warn({ code: error.code, err: error }, 'records are waiting for NATS');
       away = true;
     },
     busUnreachable: (error: unknown) =>
       logger.warn({ err: error }, 'NATS is unreachable: records and events are kept'),
-    servingFailed: (error: unknown) => logger.error({ err: error }, 'requests are not answered'),
-    recordingFailed: (what: string, error: unknown) => logger.warn({ what, err: error }, 'not told'),
+    servingFailed: (error: unknown) => logger.error({ err: error }, 'cannot serve requests'),
+    recordingFailed: (what: string, error: unknown) =>
+      logger.warn({ what, err: error }, 'could not record an event or audit entry'),
   };
 }
 
@@ -124,17 +127,17 @@ function busEvents(metrics: Metrics) {
 
 function passEvents(logger: Logger, metrics: Metrics) {
   const passes = metrics.counter('tls_passes_total', 'Passes over an IngressTLS, by outcome.', ['outcome']);
-  const seconds = metrics.histogram('tls_pass_seconds', 'Time of a pass.', []);
+  const seconds = metrics.histogram('tls_pass_seconds', 'Duration of a pass.', []);
   const targets = metrics.gauge('tls_targets', 'Secrets of an IngressTLS after its last pass.', [
     'ingresstls',
     'state',
   ]);
   const expiry = metrics.gauge(
     'tls_certificate_expiry_seconds',
-    'When the first certificate of the source expires, seconds since 1970.',
+    "Earliest expiry of the source's certificates, in seconds since 1970.",
     ['ingresstls'],
   );
-  const condition = metrics.gauge('tls_condition', '1: the condition is True.', ['ingresstls', 'type']);
+  const condition = metrics.gauge('tls_condition', '1 if the condition is True.', ['ingresstls', 'type']);
   return {
     passTimed: (ms: number) => seconds.observe(ms / 1000),
     passEnded: () => passes.inc({ outcome: 'ok' }),
@@ -150,12 +153,12 @@ function passEvents(logger: Logger, metrics: Metrics) {
         logger.warn({ ingresstls: name, notAfter: status.source.notAfter }, 'source expires soon');
     },
     deletionWaits: (facts: { name: string; message: string }) =>
-      logger.warn(facts, 'deletion waits until the work on a node is finished'),
+      logger.warn(facts, 'deletion is waiting for work on a node to finish'),
     passFailed({ name, error }: { name: string; error: ColonnadeError }) {
       passes.inc({ outcome: error.code });
       logger.warn({ ingresstls: name, code: error.code, err: error }, 'pass failed');
     },
-    /** Clears what this process knew as the leader, so that old values raise no alert. */
+    /** Clears the gauges that this process set as leader, so that stale values do not trigger alerts. */
     notLeading() {
       for (const gauge of [targets, expiry, condition]) gauge.reset();
     },

@@ -8,14 +8,14 @@ import { type Draft, judge } from './verdicts.ts';
 
 const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 };
 
-/** A pass in which every Secret became equal. */
+/** Returns the result of a pass that synced every Secret. */
 function draftOf(warnings: readonly Fault[], otherType: SyncResult['otherType']): Draft {
   const facts = { notAfterMs: Date.now() + 90 * 86_400_000, leafFingerprint: 'a', warnings };
   const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType };
   return { source: { ok: true, source: { facts } as unknown as Source }, secrets };
 }
 
-test('what only some clients or controllers accept is Ready, and Degraded says what to do', () => {
+test('a source that only some clients or controllers accept is Ready, and Degraded gives the fix', () => {
   for (const [draft, reason] of [
     [draftOf([], []), 'AsExpected'],
     [draftOf([{ check: 'chain', reason: 'tls.crt may lack an intermediate' }], []), 'ChainIncomplete'],
@@ -28,7 +28,7 @@ test('what only some clients or controllers accept is Ready, and Degraded says w
   }
 });
 
-test('targets are counted for the present source', () => {
+test('targets are counted for the current source', () => {
   const quiet = draftOf([], []);
   const written = { ...counts, updated: 1, unchanged: 0 };
   const of = (fingerprint: string) => ({ source: { fingerprint, notAfter: '' }, targets: written });
@@ -40,7 +40,7 @@ test('targets are counted for the present source', () => {
   assert.equal(judge(of('a'), { source }).fields.targets?.updated, 0);
 });
 
-test('a source that begins after the present certificate ends needs a person', () => {
+test('a source that becomes valid after the current certificate expires needs an operator', () => {
   const early = { ok: false, reason: 'SourceNotYetValid', message: 'dates', validAtMs: 60_000 } as const;
   const verdictsFor = (...ends: number[]) =>
     judge(
@@ -55,15 +55,15 @@ test('a source that begins after the present certificate ends needs a person', (
   assert.deepEqual(verdictsFor(90_000, 5000).Degraded, {
     status: 'True',
     reason: 'SourceNotYetValid',
-    message: 'dates. The present certificate ends before that, at 1970-01-01T00:00:05.000Z',
+    message: 'dates. The current certificate expires before that, at 1970-01-01T00:00:05.000Z',
   });
   for (const { Ready, Degraded } of [verdictsFor(), verdictsFor(59_000), verdictsFor(90_000)]) {
     assert.equal(Degraded.status, 'False');
-    assert.match(Ready.message ?? '', /Nothing needs to be done/u);
+    assert.match(Ready.message ?? '', /No action is needed/u);
   }
 });
 
-test('a source that is not valid yet needs nobody, and an invalid one does', () => {
+test('an invalid source needs an operator, but one that is not valid yet does not', () => {
   const source = { ok: false, reason: 'SourceInvalid', message: '' } as const;
   const early = { ...source, reason: 'SourceNotYetValid', validAtMs: Date.now() + 20_000 };
   const { Ready, Degraded } = judge({}, { source: early }).verdicts;

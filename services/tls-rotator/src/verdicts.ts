@@ -5,7 +5,7 @@ import type { SourceResult } from './source.ts';
 import type { Spec } from './spec.ts';
 import type { ConditionType, Served, Status, Verdict } from './status.ts';
 
-/** What one pass found and did, as far as it came. */
+/** The results of one pass. Stages that the pass did not reach are absent. */
 export type Draft = {
   refused?: { reason: string; message: string };
   paused?: boolean;
@@ -14,24 +14,24 @@ export type Draft = {
   secrets?: SyncResult;
   verify?: Spec['verify'];
   served?: Served | undefined;
-  /** Why the Secrets could not even be looked at. */
+  /** The reason the Secrets could not be listed. */
   denied?: string;
   trust?: { fingerprint: string; servedSince: string; dropOldAt?: string; againMs?: number };
-  /** Milliseconds. */
+  /** The delay before the next pass. */
   againMs?: number | undefined;
 };
 
 type Verdicts = Record<ConditionType, Verdict>;
 
-/** Long enough for a person to order a new certificate. */
+/** Warn early enough for someone to order a new certificate. */
 export const EXPIRY_WARNING_MS = 21 * 24 * 60 * 60_000;
 
-/** The status after a pass, with its conditions. What the pass did not reach stays as it was. */
+/** Computes the status and conditions after a pass. Fields that the pass did not reach keep their old values. */
 export function judge(before: Status, draft: Draft): { fields: Status; verdicts: Verdicts } {
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
   const facts = source?.ok ? source.source.facts : undefined;
   const isNew = facts !== undefined && facts.leafFingerprint !== before.source?.fingerprint;
-  // Nothing has happened to any Secret for a source that is new or held back.
+  // Reset the counts, because no Secret has been written yet for a source that is new or held back.
   const startsOver = isNew || source?.ok === false;
   const counted = startsOver ? undefined : before.targets;
   const fields: Status = {
@@ -71,7 +71,10 @@ export function judge(before: Status, draft: Draft): { fields: Status; verdicts:
 
 const NO_TARGETS = Object.fromEntries(COUNTED.map((name) => [name, 0])) as Counts;
 
-/** A Secret that an earlier pass wrote for the same source is unchanged in this pass, and still counts as written. */
+/**
+ * A Secret that an earlier pass wrote for the same source still counts as written, although this pass finds it
+ * unchanged.
+ */
 function addCounts(earlier: Counts = NO_TARGETS, pass: Counts): Counts {
   const created = Math.min(earlier.created, pass.unchanged);
   const updated = Math.min(earlier.updated, pass.unchanged - created);
@@ -124,7 +127,7 @@ function readyVerdict({ paused }: Draft, synced: Verdict, rotated: Verdict): Ver
   return { ...wrong, status: 'False' };
 }
 
-/** A state that needs a person, as opposed to one that only needs time. */
+/** `Degraded` marks problems that need an operator, as opposed to those that only need time. */
 function degradedVerdict(
   { refused, source, nodes, secrets, denied }: Draft,
   unserved: Verdict | undefined,
@@ -147,12 +150,12 @@ function degradedVerdict(
     return {
       status: 'True',
       reason: 'ExpiresSoon',
-      message: `a certificate of the source expires at ${new Date(source.source.facts.notAfterMs).toISOString()}`,
+      message: `one of the source's certificates expires at ${new Date(source.source.facts.notAfterMs).toISOString()}`,
     };
   return warningOf(source, secrets) ?? { status: 'False', reason: 'AsExpected' };
 }
 
-/** A fault that does not stop the rotation, but fails some clients. */
+/** Finds a problem that does not stop the rotation but breaks some clients. */
 function warningOf(source: Draft['source'], secrets: Draft['secrets']): Verdict | undefined {
   const [warning] = source?.ok ? source.source.facts.warnings : [];
   if (warning !== undefined) {

@@ -12,13 +12,16 @@ import type { NamespaceFacts } from './secrets/selection.ts';
 import { type TargetView, viewOf } from './secrets/write-target.ts';
 import type { IngressTls } from './spec.ts';
 
-/** Copies of what the rotator has to know of: IngressTLS, namespaces, and Secrets of certain names only. */
+/**
+ * Caches of the objects that the rotator needs: IngressTLS resources, namespaces, and only those Secrets whose names
+ * are in use.
+ */
 export type Watches = AsyncDisposable & {
   ingresses: Reflector<IngressTls>;
   namespaces: Reflector<NamespaceFacts>;
-  /** The Secrets of one name in every namespace; watched from the first time they are asked for. */
+  /** Returns the Secrets with this name in all namespaces. The watch starts on the first call. */
   secretsNamed(name: string): Reflector<TargetView>;
-  /** Ends watches of names that are used no more. */
+  /** Stops watching names that are no longer in use. */
   keepOnly(names: ReadonlySet<string>): Promise<void>;
 };
 
@@ -78,7 +81,7 @@ export function startWatches(client: KubeClient, options: WatchesOptions): Watch
 
 type Common = Pick<WatchesOptions, 'relistMs' | 'silenceMs' | 'watcher'>;
 
-/** Our own changes of the status are no reason to look again. */
+/** Watches IngressTLS resources, but ignores our own status updates. */
 function startIngresses(
   client: KubeClient,
   common: Common,

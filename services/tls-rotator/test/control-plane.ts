@@ -19,22 +19,22 @@ import {
 
 export type Material = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
 
-/** A control plane whose API servers ask an issuer behind the ingress, and what its administrator has set up. */
+/** A fully set up control plane whose API servers use an OIDC issuer behind the ingress. */
 export type ControlPlane = AsyncDisposable & {
   plane: TestNodes;
   call: Call;
   cluster: Cluster;
   issuer: OidcIssuer;
   kubeconfig: string;
-  /** A new authority, and a certificate of it for the ingress. */
+  /** Creates a new CA and an ingress certificate signed by it. */
   newMaterial(name: string, serial?: string): Material;
   first: Material;
   env: Readonly<Record<string, string>>;
   spec: (oidc?: Json, more?: Json) => Json;
   isReady(node: TestNode): Promise<boolean>;
-  /** Asks the API server of one node, as the administrator. */
+  /** Sends a request to one node's API server as the administrator. */
   ask(node: TestNode, where: string): Promise<unknown>;
-  /** Whether an API server takes a token whose signing key it cannot know yet. */
+  /** Whether an API server accepts a token signed with a key that it cannot have cached yet. */
   takesFreshToken(node: TestNode): Promise<boolean>;
   caOn(node: TestNode): Promise<string>;
 };
@@ -44,13 +44,15 @@ const LIMIT = { limitMs: 120_000, everyMs: 200 };
 export type PlaneOptions = {
   count?: number;
   graceSeconds?: number;
-  /** The API servers know the issuer by an AuthenticationConfiguration instead of flags. */
+  /** Configures the issuer with an AuthenticationConfiguration instead of flags. */
   reload?: boolean;
-  /** The nodes run stand-ins, which restart cheaply. One real API server beside the nodes holds the objects. */
+  /**
+   * Runs fake API servers on the nodes, because they restart cheaply. A separate real API server stores the objects.
+   */
   standIn?: boolean;
 };
 
-/** Where the nodes of such a control plane have it. */
+/** The path of the AuthenticationConfiguration on the nodes when `reload` is set. */
 export const CONFIG_PATH = '/etc/kubernetes/pki/authentication.yaml';
 
 export async function startControlPlane(options: PlaneOptions = {}): Promise<ControlPlane> {
@@ -120,7 +122,7 @@ async function balanceNodes(
 ): Promise<ClusterApi> {
   const targets = plane.nodes.map(({ address }) => ({ host: address, port: 6443 }));
   const url = `https://127.0.0.1:${owner.use(await startBalancer(targets)).port}`;
-  // An API server on its way down still takes connections, and drops them.
+  // An API server that is shutting down still accepts connections and then drops them, so retry.
   const call: Call = (method, where, how = {}) =>
     waitFor(`${method} ${where}`, () => sendToKube(`${url}${where}`, caFile, method, how), LIMIT);
   return { url, ca: plane.ca, call };
@@ -132,7 +134,7 @@ type Parts = {
   issuer: OidcIssuer;
   authority: Authority;
   api: ClusterApi;
-  /** The authority of the nodes' API servers. */
+  /** The CA of the nodes' API servers. */
   caFile: string;
 };
 
@@ -157,7 +159,7 @@ async function finish(
   const first = materialOf(authority);
   await setUp(cluster, call, plane, first);
   started.use(followIngress(cluster, issuer, first));
-  // tls-rotator checks the nodes' API servers with the authorities of its kubeconfig too.
+  // tls-rotator also uses its kubeconfig's CAs to verify the nodes' API servers.
   const kubeconfig = await restrictedKubeconfig({ ...api, ca: api.ca + plane.ca }, dir);
   const owned = started.move();
   return {
@@ -180,7 +182,7 @@ async function finish(
   };
 }
 
-/** What an administrator makes before the first IngressTLS, as docs/optional/tls-rotation.md says. */
+/** Performs the setup that docs/optional/tls-rotation.md requires before the first IngressTLS. */
 async function setUp(cluster: Cluster, call: Call, plane: TestNodes, first: Material): Promise<void> {
   for (const name of ['ingress', 'dex', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', first, { type: 'kubernetes.io/tls' });
@@ -224,7 +226,7 @@ function specFor(oidc: Json, more: Json): Json {
   };
 }
 
-/** The ingress in front of the issuer: it serves what stands in the Secret of its namespace. */
+/** Simulates the ingress in front of the issuer, which serves the certificate from its namespace's Secret. */
 function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): AsyncDisposable {
   const serve = (m: Pick<Material, 'tls.crt' | 'tls.key'>) =>
     issuer.serve({ cert: m['tls.crt'], key: m['tls.key'] });
@@ -249,7 +251,7 @@ function followIngress(cluster: Cluster, issuer: OidcIssuer, first: Material): A
   };
 }
 
-/** Sets the source, and waits until the IngressTLS `common` has brought it to nodes and Secrets. */
+/** Sets the source, and waits until the IngressTLS `common` has rolled it out to the nodes and Secrets. */
 export async function rotateTo(plane: ControlPlane, next: Material): Promise<void> {
   await plane.cluster.setSecret('ingress', next);
   await untilRotated(plane, next);
@@ -262,7 +264,7 @@ export async function untilRotated({ cluster }: ControlPlane, next: Material): P
   await cluster.until('common', 'Ready', 'True Rotated');
 }
 
-/** Waits until every API server takes a token with a new signing key, for which it must trust the ingress. */
+/** Waits until every API server accepts a token with a new signing key, which proves that it trusts the ingress. */
 export async function allTakeFreshTokens({ plane, takesFreshToken }: ControlPlane): Promise<void> {
   for (const node of plane.nodes)
     await waitFor(`${node.name} to take a token with a new key`, () => takesFreshToken(node), {

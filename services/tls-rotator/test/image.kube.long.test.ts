@@ -17,7 +17,9 @@ const COLONNADE = `${process.execPath} packages/cli/src/main.ts`;
 const LIMIT = { limitMs: 120_000, everyMs: 500 };
 const skip = skipWithoutImage() || (await skipWithoutKube());
 
-/** What a kubelet makes of the Deployment: command, user, variables, volumes, and the service account. */
+/**
+ * Derives a container from the Deployment as a kubelet would: command, user, variables, volumes and service account.
+ */
 async function containerOf(kube: Kube, shell: Shell) {
   const { spec } = JSON.parse(await shell('kubectl -n colonnade get deployment tls-rotator -o json')).spec
     .template;
@@ -80,7 +82,7 @@ test('the Deployment starts from the image, rotates a Secret and answers over NA
   });
   const container = await containerOf(kube, shell);
   const port = await freePort();
-  // The container shares the network of this machine, so every address is on loopback.
+  // The container shares the host's network, so every address is on loopback.
   Object.assign(container.env, { NATS_URL: nats.url, OPS_HOST: '127.0.0.1', OPS_PORT: `${port}` });
   const logFile = path.join(dir, 'pod.log');
   await using _pod = await startChild({ ...image.container(container), logFile });

@@ -14,7 +14,7 @@ const SSHD = '/usr/sbin/sshd';
 const KEYGEN = 'ssh-keygen';
 const skip = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and sshd' : false;
 
-/** Hosts as they may be asked for, and the first fields that may name them. */
+/** The host names to look up, and the known_hosts patterns that may match them. */
 const HOSTS = [
   ...['node-1', 'NODE-1', 'node-1.example', '10.0.0.1', '10.1', '0xa000001', '012.0.0.1'],
   ...['fd00::1', 'FD00:0:0::1', 'fd00:0:0:0:0:0:0:1', '::ffff:10.0.0.1', '::ffff:a00:1'],
@@ -27,20 +27,22 @@ const FIELDS = [
 
 const COUNT = generatedCases(1000, 40);
 
-/** Files of one test: a thousand in one would take longer than a test may. */
+/** The number of files per test. A thousand in one test would exceed its timeout. */
 const BATCH = 40;
 const seen = new Set<string>();
 
 for (let first = 0; first < COUNT; first += BATCH) {
   test(
-    `known_hosts files from ${first} of ${COUNT} on are judged as ssh judges them, seed ${seed}`,
+    `known_hosts verdicts match ssh for the batch starting at file ${first} of ${COUNT}, seed ${seed}`,
     { skip },
     () => compareFiles(seed + first, Math.min(BATCH, COUNT - first)),
   );
 }
-test('the files lead to different verdicts', { skip }, () => assert.ok(seen.size >= 3, [...seen].join()));
+test('the generated files cover several verdicts', { skip }, () =>
+  assert.ok(seen.size >= 3, [...seen].join()),
+);
 
-/** Nothing listens: sshd answers through a pipe. */
+/** No port is opened, because sshd is reached through a pipe. */
 async function compareFiles(batchSeed: number, count: number): Promise<void> {
   await using dir = await tempDir('known-hosts-cases');
   const at = (name: string) => path.join(dir.path, name);

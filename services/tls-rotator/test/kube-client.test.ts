@@ -9,7 +9,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { createKubeClient } from '../src/kube/client.ts';
 import { makeCa } from './pki.ts';
 
-test('a write names the rotator as field manager, and with its version as User-Agent', async () => {
+test('a write sends the rotator as field manager, and its name and version as User-Agent', async () => {
   await using dir = await tempDir('kube-client');
   const ca = makeCa(dir.path, 'ca');
   const { cert, key } = ca.issue('apiserver');

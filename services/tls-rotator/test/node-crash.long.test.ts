@@ -14,7 +14,7 @@ import { parseKnownHosts } from '../src/ssh/known-hosts.ts';
 const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 const LIMIT = { limitMs: 120_000, everyMs: 250 };
-/** Arming and parking must each end within this time, also on a slow machine. */
+/** Arming and parking must each finish within this time, even on a slow machine. */
 const RESTORE_MS = 10_000;
 
 describe('a node whose rotator dies', {
@@ -47,7 +47,7 @@ describe('a node whose rotator dies', {
   });
 
   const faults: string[] = [];
-  /** @param options.dies after so many changes of the node */
+  /** @param options.dies the number of changes to the node after which the rotator dies */
   const drive = (
     bundle: string,
     { dies = Number.POSITIVE_INFINITY, minWaitMs = 0 } = {},
@@ -82,7 +82,7 @@ describe('a node whose rotator dies', {
       gate: async () => ({ gate: undefined }),
       onPhase: async () => {},
       onStep: async () => {},
-      // A dead rotator tries nothing again.
+      // A dead rotator does not retry.
       onStepFailed: async (_, { message }) => {
         faults.push(message);
         stop.abort();
@@ -93,7 +93,7 @@ describe('a node whose rotator dies', {
   const started = async () => (await session.look(access)).processes.map(({ id }) => id).join();
 
   for (const dies of [0, 1, 2, 3, 4, 5]) {
-    test(`after ${dies} steps is finished by the next one, with one restart`, async () => {
+    test(`after ${dies} steps is finished by the next rotator, with one restart`, async () => {
       const bundle = `bundle ${dies}\n`;
       const before = await started();
       assert.notEqual((await drive(bundle, { dies })).end, 'done');
@@ -124,7 +124,7 @@ describe('a node whose rotator dies', {
   };
   const inPlace = async () => (await session.look(access)).manifest.where === 'in-place';
 
-  test('for good gets its manifest back by itself', async () => {
+  test('restores its own manifest if no rotator returns', async () => {
     await park('left alone\n', RESTORE_MS);
     await waitFor('the manifest', inPlace, LIMIT);
     await waitFor('the API server', () => session.ready(access), LIMIT);
@@ -132,7 +132,7 @@ describe('a node whose rotator dies', {
     assert.equal(await present(), 'left alone\n');
   });
 
-  test('and which is rebooted gets its manifest back at once, long before the deadline', async () => {
+  test('restores its manifest right after a reboot, long before the deadline', async () => {
     await park('rebooted\n', 3_600_000);
     await node.kill();
     await node.start();
@@ -150,7 +150,7 @@ describe('a node whose rotator dies', {
     const ended = running.finally(() => {
       hasEnded = true;
     });
-    // A drop between two commands goes unnoticed, because the session connects again.
+    // A drop between two commands goes unnoticed, because the session reconnects.
     const drop = () => node.exec('pkill', '-f', 'sshd: root@notty').then(() => false);
     await waitFor('a command to be cut', () => hasEnded || drop(), { ...LIMIT, everyMs: 70 });
     assert.equal((await ended).end, 'waiting');
@@ -158,9 +158,9 @@ describe('a node whose rotator dies', {
     assert.equal(await present(), 'dropped\n');
   });
 
-  describe('loses nothing when sshd drops while it is in the middle of', () => {
+  describe('loses nothing when sshd drops the connection during', () => {
     const hold = '/etc/kubernetes/hold';
-    // Every change ends in a sync. The one that is asked for waits until we let it go.
+    // Every change ends with a sync, so make the selected sync block until we release it.
     const script = `#!/bin/sh
 read -r verb count <${hold} 2>/dev/null || count=0
 if [ $count -gt 0 ] && tr '\\0' '\\n' </proc/$PPID/cmdline | grep -q -x "$verb"; then
@@ -189,7 +189,7 @@ exec /etc/kubernetes/real-sync "$@"
         await node.exec('pkill', '-f', 'sshd: root@notty');
         assert.notEqual((await running).end, 'done');
         await rm(node.file(hold));
-        // The helper outlives its connection, and makes the rest of its change.
+        // The helper outlives its connection and finishes its change.
         const hasEnded = () =>
           node.exec('pgrep', '-f', 'colonnade-output-begins').then(
             () => false,
@@ -203,7 +203,7 @@ exec /etc/kubernetes/real-sync "$@"
     }
   });
 
-  test('is not begun where its manifest cannot be moved away and back in one step', async () => {
+  test('is left alone if its manifest cannot be moved atomically', async () => {
     const folder = '/etc/kubernetes/manifests';
     for (const [how, reason] of [
       ['rw', /are not on one mount/u],
@@ -220,7 +220,7 @@ exec /etc/kubernetes/real-sync "$@"
     }
   });
 
-  test('keeps owner and mode of the file, and makes no part of it on a full disk', async () => {
+  test("keeps the file's owner and mode, and leaves no partial file on a full disk", async () => {
     await node.exec('chown', '4242:4242', CA);
     await node.exec('chmod', '0640', CA);
     assert.deepEqual(await drive('owned\n'), { end: 'done' });

@@ -15,7 +15,7 @@ import { type Rotator, startRotator } from './support.ts';
 const LIMIT = { limitMs: 200_000, everyMs: 400 };
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 
-describe('what goes wrong on nodes', {
+describe('failures on nodes', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
@@ -51,7 +51,7 @@ describe('what goes wrong on nodes', {
   const retry = (why: string) => plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': why });
   const setHosts = (text: string) =>
     plane.cluster.setSecret('colonnade', { known_hosts: text }, 'tls-rotator-known-hosts');
-  /** Returns when the API server runs from the new manifest. */
+  /** Returns once the API server is running with the new manifest. */
   const replaceManifest = async (node: TestNode, text: string) => {
     const before = await pids(node);
     await writeFile(node.file('/etc/kubernetes/draft'), text);
@@ -59,7 +59,7 @@ describe('what goes wrong on nodes', {
     await waitFor('another process', async () => (await pids(node)) !== before && plane.isReady(node), LIMIT);
   };
 
-  test('a node whose host key is not pinned, changed or revoked is not spoken to', async () => {
+  test('refuses to talk to a node whose host key is unpinned, changed or revoked', async () => {
     const good = plane.plane.knownHosts;
     const before = await Promise.all([pids(one), pids(two)]);
     await setHosts(`elsewhere ${one.hostKeys[0]}\n`);
@@ -94,7 +94,7 @@ describe('what goes wrong on nodes', {
     assert.deepEqual(await Promise.all([pids(one), pids(two)]), before);
   });
 
-  test('a key that the node refuses is told; keys of every form and a user with sudo are taken', async () => {
+  test('reports a rejected key, and accepts every key format and a sudo user', async () => {
     const set = (text: string) =>
       plane.cluster.setSecret('colonnade', { 'ssh-privatekey': text }, 'tls-rotator-ssh');
     const other = path.join(plane.plane.dir, 'other');
@@ -127,7 +127,7 @@ describe('what goes wrong on nodes', {
     }
   });
 
-  test('while another API server is down no node is begun; when it is back, all are', async () => {
+  test('starts no node while another API server is down, and rotates all once it is back', async () => {
     const before = await pids(one);
     await two.exec('mv', MANIFEST, '/etc/kubernetes/aside');
     await waitFor('it to be down', async () => !(await plane.isReady(two)), LIMIT);
@@ -147,7 +147,7 @@ describe('what goes wrong on nodes', {
     for (const node of [one, two]) assert.ok((await plane.caOn(node)).includes(next['ca.crt'].trim()));
   });
 
-  test('a folder that cannot be written to stops the rollout there, and a retry goes on', async () => {
+  test('stops the rollout at a read-only folder, and resumes on retry', async () => {
     const before = await Promise.all([pids(one), pids(two)]);
     await one.exec('mount', '--bind', '-o', 'ro', '/etc/kubernetes/pki', '/etc/kubernetes/pki');
     await plane.cluster.setSecret('ingress', plane.newMaterial('third'));
@@ -159,7 +159,7 @@ describe('what goes wrong on nodes', {
     assert.notEqual(await pids(two), before[1]);
   });
 
-  test('an API server that does not start with the new CA gets the old one back, and no other is touched', async () => {
+  test('rolls back an API server that does not start with the new CA, and touches no other', async () => {
     const next = plane.newMaterial('fourth');
     const before = await pids(two);
     const text = await readFile(one.file(MANIFEST), 'utf8');
@@ -174,7 +174,7 @@ describe('what goes wrong on nodes', {
     await replaceManifest(one, JSON.stringify(pod));
     await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 15 } } });
     await plane.cluster.setSecret('ingress', next);
-    await untilMessage('Degraded', 'True RolloutStopped', /node-1: start: no kube-apiserver runs/u);
+    await untilMessage('Degraded', 'True RolloutStopped', /node-1: start: no kube-apiserver is running/u);
     assert.ok(!(await plane.caOn(one)).includes(line));
     assert.ok(await plane.isReady(one));
     assert.equal(await pids(two), before);
@@ -185,38 +185,41 @@ describe('what goes wrong on nodes', {
     await rotated();
   });
 
-  soakTest('one that comes back with neither CA is left to a person, and no other is touched', async () => {
-    const text = await readFile(one.file(MANIFEST), 'utf8');
-    const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
-    const command = pod.spec.containers[0]?.command ?? [];
-    const script = '[ ! -e /etc/kubernetes/broken ] || exit 1; exec "$@"';
-    const wrapped = ['/bin/sh', '-c', script, 'kube-apiserver', ...command];
-    pod.spec.containers[0] = { ...pod.spec.containers[0], command: wrapped };
-    const ca = await plane.caOn(one);
-    await replaceManifest(one, JSON.stringify(pod));
-    const [other, otherCa] = [await pids(two), await plane.caOn(two)];
-    await writeFile(one.file('/etc/kubernetes/broken'), '');
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
-    await plane.cluster.setSecret('ingress', plane.newMaterial('fifth'));
-    await untilMessage(
-      'Degraded',
-      'True RolloutStopped',
-      /node-1: start: no kube-apiserver runs, with the old CA too; before that: start: no kube-apiserver runs/u,
-    );
-    assert.equal(await plane.caOn(one), ca);
-    assert.deepEqual([await pids(two), await plane.caOn(two)], [other, otherCa]);
-    const status = await plane.cluster.status('common');
-    assert.equal(status.nodes?.[0]?.phase, 'Failed');
-    assert.equal(status.stopped?.node, 'node-1');
-    await rm(one.file('/etc/kubernetes/broken'));
-    await waitFor('it to be mended', () => plane.isReady(one), LIMIT);
-    await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
-    await retry('mended again');
-    await rotated();
-    await replaceManifest(one, text);
-  });
+  soakTest(
+    'leaves an API server that starts with neither CA to an operator, and touches no other',
+    async () => {
+      const text = await readFile(one.file(MANIFEST), 'utf8');
+      const pod = JSON.parse(text) as { spec: { containers: { command: string[] }[] } };
+      const command = pod.spec.containers[0]?.command ?? [];
+      const script = '[ ! -e /etc/kubernetes/broken ] || exit 1; exec "$@"';
+      const wrapped = ['/bin/sh', '-c', script, 'kube-apiserver', ...command];
+      pod.spec.containers[0] = { ...pod.spec.containers[0], command: wrapped };
+      const ca = await plane.caOn(one);
+      await replaceManifest(one, JSON.stringify(pod));
+      const [other, otherCa] = [await pids(two), await plane.caOn(two)];
+      await writeFile(one.file('/etc/kubernetes/broken'), '');
+      await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 5 } } });
+      await plane.cluster.setSecret('ingress', plane.newMaterial('fifth'));
+      await untilMessage(
+        'Degraded',
+        'True RolloutStopped',
+        /node-1: start: no kube-apiserver is running, even with the old CA; before that: start: no kube-apiserver is running/u,
+      );
+      assert.equal(await plane.caOn(one), ca);
+      assert.deepEqual([await pids(two), await plane.caOn(two)], [other, otherCa]);
+      const status = await plane.cluster.status('common');
+      assert.equal(status.nodes?.[0]?.phase, 'Failed');
+      assert.equal(status.stopped?.node, 'node-1');
+      await rm(one.file('/etc/kubernetes/broken'));
+      await waitFor('it to be mended', () => plane.isReady(one), LIMIT);
+      await plane.cluster.change('common', { apiServerOIDC: { restart: { readyTimeoutSeconds: 120 } } });
+      await retry('mended again');
+      await rotated();
+      await replaceManifest(one, text);
+    },
+  );
 
-  test('a node that is down from the start holds up every other, and all are rotated once it is there', async () => {
+  test('waits for a node that is down from the start, and rotates all once it is up', async () => {
     await rotator[Symbol.asyncDispose]();
     const before = await pids(one);
     const ca = await plane.caOn(one);

@@ -14,7 +14,7 @@ const SEED = 7;
 const LIMIT = { limitMs: 200_000, everyMs: 400 };
 const MOST_KILLS = 20;
 
-describe('a rotator that is killed as a process', {
+describe('a rotator whose process is killed', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
@@ -65,7 +65,7 @@ describe('a rotator that is killed as a process', {
     await rotator.kill();
   };
 
-  /** How many API servers were away at the same time. */
+  /** Tracks the largest number of API servers that were down at once. */
   const watching = () => {
     const state = { most: 0, over: false };
     const done = (async () => {
@@ -84,7 +84,7 @@ describe('a rotator that is killed as a process', {
     };
   };
 
-  test('after whichever step has its rotation finished by the next, one API server at a time', async () => {
+  test('after any step has its rotation finished by its successor, one API server at a time', async () => {
     const random = createRandom(SEED);
     const next = plane.newMaterial('second');
     const before = await pids();
@@ -101,7 +101,7 @@ describe('a rotator that is killed as a process', {
         { limitMs: 200_000, everyMs: 20 },
       );
       if (made.length === 0) break;
-      // Between two steps, or somewhere in the next one.
+      // The kill lands either between two steps or during the next one.
       await sleep(random.below(300));
       killed.add((await steps()).at(-1) ?? '');
       await rotator.kill();
@@ -124,7 +124,7 @@ describe('a rotator that is killed as a process', {
     );
   });
 
-  test('and whose apiServerOIDC is switched off before the next one comes, has its node finished all the same', async () => {
+  test('has its node finished by its successor, even if apiServerOIDC was disabled in between', async () => {
     const next = plane.newMaterial('third');
     const before = await pids();
     await plane.cluster.setSecret('ingress', next);
@@ -141,7 +141,7 @@ describe('a rotator that is killed as a process', {
     await ready();
   });
 
-  test('and whose IngressTLS is deleted while its node is away, lets it go once the node is finished', async () => {
+  test('has its deleted IngressTLS kept until the unreachable node is back and finished', async () => {
     await plane.cluster.setSecret('ingress', plane.newMaterial('fourth'));
     await killAfter('node-1 write');
     await one.kill();
@@ -154,7 +154,7 @@ describe('a rotator that is killed as a process', {
     await plane.cluster.removeIngress('common');
     await waitFor(
       'the deletion to wait',
-      async () => (await rotator.log()).some(({ msg }) => String(msg).startsWith('deletion waits')),
+      async () => (await rotator.log()).some(({ msg }) => String(msg).startsWith('deletion is waiting')),
       LIMIT,
     );
     assert.ok(await plane.cluster.ingressThere('common'));

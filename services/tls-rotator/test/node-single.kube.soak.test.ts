@@ -13,7 +13,7 @@ import { type Rotator, startRotator } from './support.ts';
 
 const LIMIT = { limitMs: 200_000, everyMs: 400 };
 
-describe('a control plane of one API server, which is the one the rotator talks to', {
+describe("a control plane whose only API server is the rotator's own", {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
@@ -45,7 +45,7 @@ describe('a control plane of one API server, which is the one the rotator talks 
   const pid = () => node.exec('pgrep', '-x', 'kube-apiserver');
   const served = async (crt: string) => (await plane.cluster.textsOf('dex'))?.['tls.crt'] === crt;
 
-  test('is not taken away unless that is allowed', async () => {
+  test('is not restarted unless downtime is allowed', async () => {
     await plane.cluster.apply('common', plane.spec());
     await until('True Rotated');
     const before = await pid();
@@ -55,7 +55,7 @@ describe('a control plane of one API server, which is the one the rotator talks 
     assert.equal(await plane.caOn(node), plane.first['ca.crt']);
   });
 
-  test('that needs a person is Degraded, with an Event and the command that ends it', async () => {
+  test('is Degraded when it needs an operator, with an Event and the command that fixes it', async () => {
     const { cluster } = plane;
     const shell = await kubectlFor({
       url: `https://${node.address}:6443`,
@@ -100,8 +100,8 @@ describe('a control plane of one API server, which is the one the rotator talks 
     assert.equal((await cluster.untilEvent(/APIServerNameWrong/u)).length, 1, 'one Event for one cause');
   });
 
-  test('is rotated while every connection to it drops, and the rest follows once it is back', async () => {
-    // A job logs five failures and then few. Slow answers in earlier tests may have used them up.
+  test('is rotated even though all connections to it drop, and the remaining steps follow once it is back', async () => {
+    // A job throttles its log after five failures, and slow responses in earlier tests may have used those up.
     await rotator[Symbol.asyncDispose]();
     rotator = await startRotator(plane.kubeconfig, plane.env);
     const before = await pid();
@@ -119,7 +119,7 @@ describe('a control plane of one API server, which is the one the rotator talks 
     await waitFor('a token with a new key', () => plane.takesFreshToken(node), LIMIT);
   });
 
-  test('is reached through OpenSSH where only the authority of its host certificate is pinned', async () => {
+  test('is reached through OpenSSH when only its host certificate authority is pinned', async () => {
     const [authority, host] = ['host-authority', 'host_ed25519'].map((name) => path.join(node.dir, name));
     runTool('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', `${authority}`);
     runTool('ssh-keygen', '-q', '-s', `${authority}`, '-h', '-I', 'one', '-n', node.address, `${host}.pub`);
@@ -138,7 +138,7 @@ describe('a control plane of one API server, which is the one the rotator talks 
     assert.ok((await plane.caOn(node)).startsWith(next['ca.crt'].trim()));
   });
 
-  test('keeps the CA of what is served, also where a source comes and goes half-way', async () => {
+  test("keeps the served certificate's CA, even if a new source is reverted halfway", async () => {
     await plane.cluster.change('common', { apiServerOIDC: { dropOldCAAfterSeconds: 0 } });
     const settled = plane.newMaterial('fourth');
     await plane.cluster.setSecret('ingress', settled);

@@ -12,7 +12,7 @@ const CA = '/etc/kubernetes/pki/ingress-ca.crt';
 const MANIFEST = '/etc/kubernetes/manifests/kube-apiserver.yaml';
 const LIMIT = { limitMs: 120_000, everyMs: 250 };
 const JOURNAL = { version: 1, phase: 'forward', target: 'x', previous: NO_FILE, oldProcesses: [], parks: 1 };
-/** Arming and parking must each end within this time, also on a slow machine. */
+/** Arming and parking must each finish within this time, even on a slow machine. */
 const RESTORE_MS = 10_000;
 
 describe('a node with systemd', {
@@ -55,7 +55,7 @@ describe('a node with systemd', {
   };
   const inPlace = async () => (await session.look(access)).manifest.where === 'in-place';
 
-  test('runs the restorer in a unit of its own, which outlives sshd and everything it has started', async () => {
+  test('runs the restorer in its own unit, which outlives sshd and its children', async () => {
     await park(RESTORE_MS);
     const [, , pid] = (await readFile(node.file('etc/kubernetes/colonnade-tls/deadline'), 'utf8'))
       .trim()
@@ -68,7 +68,7 @@ describe('a node with systemd', {
     await session.run(access, { verb: 'finish' });
   });
 
-  test('brings the manifest back at its next start, long before the deadline', async () => {
+  test('restores the manifest at the next boot, long before the deadline', async () => {
     await park(3_600_000);
     await node.kill();
     await node.start();
@@ -84,7 +84,7 @@ describe('a node with systemd', {
     assert.match(log, /Result=success/u);
   });
 
-  test('has nothing of it left once the work is over', async () => {
+  test('has no restorer left once the work is finished', async () => {
     await session.run(access, { verb: 'finish' });
     assert.equal((await session.look(access)).armed, false);
     assert.doesNotMatch(await node.exec('ls', '-R', '/etc/systemd/system'), /colonnade/u);

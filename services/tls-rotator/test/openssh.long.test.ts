@@ -23,7 +23,7 @@ const SSHD = '/usr/sbin/sshd';
 const HOST = '127.0.0.1';
 const skip = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root and sshd' : false;
 
-describe('a node that is known by the authority of its host certificate', { skip }, () => {
+describe('a node trusted through its host certificate authority', { skip }, () => {
   let dir: TempDir;
   let sshd: Child | undefined;
   let port: number;
@@ -49,7 +49,7 @@ describe('a node that is known by the authority of its host certificate', { skip
     await dir?.[Symbol.asyncDispose]();
   });
 
-  /** A new certificate of the host, and an sshd that shows it. */
+  /** Issues a new host certificate and starts an sshd that presents it. */
   const certify = async (args: readonly string[] = ['-n', HOST], shows = true, forwarding = 'local') => {
     runTool('ssh-keygen', '-q', '-s', file('authority'), '-h', '-I', 'node', ...args, file('host.pub'));
     const lines = [
@@ -80,7 +80,7 @@ describe('a node that is known by the authority of its host certificate', { skip
     knownHosts: parseKnownHosts(pins ?? (await authority())),
   });
 
-  test('runs commands and reaches its own ports; key and pins are files only while it is connected', async () => {
+  test('runs commands and forwards its local ports, and leaves no key or known_hosts on disk afterward', async () => {
     const server = createServer((_, response) => response.end('it is me')).listen(0, HOST);
     await once(server, 'listening');
     {
@@ -104,7 +104,7 @@ describe('a node that is known by the authority of its host certificate', { skip
     server.close();
   });
 
-  test('asks the API server of the node itself whether it is ready, and leaves no process behind', async () => {
+  test("checks the readiness of the node's own API server, and leaves no process behind", async () => {
     const cluster = makeCa(dir.path, 'cluster');
     const issued = cluster.issue('apiserver', { names: ['DNS:kubernetes.default.svc'] });
     const server = createTlsServer({ cert: issued.cert, key: issued.key }, (_, response) =>
@@ -134,7 +134,7 @@ describe('a node that is known by the authority of its host certificate', { skip
     server.close();
   });
 
-  test('says so if sshd refuses forwarding', async () => {
+  test('reports that sshd refuses forwarding', async () => {
     await certify(undefined, true, 'no');
     await using ssh = await connectSsh(await target());
     const probe = { port, serverName: 'node', ca: undefined, authorization: undefined };
@@ -165,14 +165,14 @@ describe('a node that is known by the authority of its host certificate', { skip
     ],
   ];
   for (const [what, args, shows, pins, message] of refusals) {
-    test(`is not spoken to when it shows ${what}`, async () => {
+    test(`is rejected when it presents ${what}`, async () => {
       await certify(args, shows);
       await assert.rejects(connectSsh(await target(await pins())), { code: 'forbidden', message });
       assert.deepEqual(await readdir(tmp), []);
     });
   }
 
-  test('says whose fault it is: the key, or the node that is away', async () => {
+  test('distinguishes a bad key from an unreachable node', async () => {
     await certify();
     const [other, none] = [
       await target(undefined, await text('other')),
@@ -185,7 +185,7 @@ describe('a node that is known by the authority of its host certificate', { skip
     await assert.rejects(connectSsh(none), { code: 'unprocessable', message: /SSH key cannot be read/u });
     await assert.rejects(connectOpenSsh(await target(), 'no-such-program'), {
       code: 'forbidden',
-      message: /there is no program ssh here/u,
+      message: /ssh was not found/u,
     });
     await sshd?.stop();
     await assert.rejects(connectSsh(await target()), { code: 'unavailable', message: /cannot be reached/u });
@@ -198,18 +198,18 @@ describe('a node that is known by the authority of its host certificate', { skip
       .map((line) => line.trim().split(/ +/u).map(Number))
       .flatMap(([parent, pid = 0]) => (parent === sshd?.pid ? [pid] : []));
 
-  test('a connection that drops is told, and left behind', async () => {
+  test('reports a dropped connection and discards it', async () => {
     await certify();
     await using ssh = await connectSsh(await target());
     const running = ssh.run('sleep 60', '', 30_000);
     await waitFor('the session', () => sessions().length > 0);
     for (const pid of sessions()) process.kill(pid, 'SIGKILL');
-    await assert.rejects(running, { code: 'unavailable', message: /broke off/u });
+    await assert.rejects(running, { code: 'unavailable', message: /connection was lost/u });
     await waitFor('it to be known', () => !ssh.isOpen());
     await assert.rejects(ssh.run('true', '', 5000), { code: 'unavailable' });
   });
 
-  test('the connection ends with whoever made it, also by SIGKILL', async () => {
+  test('closes the connection when its owner exits, even by SIGKILL', async () => {
     const [openssh, hosts] = ['ssh/openssh.ts', 'ssh/known-hosts.ts'].map((name) =>
       JSON.stringify(path.join(import.meta.dirname, '../src', name)),
     );

@@ -25,7 +25,7 @@ const LIMIT = { limitMs: 60_000, everyMs: 100 };
 const SPEC = { sourceSecretRef: { namespace: 'ingress', name: 'ingress-tls' }, createIfMissing: true };
 const MANUAL = await readFile(new URL('../../../docs/optional/tls-rotation.md', import.meta.url), 'utf8');
 
-/** The code blocks of the manual, from a heading on. */
+/** Returns the manual's code blocks that follow a heading. */
 function blocksAfter(heading: string): string[] {
   return [...MANUAL.slice(MANUAL.indexOf(heading)).matchAll(/```\w*\n(.*?)```/gsu)].map(
     ([, text = '']) => text,
@@ -90,7 +90,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     );
   });
 
-  test('the commands that Degraded names create and replace the source', async () => {
+  test('the commands suggested by Degraded create and replace the source', async () => {
     const ca = makeCa(kube.dir, 'first');
     const leaf = ca.issue('ingress');
     for (const [reason, key] of [
@@ -104,7 +104,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await untilHolds(leaf.cert);
   });
 
-  test('sources of ten kinds arrive in a form that OpenSSL and Go read', async (t) => {
+  test('ten kinds of source are written in a form that OpenSSL and Go can read', async (t) => {
     for (const [name, { texts, type, leaf }] of Object.entries(makeSourceKinds(kube.dir)))
       await t.test(name, async () => {
         await cluster.remove(cluster.secretPath('ingress'));
@@ -144,7 +144,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await ready();
   });
 
-  test('a certificate that is not valid yet is compared with the present one at once', async () => {
+  test('a certificate that is not valid yet is compared with the current one right away', async () => {
     const dates = { notBefore: '20980101000000Z', notAfter: '20991231000000Z' };
     const late = makeCa(kube.dir, 'late').issue('blog', { names: ['DNS:blog.test'], ...dates });
     await replaceSource(late);
@@ -152,10 +152,13 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     assert.equal((await cluster.status('common')).targets?.updated, 0);
     const printed = `$(openssl x509 -noout -fingerprint -sha256 -in ${late.certFile})`;
     await shell(`kubectl annotate ingresstls common "tls.dropapp.ru/confirm=${printed}" --overwrite`);
-    await degraded('SourceNotYetValid', /The present certificate ends before that, .* replace it: kubectl/u);
+    await degraded(
+      'SourceNotYetValid',
+      /The current certificate expires before that, .* replace it: kubectl/u,
+    );
   });
 
-  test('a certificate that is not valid yet is written when it is', async () => {
+  test('a certificate that is not valid yet is written once it becomes valid', async () => {
     const notBefore = new Date(Date.now() + 4000).toISOString().replaceAll(/[-:T]|\.\d+/gu, '');
     const dates = { notBefore, notAfter: '20991231000000Z' };
     const early = makeCa(kube.dir, 'fast').issue('wiki', { names: ['DNS:wiki.test'], ...dates });
@@ -194,7 +197,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await untilKeyIn('shop');
   });
 
-  test('a host that still serves another certificate is named, until it reloads', async () => {
+  test('a host that still serves the old certificate is reported until it reloads', async () => {
     const old = makeCa(kube.dir, 'old');
     let context = createSecureContext(old);
     await using server = createServer(
@@ -234,7 +237,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await cluster.until('common', 'Served', 'Unknown NotChecked');
   });
 
-  test('a GitOps tool and the rotator name each other', async () => {
+  test('a GitOps tool and the rotator each identify the other in a conflict', async () => {
     const where = `${cluster.secretPath('shop')}?fieldManager=argocd-controller`;
     const secret = { apiVersion: 'v1', kind: 'Secret', data: { 'tls.crt': 'eA==' } };
     const apply = (more: string) =>
@@ -251,7 +254,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     );
   });
 
-  test('a quota and an admission policy give their reasons, each in one Event, and no key', async () => {
+  test('quota and admission policy errors each produce one Event, without revealing the key', async () => {
     const admission = '/apis/admissionregistration.k8s.io/v1/validatingadmissionpolic';
     const metadata = { name: 'owner' };
     const resourceRules = [
@@ -304,11 +307,11 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
       await shell('kubectl get ingresstls younger -o wide'),
       /FAILED +CONTESTED +CONFLICT .*\n.* 0 +0 +1 /u,
     );
-    // Left there, it could take over a Secret in the moment between the deletion of the older one and its own.
+    // Delete it now, or it could take over a Secret between the older one's deletion and its own.
     await shell('kubectl delete ingresstls younger');
   });
 
-  test('the uninstall section leaves only retained Secrets, also if the rotator went first', async () => {
+  test('the uninstall steps leave only retained Secrets, even if the rotator was removed first', async () => {
     const [uninstall = 'false', release = 'false'] = blocksAfter('## Uninstall');
     await shell(uninstall.split('\n')[0] ?? 'false');
     await cluster.apply('left', { ...SPEC, namespaces: ['blog', 'kube-public'] });
@@ -324,7 +327,7 @@ describe('tls-rotator from installation to removal, with kubectl and the manual'
     await untilKeyIn('blog', 'kube-public');
   });
 
-  test('the manual finds the copies of the key, and removes one', async () => {
+  test("the manual's commands find the copies of the key and remove one", async () => {
     assert.match(await shell(blocksAfter('## Choose namespaces')[1] ?? 'false'), /^blog +ingress-tls/mu);
     await untilKeyIn('blog');
   });

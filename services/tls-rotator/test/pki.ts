@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-/** Certificates of a test, made with `openssl` in a folder. */
+/** A test certificate and its key, generated with `openssl`. */
 export type Issued = { cert: string; key: string; certFile: string; keyFile: string };
 export type Authority = Issued & {
   issue(name: string, options?: IssueOptions): Issued;
@@ -11,9 +11,9 @@ export type Authority = Issued & {
 };
 type IssueOptions = {
   names?: readonly string[];
-  /** The private key, PEM. Default: a new one on P-256. */
+  /** The private key in PEM. Defaults to a new P-256 key. */
   key?: string;
-  /** `openssl` times: YYYYMMDDHHMMSSZ. */
+  /** Both times use the `openssl` format YYYYMMDDHHMMSSZ. */
   notBefore?: string;
   notAfter?: string;
 };
@@ -21,8 +21,8 @@ type IssueOptions = {
 let serial = 0;
 
 /**
- * A certificate authority of its own.
- * @param serial a negative one is read by OpenSSL and refused by Go
+ * Creates a self-signed certificate authority.
+ * @param serial OpenSSL accepts a negative serial number, but Go rejects it
  */
 export function makeCa(dir: string, name: string, serial?: string): Authority {
   const files = place(dir, name);
@@ -46,7 +46,7 @@ export function makeCa(dir: string, name: string, serial?: string): Authority {
   return authority(dir, files);
 }
 
-/** The certificate of a CA that expires after some days. */
+/** Returns a CA certificate that expires in the given number of days. */
 export function expiringCa(dir: string, days: number): string {
   const files = place(dir, 'expiring');
   newKey(files.keyFile);
@@ -100,7 +100,7 @@ function authority(dir: string, files: { certFile: string; keyFile: string }): A
   };
 }
 
-/** Only `openssl ca` sets dates in the past. */
+/** Uses `openssl ca`, the only command that can set dates in the past. */
 function signWithDates(
   dir: string,
   job: {
@@ -151,7 +151,7 @@ function newKey(file: string): void {
   openssl('ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', file);
 }
 
-/** Runs a program that has to succeed. @returns what it printed */
+/** Runs a program and returns its output. Throws if it fails. */
 export function runTool(program: string, ...args: string[]): string {
   return execFileSync(program, args, { stdio: ['ignore', 'pipe', 'pipe'] }).toString();
 }
@@ -160,7 +160,7 @@ function openssl(...args: string[]): void {
   runTool('openssl', ...args);
 }
 
-/** SHA-256 of the first certificate of a PEM text, as a status shows it. */
+/** Returns the SHA-256 of the first certificate in a PEM string, formatted as in a status. */
 export function fingerprintOf(pem: string): string {
   return new X509Certificate(pem).fingerprint256.replaceAll(':', '').toLowerCase();
 }

@@ -6,11 +6,11 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { startControlPlane } from './control-plane.ts';
 import { startRotator } from './support.ts';
 
-describe('a rotation at the timings of a real cluster', {
+describe('a rotation with the timings of a real cluster', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_800_000,
 }, () => {
-  test('takes every API server away, one at a time, and each then trusts the new CA', async () => {
+  test('restarts every API server, one at a time, and each then trusts the new CA', async () => {
     await using plane = await startControlPlane({ graceSeconds: 30 });
     await using _rotator = await startRotator(plane.kubeconfig, {
       ...plane.env,

@@ -19,7 +19,7 @@ import { type Rotator, startRotator } from './support.ts';
 const LIMIT = { limitMs: 200_000, everyMs: 200 };
 const METRICS_ROLE = '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/colonnade-tls-rotator-reload';
 
-describe('API servers that read their authentication configuration anew', {
+describe('API servers that reload their authentication configuration', {
   skip: (await skipWithoutKube()) || skipWithoutNodes(),
   timeout: 1_200_000,
 }, () => {
@@ -45,7 +45,7 @@ describe('API servers that read their authentication configuration anew', {
   const nodes = () => [one, two];
   const configOn = (node: TestNode) => readFile(node.file(CONFIG_PATH), 'utf8');
   const pids = () => Promise.all(nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver')));
-  /** What the API server of a node says it runs with, asked past the rotator. */
+  /** Asks a node's API server directly which configuration it has loaded. */
   const loadedOn = async (node: TestNode) => {
     const text = String(await plane.ask(node, '/metrics'));
     return /authentication_config_controller_last_config_info\{.*hash="sha256:([0-9a-f]{64})"\} 1/u.exec(
@@ -53,7 +53,7 @@ describe('API servers that read their authentication configuration anew', {
     )?.[1];
   };
 
-  test('are given the new CA beside the old one in their file, and no process is another one', async () => {
+  test('get the new CA alongside the old one, without a restart', async () => {
     await allTakeFreshTokens(plane);
     const before = await pids();
     await plane.cluster.apply('common', plane.spec(reload()));
@@ -76,13 +76,13 @@ describe('API servers that read their authentication configuration anew', {
     );
   });
 
-  test('that refuse the file get the old one back, and no other is touched', async () => {
+  test('are rolled back if they reject the file, and no other node is touched', async () => {
     const [before, other, running] = await Promise.all([configOn(one), configOn(two), pids()]);
     await plane.cluster.change('common', { apiServerOIDC: reload({ timeoutSeconds: 5 }) });
     await until('Ready', 'True Rotated');
     const served = await plane.cluster.textsOf('dex');
     await plane.cluster.setSecret('ingress', plane.newMaterial('refused by Go', '-5'));
-    await until('Degraded', 'True RolloutStopped', /^node-1: reload: .*it refused this one/u);
+    await until('Degraded', 'True RolloutStopped', /^node-1: reload: .*it rejected this one/u);
     assert.equal(await configOn(one), before);
     assert.equal(await loadedOn(one), createHash('sha256').update(before).digest('hex'));
     assert.equal(await configOn(two), other);
@@ -93,14 +93,14 @@ describe('API servers that read their authentication configuration anew', {
       rows?.map(({ phase }) => phase),
       ['RolledBack', 'Done'],
     );
-    // In this order: another spec alone would try the refused one again, for as long as it now may.
+    // Change the source first. Changing only the spec would retry the rejected source with the longer timeout.
     await plane.cluster.setSecret('ingress', plane.newMaterial('after that'));
     await plane.cluster.change('common', { apiServerOIDC: reload({ timeoutSeconds: 180 }) });
     await until('Ready', 'True Rotated');
     assert.deepEqual(await pids(), running);
   });
 
-  test('and wait for one that they will never read take the next source without a timeout, with nothing rolled back', async () => {
+  test('move on from a file they will never load to the next source, without a timeout or rollback', async () => {
     const running = await pids();
     await plane.cluster.setSecret('ingress', plane.newMaterial('refused again', '-6'));
     await waitFor(
@@ -121,13 +121,13 @@ describe('API servers that read their authentication configuration anew', {
     assert.deepEqual(await pids(), running);
   });
 
-  test('that do not tell what they run with are left alone, with the reason; or restarted where that is allowed', async () => {
+  test('are left alone with an explanation if they report no hash, or restarted if that is allowed', async () => {
     const binding = await plane.call('GET', METRICS_ROLE);
     await plane.call('DELETE', METRICS_ROLE);
     const [before, running] = await Promise.all([Promise.all(nodes().map(configOn)), pids()]);
     const next = plane.newMaterial('third');
     await plane.cluster.setSecret('ingress', next);
-    await until('Degraded', 'True RolloutStopped', /^node-1: reload: .*may not read \/metrics/u);
+    await until('Degraded', 'True RolloutStopped', /^node-1: reload: .*is not allowed to read \/metrics/u);
     assert.deepEqual(await Promise.all(nodes().map(configOn)), before);
     await plane.cluster.change('common', { apiServerOIDC: reload({ restartWithoutMetric: true }) });
     await until('Ready', 'True Rotated');

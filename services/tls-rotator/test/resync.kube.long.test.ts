@@ -46,7 +46,7 @@ type AuditLine = {
   responseStatus?: { code?: number };
 };
 
-describe('a rotator on a real API server that writes down what it is asked', {
+describe('a rotator on a real API server that logs its requests', {
   skip: await skipWithoutKube(),
 }, () => {
   let dir: TempDir;
@@ -80,7 +80,7 @@ describe('a rotator on a real API server that writes down what it is asked', {
     return process.memoryUsage().heapUsed / 1e6;
   };
 
-  test('resyncs with nothing to change write nothing at all, and a hundred of them need no more memory', async () => {
+  test('writes nothing on idle resyncs, and uses no more memory after a hundred of them', async () => {
     const ca = makeCa(dir.path, 'ca');
     const leaf = ca.issue('ingress');
     const texts = { 'tls.crt': leaf.cert, 'tls.key': leaf.key };
@@ -121,7 +121,7 @@ describe('a rotator on a real API server that writes down what it is asked', {
     assert.ok(growth < 8, `${growth.toFixed(1)} MB more`);
   });
 
-  describe('writing a Secret that somebody else writes too', () => {
+  describe('writing a Secret that has another writer', () => {
     let client: KubeClient;
     const data = {
       'tls.crt': Buffer.from('ours').toString('base64'),
@@ -137,7 +137,7 @@ describe('a rotator on a real API server that writes down what it is asked', {
     });
     after(() => client?.[Symbol.dispose]());
 
-    /** Before each write of ours another writer is faster, so many times. */
+    /** Lets another writer beat each of our writes, the given number of times. */
     const raced = (times: number) => {
       const found = { races: 0, conflicts: 0 };
       const busy: KubeClient = {
@@ -169,14 +169,14 @@ describe('a rotator on a real API server that writes down what it is asked', {
       return writeTarget(busy, job);
     };
 
-    test('ends with both writes, after a 409 for each race', async () => {
+    test('keeps both writes, after a 409 for each race', async () => {
       const { busy, found } = raced(2);
       assert.equal((await write(busy)).outcome, 'updated');
       assert.deepEqual(found, { races: 2, conflicts: 2 });
       assert.deepEqual(await cluster.textsOf('busy'), { 'tls.crt': 'ours', 'tls.key': 'k', theirs: '2' });
     });
 
-    test('gives up against one that is always faster, and says so', async () => {
+    test('gives up and reports it if the other writer always wins', async () => {
       await cluster.setSecret('busy', { 'tls.crt': 'old' });
       const { busy, found } = raced(Number.POSITIVE_INFINITY);
       const result = await write(busy);

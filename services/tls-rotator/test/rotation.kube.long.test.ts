@@ -56,7 +56,7 @@ describe('a control plane of three API servers', {
       nodes().map((node) => node.exec('pgrep', '-x', 'kube-apiserver').then((text) => text.trim())),
     );
 
-  test('that trusts the source already is left alone', async () => {
+  test('is left alone if it already trusts the source', async () => {
     await allTakeFreshTokens(plane);
     const before = await processesOf();
     const { hostname, port } = new URL(plane.issuer.url);
@@ -69,7 +69,7 @@ describe('a control plane of three API servers', {
     for (const node of nodes()) assert.equal(await plane.caOn(node), plane.first['ca.crt']);
   });
 
-  test('gets a new CA one node at a time, never with fewer than two that answer, and Secrets only afterwards', async () => {
+  test('gets a new CA one node at a time with two always available, before any Secret changes', async () => {
     const next = plane.newMaterial('second');
     const before = await processesOf();
     let down: Set<string> = new Set();
@@ -141,7 +141,7 @@ describe('a control plane of three API servers', {
       );
   });
 
-  test('keeps the old CA beyond its time while the ingress serves the old certificate', async () => {
+  test('keeps the old CA past its drop time while the ingress serves the old certificate', async () => {
     serve(plane.first);
     await plane.cluster.annotate('common', { 'tls.dropapp.ru/retry': 'now' });
     await until('Served', 'False OtherCertificate');
@@ -151,7 +151,7 @@ describe('a control plane of three API servers', {
     assert.match(await tls('plan'), /1 +old-ca .* not while a host serves another certificate/u);
   });
 
-  test('drops the old CA once the ingress serves the source, and still takes tokens', async () => {
+  test('drops the old CA once the ingress serves the source, and still accepts tokens', async () => {
     const pem = await plane.caOn(nodes()[0] as never);
     serve(await plane.cluster.textsOf('dex'));
     await waitFor(
@@ -167,7 +167,7 @@ describe('a control plane of three API servers', {
     assert.equal((await plane.cluster.status('common')).trust?.dropOldAt, undefined);
   });
 
-  test('leaves nothing behind on a node but the copy of what was there before', async () => {
+  test('leaves only the backup and inactive working files on a node', async () => {
     for (const node of nodes()) {
       const left = (await node.exec('ls', '/etc/kubernetes/colonnade-tls')).trim().split('\n');
       assert.deepEqual(left, ['deadline', 'next-ca', 'previous-ca', 'restore.sh']);

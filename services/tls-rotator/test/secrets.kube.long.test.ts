@@ -17,7 +17,7 @@ import {
 
 type Material = { 'tls.crt': string; 'tls.key': string; 'ca.crt': string };
 
-describe('Secrets on a real API server, by the account of rbac.yaml', {
+describe('Secrets on a real API server, with the service account from rbac.yaml', {
   skip: await skipWithoutKube(),
 }, () => {
   let dir: TempDir;
@@ -76,7 +76,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
       ),
     );
 
-  test('existing ones are brought to the source, in two fields and nothing else; missing ones are counted', async () => {
+  test('updates only two fields of existing Secrets, and counts missing ones', async () => {
     await cluster.namespace('shop');
     await cluster.namespace('empty');
     await cluster.secret('shop', { 'tls.crt': 'old', 'tls.key': 'old', extra: 'mine' }, { type: 'Opaque' });
@@ -88,7 +88,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     assert.equal(object.type, 'Opaque');
     assert.equal((object.metadata as { annotations?: unknown }).annotations, undefined);
     const { targets, source } = await cluster.status('common');
-    // default, kube-system, kube-public, kube-node-lease, colonnade and empty have none.
+    // The Secret is missing from default, kube-system, kube-public, kube-node-lease, colonnade and empty.
     assert.equal(targets?.missing, 6);
     assert.equal((targets?.updated ?? 0) + (targets?.unchanged ?? 0), 1);
     assert.ok(source?.notAfter);
@@ -98,7 +98,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     assert.equal(await cluster.textsOf('empty'), undefined);
   });
 
-  test('with createIfMissing they are made, also in a namespace that comes later', async () => {
+  test('creates Secrets with createIfMissing, including in namespaces added later', async () => {
     await cluster.change('common', { createIfMissing: true });
     await untilEqual('empty');
     await cluster.namespace('later');
@@ -109,7 +109,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     assert.match(annotations['tls.dropapp.ru/created-for'] ?? '', /^[0-9a-f-]{36}$/u);
   });
 
-  test('a new source goes everywhere; a pass with nothing to change writes nothing', async () => {
+  test('copies a new source everywhere, and writes nothing when nothing has changed', async () => {
     material = fresh();
     await cluster.setSecret('ingress', material);
     for (const namespace of ['shop', 'empty', 'later', 'default']) await untilEqual(namespace);
@@ -122,7 +122,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     const before = await versions(all);
     const passes = () => rotator.service.url && metric('colonnade_tls_passes_total{outcome="ok"');
     const count = await passes();
-    // Every namespace that is touched is a reason to look.
+    // Any change to a namespace triggers a pass.
     await cluster.merge('/api/v1/namespaces/shop', { metadata: { labels: { looked: 'at' } } });
     await waitFor('another pass', async () => (await passes()) > count);
     assert.deepEqual(await versions(all), before);
@@ -168,7 +168,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     for (const text of [good['tls.key'], other['tls.key']]) assert.ok(!told.includes(text.slice(40, 80)));
   });
 
-  test('one that is deleted or edited comes back; the third fight in ten minutes is left alone', async () => {
+  test('restores a deleted or edited Secret, but backs off after three times in ten minutes', async () => {
     await cluster.remove(cluster.secretPath('later'));
     await untilEqual('later');
     await cluster.setSecret('later', { 'tls.crt': 'edited' });
@@ -188,7 +188,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await until('common', 'SecretsSynced', 'True Synced');
   });
 
-  test('one that is immutable, or has no room, is counted with the reason, and the others are written', async () => {
+  test('reports a Secret that is immutable or over quota, and still writes the others', async () => {
     await cluster.namespace('stone');
     await untilEqual('stone');
     await cluster.merge(cluster.secretPath('stone'), { immutable: true });
@@ -213,7 +213,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await until('common', 'SecretsSynced', 'True Synced');
   });
 
-  test('of two that claim one Secret the younger waits, and has it when the older goes', async () => {
+  test('gives a Secret to the younger of two claimants only after the older is deleted', async () => {
     await cluster.apply('younger', spec({ namespaces: ['shop'] }));
     await until('younger', 'SecretsSynced', 'False Conflict');
     assert.equal(await cluster.condition('common', 'Ready'), 'True Rotated');
@@ -224,7 +224,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await waitFor('its end', async () => !(await cluster.ingressThere('younger')));
   });
 
-  test('with deletionPolicy Delete only what was made here goes, with its namespace from the list or with the whole', async () => {
+  test('with deletionPolicy Delete, deletes only Secrets it created, when their namespace or the IngressTLS is removed', async () => {
     for (const name of ['left', 'right']) await cluster.namespace(name);
     await cluster.namespace('foreign');
     await cluster.secret('foreign', { 'tls.crt': 'x', 'tls.key': 'x' });
@@ -243,7 +243,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     assert.ok(await cluster.textsOf('shop'), 'another IngressTLS made it');
   });
 
-  test('what is not allowed is refused, by the CRD or by the rotator', async () => {
+  test('rejects disallowed specs, in either the CRD or the rotator', async () => {
     const refused = async (changes: object) => {
       const { status, value } = await kube.call('POST', '/apis/tls.dropapp.ru/v1alpha1/ingresstlses', {
         body: JSON.stringify({
@@ -284,7 +284,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await cluster.removeIngress('outside');
   });
 
-  test('a Secret that rbac.yaml does not name is told of, instead of waited for', async () => {
+  test('reports a Secret that rbac.yaml does not name instead of waiting for it', async () => {
     await cluster.apply('unnamed', spec({ secretName: 'unnamed' }));
     await until('unnamed', 'SecretsSynced', 'False NotPermitted');
     assert.equal(await cluster.condition('unnamed', 'Degraded'), 'True NotPermitted');
@@ -296,7 +296,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     await waitFor('its end', async () => !(await cluster.ingressThere('unnamed')));
   });
 
-  test('the account can read no other Secret, and make no Lease of another name', async () => {
+  test('the service account cannot read other Secrets or create other Leases', async () => {
     const { status: made } = await must(
       kube.call,
       'POST',
@@ -322,7 +322,7 @@ describe('Secrets on a real API server, by the account of rbac.yaml', {
     material = fresh();
     await cluster.setSecret('ingress', material);
     await untilEqual('shop');
-    // The Secret can be read before its writer has the answer.
+    // The Secret can become visible before its writer receives the response.
     await waitFor('its log', async () => second.log().some((l) => l.msg === 'target written'));
   });
 });

@@ -3,7 +3,7 @@ import { type Issued, makeCa } from './pki.ts';
 
 type Kind = { texts: Record<string, string>; leaf: string; type: string };
 
-/** Source Secrets in the forms that cert-manager's issuers write, and that people put together. */
+/** Creates source Secrets in the forms that cert-manager's issuers write and that people assemble by hand. */
 export function makeSourceKinds(dir: string): Record<string, Kind> {
   const root = makeCa(dir, 'root');
   const middle = root.intermediate('middle');

@@ -48,7 +48,7 @@ async function startSpool(
   return { ...spool, ...job };
 }
 
-test('what is put stays on disk until it is published, in order, also over a restart', async () => {
+test('keeps messages on disk until they are published in order, even across a restart', async () => {
   await using dir = await tempDir('spool');
   const folder = path.join(dir.path, 'spool');
   const first = watcher();
@@ -74,13 +74,13 @@ test('what is put stays on disk until it is published, in order, also over a res
   );
   await spool.put([item(4)]);
   await waitFor('everything', () => second.seen.pending === 0);
-  // The batch in which one failed is sent again: the stream knows its ids.
+  // The whole failed batch is resent, because the stream deduplicates by message ID.
   assert.deepEqual(published, ['1', '1', '11', '2', '12', '3', '13', '4']);
   assert.deepEqual(await readdir(folder), []);
   assert.equal(second.seen.lost, 0);
 });
 
-test('NATS may be away at the start: what was kept is stored once it is there', {
+test('starts without NATS, and publishes spooled messages once it is available', {
   skip: await skipWithout('nats'),
 }, async () => {
   await using real = await startRealBus();

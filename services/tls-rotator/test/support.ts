@@ -19,7 +19,7 @@ export type Call = Kube['call'];
 const MANIFESTS = new URL('../../../infra/kubernetes/tls-rotator/', import.meta.url);
 const GROUP = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses';
 
-/** Where every kind of our manifests is made. */
+/** The API path for creating each kind of object in our manifests. */
 const PATHS: Readonly<Record<string, (namespace: string) => string>> = {
   Namespace: () => '/api/v1/namespaces',
   CustomResourceDefinition: () => '/apis/apiextensions.k8s.io/v1/customresourcedefinitions',
@@ -31,20 +31,20 @@ const PATHS: Readonly<Record<string, (namespace: string) => string>> = {
   Deployment: (n) => `/apis/apps/v1/namespaces/${n}/deployments`,
 };
 
-/** As `kubectl apply -f` of the files that are shipped, in the order of docs/optional/tls-rotation.md. */
+/** Applies the shipped manifests like `kubectl apply -f`, in the order given in docs/optional/tls-rotation.md. */
 export async function applyManifests(call: Call): Promise<void> {
   for (const file of ['namespace.yaml', 'crd.yaml', 'rbac.yaml', 'deployment.yaml']) {
     for (const document of parseAllDocuments(await readFile(new URL(file, MANIFESTS), 'utf8'))) {
       const object = document.toJS() as { kind: string; metadata: { namespace?: string } };
       const where = PATHS[object.kind]?.(object.metadata.namespace ?? '') ?? '';
-      // A field that the API server does not know is a fault of ours.
+      // Validate strictly, because an unknown field is a bug in our manifests.
       await must(call, 'POST', `${where}?fieldValidation=Strict`, object as unknown as Json);
     }
   }
   await waitFor('the CRD', async () => (await call('GET', GROUP)).status === 200, { limitMs: 60_000 });
 }
 
-/** A request that has to succeed. */
+/** Sends a request that must succeed. */
 export async function must(
   call: Call,
   method: string,
@@ -65,7 +65,7 @@ function toPlainSafe(value: Value): unknown {
   return typeof value === 'string' ? value : toPlain(value);
 }
 
-/** A kubeconfig with a token of the service account, which has no right but those of rbac.yaml. */
+/** Writes a kubeconfig for the service account, which has only the permissions in rbac.yaml. */
 export async function restrictedKubeconfig(
   kube: Pick<Kube, 'call' | 'url' | 'ca'>,
   dir: string,
@@ -103,7 +103,7 @@ export async function writeKubeconfig(
 
 export type Rotator = AsyncDisposable & { service: TlsRotator; log: () => Json[]; spoolDir: string };
 
-/** The service in this process, with short waits; its log is kept. */
+/** Starts the service in this process with short timeouts, and captures its log. */
 export async function startRotator(
   kubeconfigFile: string,
   env: Readonly<Record<string, string>> = {},
@@ -129,7 +129,7 @@ export async function startRotator(
   };
 }
 
-/** Short waits, and no NATS. */
+/** Returns settings with short timeouts and no reachable NATS server. */
 function rotatorEnv(kubeconfigFile: string, spoolDir: string): Record<string, string> {
   return {
     KUBECONFIG_FILE: kubeconfigFile,
@@ -139,18 +139,18 @@ function rotatorEnv(kubeconfigFile: string, spoolDir: string): Record<string, st
     NATS_NKEY_SEED: 'none',
     OPS_PORT: '0',
     LEASE_MS: '2000',
-    // Each look at a node starts dozens of processes there.
+    // Poll slowly, because each inspection starts dozens of processes on the node.
     NODE_POLL_MS: '400',
   };
 }
 
 export type RotatorProcess = AsyncDisposable & {
   log: () => Promise<Json[]>;
-  /** SIGKILL, and its end. */
+  /** Sends SIGKILL and waits for the process to exit. */
   kill(): Promise<void>;
 };
 
-/** The service as a process of its own. */
+/** Starts the service as a separate process. */
 export async function startRotatorProcess(
   kubeconfigFile: string,
   { dir, env = {} }: { dir: string; env?: Readonly<Record<string, string>> },
@@ -179,7 +179,7 @@ export async function startRotatorProcess(
 
 const base64 = (text: string) => Buffer.from(text).toString('base64');
 
-/** What tests do to a cluster, as its administrator. */
+/** Test helpers that act on a cluster as its administrator. */
 export function createCluster(call: Call) {
   const secretPath = (namespace: string, name = 'ingress-tls') =>
     `/api/v1/namespaces/${namespace}/secrets/${name}`;

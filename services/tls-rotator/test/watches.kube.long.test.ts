@@ -12,7 +12,7 @@ import { createKubeClient, type KubeClient } from '../src/kube/client.ts';
 import { type Reflector, startReflector } from '../src/kube/reflector.ts';
 import { createCluster, must, writeKubeconfig } from './support.ts';
 
-/** A way to the API server that can fall silent: connections stay open, and nothing comes through any more. */
+/** A proxy to the API server that can go silent, keeping connections open but forwarding nothing. */
 async function startSilentWay(target: number): Promise<AsyncDisposable & { port: number; silence(): void }> {
   const pairs = new Set<[Socket, Socket]>();
   const server: Server = createServer((near) => {
@@ -48,7 +48,7 @@ type OpenOptions = {
   wrap?: (real: KubeClient) => KubeClient;
 };
 
-describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
+describe('a reflector', { skip: await skipWithoutKube() }, () => {
   let dir: TempDir;
   let kube: Kube;
   let client: KubeClient;
@@ -85,7 +85,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     waitFor(key, () => reflector.get(key) !== undefined, { limitMs: 90_000 });
   const cluster = () => createCluster(kube.call);
 
-  test('lists, follows and forgets', async () => {
+  test('lists objects, follows changes and drops deleted ones', async () => {
     await using reflector = await open(kube.url);
     await reflector.synced;
     assert.ok(reflector.get('default'));
@@ -95,7 +95,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     client[Symbol.dispose]();
   });
 
-  test('notices a watch that dies silently, and has what happened meanwhile', async () => {
+  test('detects a watch that dies silently, and catches up on missed changes', async () => {
     await using way = await startSilentWay(Number(new URL(kube.url).port));
     await using reflector = await open(`https://127.0.0.1:${way.port}`, { silenceMs: 1500 });
     await reflector.synced;
@@ -106,7 +106,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     client[Symbol.dispose]();
   });
 
-  test('lists anew when its time has come', async () => {
+  test('lists again when the relist interval has passed', async () => {
     await using reflector = await open(kube.url, { relistMs: 300 });
     await reflector.synced;
     await waitFor('more lists', () => seen.filter((s) => s === 'listed').length >= 3);
@@ -114,9 +114,9 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
   });
 
   /**
-   * Makes a CRD whose cache never gets ready, because nobody converts its stored object. A new CRD is in that state
-   * only for milliseconds.
-   * @returns the path of its objects
+   * Creates a CRD whose cache never becomes ready, because nothing converts its stored object. A new CRD is normally in
+   * that state for only milliseconds.
+   * @returns the API path of its objects
    */
   const makeUnreadyCrd = async (): Promise<string> => {
     const crds = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions';
@@ -144,7 +144,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     return `/apis/${group}/v2/late`;
   };
 
-  test('waits out the 429 of a cache that is not ready, as just after a CRD is made', async () => {
+  test('waits out the 429 from a cache that is not ready, as happens right after a CRD is created', async () => {
     const path = await makeUnreadyCrd();
     using asker = createKubeClient(
       await writeKubeconfig(dir.path, { url: kube.url, ca: kube.ca, token: 'admin-token' }),
@@ -156,7 +156,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
       return thrown;
     });
     const told = [refusal];
-    // What it said to a watch a moment ago is what the first watch of the copy is told.
+    // Replay the error that the API server just gave us to the reflector's first watch.
     const wrap = (real: KubeClient): KubeClient => ({
       ...real,
       watch: (...asked) => (told.length > 0 ? Promise.reject(told.pop()) : real.watch(...asked)),
@@ -169,7 +169,7 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     client[Symbol.dispose]();
   });
 
-  test('a version that is gone is a 410, and leads to a new list', async () => {
+  test('gets a 410 for an expired version, which leads to a new list', async () => {
     await using reflector = await open(kube.url);
     await reflector.synced;
     const [, version = ''] = [...reflector.entries()].find(([name]) => name === 'default') ?? [];
@@ -187,13 +187,13 @@ describe('a copy of objects', { skip: await skipWithoutKube() }, () => {
     client[Symbol.dispose]();
   });
 
-  test('a copy that is told 410 lists anew at once, and goes on from there', async () => {
+  test('lists again immediately after a 410, and continues from there', async () => {
     await using first = await open(kube.url);
     await first.synced;
     const real = client;
     let old = true;
     const answers: string[] = [];
-    // As a watch that was resumed too late: the API server itself says that the version is gone.
+    // Simulate a watch that resumes too late, so that the API server itself reports the version as gone.
     client = {
       ...real,
       watch: (path, query, onLine, signal) => {

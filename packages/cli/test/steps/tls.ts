@@ -25,7 +25,7 @@ export const TLS_STEPS: readonly Step[] = [
   {
     command: 'tls plan',
     args: () => ['held'],
-    shows: /1 +secret +bare +create +there is none[\s\S]*2 +secret +other +update[\s\S]*blocked: Paused/,
+    shows: /1 +secret +bare +create +it does not exist[\s\S]*2 +secret +other +update[\s\S]*blocked: Paused/,
     reads: true,
     code: 8,
   },

@@ -1,8 +1,9 @@
 import { fromPlain, type Value } from '@colonnade/value';
 
 /**
- * The sample estate: two masters, five minions, a collection tree three deep, plain pillars and secrets in every kind
- * of scope, some of them overriding others, and one pillar with a secret field and a reference. What it says is made up; so are the secrets.
+ * The sample estate has two masters, five minions and a three-level collection tree. It includes plain pillars and
+ * secrets in every kind of scope, some overrides, and one pillar with a secret field and a reference. All values,
+ * including the secrets, are made up.
  */
 export type SampleMaster = { id: string; envs: readonly string[] };
 export type SampleCollection = { id: string; name: string; parentId?: string };

@@ -10,7 +10,7 @@ import { writeSecret } from '../secrets.ts';
 import type { RedisServer } from '../servers/index.ts';
 import { sampleCollections, sampleMasters, sampleMinions, samplePillars } from './estate.ts';
 
-/** What a Salt master needs to ask: its place on the bridge and its token. */
+/** The Redis login and API token that a Salt master needs to request pillars. */
 export type MasterCredentials = {
   master: string;
   redisUser: string;
@@ -20,10 +20,10 @@ export type MasterCredentials = {
 };
 
 /**
- * Loads the sample estate into a new installation, through the API as an operator would, and lets its masters into Redis.
- * Once it was loaded whole it is never loaded again: from then on the estate is its owner's to change.
- * @param dir keeps the masters' credentials and a mark
- * @param empty leaves the sample out, also at later starts
+ * Loads the sample estate into a new installation through the API, and creates Redis users for its masters. Once fully
+ * loaded, the sample is never loaded again, so the owner's changes are kept.
+ * @param dir stores the masters' credentials and a marker file
+ * @param empty skips the sample, now and on later starts
  */
 export async function loadSample(
   api: ApiClient,
@@ -74,7 +74,10 @@ async function readMaster(dir: string, id: string): Promise<MasterCredentials | 
   return existsSync(file) ? (JSON.parse(await readFile(file, 'utf8')) as MasterCredentials) : undefined;
 }
 
-/** Registers a master; its token and password are shown this once. @throws ColonnadeError */
+/**
+ * Registers a master. The API returns its token and password only this once.
+ * @throws ColonnadeError
+ */
 export async function registerMaster(
   api: ApiClient,
   id: string,
@@ -94,7 +97,7 @@ export async function registerMaster(
   };
 }
 
-/** A start that was interrupted after the registration has lost the credentials, so the master is registered again. */
+/** Registers a master, or issues new credentials if an interrupted start registered it but did not save them. */
 export async function registerOrRenew(
   api: ApiClient,
   id: string,
@@ -112,12 +115,12 @@ export async function registerOrRenew(
   return { master: id, redisUser: masterRedisUser(id), redisPassword, redisAclRules, token };
 }
 
-/** What an operator does once for each master: its Redis user, with exactly the rights the API named. */
+/** Creates a master's Redis user with exactly the permissions that the API returned, as an operator would. */
 export async function admitMaster(redis: RedisServer, credentials: MasterCredentials): Promise<void> {
   await changeRedisUsers(redis, [['SETUSER', credentials.redisUser, ...credentials.redisAclRules]]);
 }
 
-/** Creates; what is there already is left as it is. */
+/** Creates a resource unless it already exists. */
 async function make(
   api: ApiClient,
   method: string,

@@ -4,14 +4,14 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { InstallWay } from './find-server.ts';
 import { findOnPath, runCommand } from './tools.ts';
 
-/** Homebrew installs for the whole machine; the cache keeps a link to what it installed. */
+/** Homebrew installs system-wide, so the cache holds only a link to the program. */
 export function brewWay(program: string, env: NodeJS.ProcessEnv, formula = program): InstallWay {
   return {
     label: 'Homebrew',
     folder: `${program}-brew`,
     install: async (dir) => {
       const [brew] = findOnPath('brew', env);
-      if (!brew) throw new ColonnadeError('unavailable', 'no brew on the PATH');
+      if (!brew) throw new ColonnadeError('unavailable', 'brew is not on the PATH');
       await runCommand(brew, ['install', '--quiet', formula], { env });
       const prefix = (await runCommand(brew, ['--prefix', formula], { env })).trim();
       await mkdir(path.join(dir, 'bin'));

@@ -6,9 +6,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { ColonnadeError } from '@colonnade/contracts';
 
 /**
- * Starts the program with a watcher beside it. The watcher reads a pipe whose other end only we hold. If the pipe
- * closes without a word, we have died, and the watcher ends the program. The program replaces the shell, so we see its
- * own process id, exit code and signals. Core dumps are off, since they would hold plaintext.
+ * Starts the program along with a watcher. The watcher reads from a pipe that only this process writes to. If the pipe
+ * closes without any data, this process has died, and the watcher stops the program. The program replaces the shell, so
+ * we see its real PID, exit code and signals. Core dumps are disabled because they would contain plaintext.
  */
 const launchScript = `
 ulimit -c 0
@@ -26,11 +26,11 @@ exec "$@" 3<&-
 export type ChildOptions = {
   command: string;
   args: readonly string[];
-  /** Both output streams are appended here; the file is made readable by its owner alone. */
+  /** Both stdout and stderr are appended to this file, which is created with mode 0600. */
   logFile: string;
   env?: NodeJS.ProcessEnv;
   cwd?: string;
-  /** What asks it to end, also when we are gone. Default: SIGTERM. */
+  /** The signal that stops the child, which is also sent if this process dies. Defaults to SIGTERM. */
   stopSignal?: StopSignal | undefined;
 };
 
@@ -40,20 +40,20 @@ export type Exit = { code: number | null; signal: NodeJS.Signals | null };
 
 export type Child = AsyncDisposable & {
   readonly pid: number;
-  /** Resolves when the process has ended; never rejects. */
+  /** Resolves when the process exits. Never rejects. */
   readonly exited: Promise<Exit>;
-  /** How it ended, while it runs nothing. */
+  /** The exit status, or undefined while the process is running. */
   readonly exit: Exit | undefined;
-  /** Sends a signal and does not wait. */
+  /** Sends a signal without waiting for it to take effect. */
   signal: (signal: NodeJS.Signals) => void;
-  /** Its stop signal, and SIGKILL for a process that is still there after `graceMs`. */
+  /** Sends the stop signal, followed by SIGKILL if the process is still running after `graceMs`. */
   stop: (graceMs?: number) => Promise<Exit>;
 };
 
 /**
- * Starts a process that ends with us: also when we are killed with SIGKILL. It is the leader of its own process
- * group, so a terminal's Ctrl-C reaches it only through us.
- * @throws ColonnadeError `unavailable` when it cannot be started
+ * Starts a child that exits when this process does, even after a SIGKILL. The child leads its own process group, so it
+ * does not receive the terminal's Ctrl-C directly.
+ * @throws ColonnadeError `unavailable` if the child cannot be started
  */
 export async function startChild(options: ChildOptions): Promise<Child> {
   const { command, args, logFile, env, cwd, stopSignal = 'SIGTERM' } = options;
@@ -78,7 +78,7 @@ export async function startChild(options: ChildOptions): Promise<Child> {
 function watchChild(child: ChildProcess, stopSignal: StopSignal): Child {
   const lifeline = child.stdio[3] as Writable;
   let exit: Exit | undefined;
-  // The watcher may be gone before we say goodbye.
+  // The watcher may already have exited when we write to the pipe.
   lifeline.on('error', () => {});
   const exited = once(child, 'exit').then(([code, signal]): Exit => {
     exit = { code, signal };
@@ -89,7 +89,7 @@ function watchChild(child: ChildProcess, stopSignal: StopSignal): Child {
   const stop = async (graceMs = 5_000): Promise<Exit> => {
     if (exit) return exit;
     signal(stopSignal);
-    // A stopped process would sit on the SIGTERM.
+    // A suspended process does not handle SIGTERM until it is resumed.
     signal('SIGCONT');
     const over = new AbortController();
     const grace = delay(graceMs, undefined, { signal: over.signal }).then(

@@ -5,10 +5,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { findOnPath, runCommand } from './tools.ts';
 
 /**
- * Unpacks Debian packages, and those they need that the system lacks, below `dir`, and puts a starter for the
- * program with its library path at `dir/bin/<name>`. Needs no root and leaves the system's packages and lists as
- * they are.
- * @throws ColonnadeError `unavailable` when there is no apt, or no such package
+ * Unpacks Debian packages and their missing dependencies under `dir`, and writes a wrapper script at `dir/bin/<name>`
+ * that sets the library path. It does not need root, and leaves the system's packages and package lists untouched.
+ * @throws ColonnadeError `unavailable` if apt or a package is missing
  */
 export async function installDebian(
   name: string,
@@ -17,11 +16,12 @@ export async function installDebian(
   env: NodeJS.ProcessEnv,
 ): Promise<void> {
   for (const tool of ['apt-get', 'dpkg-deb', 'dpkg']) {
-    if (findOnPath(tool, env).length === 0) throw new ColonnadeError('unavailable', `no ${tool} on the PATH`);
+    if (findOnPath(tool, env).length === 0)
+      throw new ColonnadeError('unavailable', `${tool} is not on the PATH`);
   }
   const downloads = path.join(dir, 'downloads');
   await mkdir(downloads);
-  // The system's lists may be missing or so old that their packages are gone: then lists of our own, fetched now.
+  // The system's package lists may be missing or out of date. If so, fetch a private copy and try again.
   await download(packages, downloads, [], env).catch(async () => {
     const lists = await fetchLists(path.join(dir, 'apt'), env);
     await download(packages, downloads, lists, env);
@@ -35,7 +35,7 @@ export async function installDebian(
   await writeStarter(name, dir, await libraryDirs(root));
 }
 
-/** Downloads the packages, installed or not, and what they need: apt's own simulation says what is missing. */
+/** Downloads the packages, even if they are installed, and the dependencies that an apt dry run reports as missing. */
 async function download(
   wanted: readonly string[],
   into: string,
@@ -49,11 +49,11 @@ async function download(
   );
   const packages = [...plan.matchAll(/^Inst (\S+)/gm)].map(([, found]) => found as string);
   const lacking = wanted.filter((name) => !packages.includes(name));
-  if (lacking.length > 0) throw new ColonnadeError('unavailable', `apt has no ${lacking.join(', ')}`);
+  if (lacking.length > 0) throw new ColonnadeError('unavailable', `apt cannot find ${lacking.join(', ')}`);
   await runCommand('apt-get', ['download', ...aptOptions, ...packages], { cwd: into, env });
 }
 
-/** @returns the apt options that use the lists fetched into `dir` */
+/** Fetches package lists into `dir` and returns the apt options that select them. */
 async function fetchLists(dir: string, env: NodeJS.ProcessEnv): Promise<string[]> {
   await mkdir(path.join(dir, 'state', 'lists', 'partial'), { recursive: true });
   await mkdir(path.join(dir, 'cache', 'archives', 'partial'), { recursive: true });
@@ -62,14 +62,14 @@ async function fetchLists(dir: string, env: NodeJS.ProcessEnv): Promise<string[]
     `Dir::State::lists=${path.join(dir, 'state', 'lists')}`,
     `Dir::Cache=${path.join(dir, 'cache')}`,
     'Dir::State::status=/var/lib/dpkg/status',
-    // As root, apt would drop to a user that cannot enter a private folder.
+    // When run as root, apt would otherwise switch to a user that cannot access a private folder.
     'APT::Sandbox::User=root',
   ].flatMap((option) => ['-o', option]);
   await runCommand('apt-get', ['update', ...options], { env });
   return options;
 }
 
-/** Where the unpacked packages keep shared libraries: the multiarch folder and plain `lib`. */
+/** Finds the shared library folders in the unpacked packages, both multiarch and plain `lib`. */
 async function libraryDirs(root: string): Promise<string[]> {
   const multiarch = (await runCommand('dpkg', ['--print-architecture'])).trim();
   const names = { amd64: 'x86_64-linux-gnu', arm64: 'aarch64-linux-gnu' } as Record<string, string>;
@@ -78,11 +78,11 @@ async function libraryDirs(root: string): Promise<string[]> {
   return [...new Set(dirs)].filter((dir) => existsSync(path.join(root, dir)));
 }
 
-/** The starter finds its folder by itself, since the whole of it is renamed once it is complete. */
+/** The script finds its folder at run time, because the folder is renamed when the install completes. */
 async function writeStarter(name: string, dir: string, libraries: readonly string[]): Promise<void> {
   const programs = ['usr/bin', 'usr/sbin', 'bin', 'sbin'].map((base) => path.join(base, name));
   const program = await firstFile(path.join(dir, 'root'), programs);
-  if (!program) throw new ColonnadeError('unavailable', `the packages hold no program ${name}`);
+  if (!program) throw new ColonnadeError('unavailable', `the packages do not contain ${name}`);
   await mkdir(path.join(dir, 'bin'), { recursive: true });
   const searchPath = libraries.map((lib) => `$here/root/${lib}`).join(':');
   const script = [

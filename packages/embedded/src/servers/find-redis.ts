@@ -4,9 +4,9 @@ import { type FindOptions, type FoundServer, findServer } from './find-server.ts
 import { installerEnv } from './tools.ts';
 
 /**
- * The program `redis-server`, 7.0 or later: COLONNADE_REDIS_SERVER, the PATH, the tools cache, else unpacked from
- * Debian's packages into the cache (no root needed, nothing installed into the system) or installed with Homebrew.
- * @throws ColonnadeError `unavailable` that names the command which installs it
+ * Finds `redis-server` 7.0 or later through COLONNADE_REDIS_SERVER, the PATH or the tools cache. Failing that, unpacks
+ * Debian's packages into the cache, which needs no root and does not change the system, or installs it with Homebrew.
+ * @throws ColonnadeError `unavailable` with the command that installs it
  */
 export async function findRedisServer(options: FindOptions): Promise<FoundServer> {
   const env = installerEnv(options.env ?? process.env);

@@ -7,30 +7,29 @@ export type FoundServer = { path: string; version: string };
 
 export type FindOptions = { report: Report; env?: NodeJS.ProcessEnv };
 
-/** One way to install a server: it leaves `bin/<name>` in the folder it is given, or throws why it cannot. */
+/** One way to install a server. `install` creates `bin/<name>` in the given folder, or throws. */
 export type InstallWay = {
-  /** What a person calls it, such as `PyPI`. */
+  /** The name shown in messages, such as `PyPI`. */
   label: string;
-  /** The folder's name in the tools cache; it holds the version. */
+  /** The folder's name in the tools cache, which includes the version. */
   folder: string;
   install: (dir: string) => Promise<void>;
 };
 
 export type ServerKind = {
-  /** The program's name. */
   name: string;
-  /** The oldest version that will do, as `[major, minor]`. */
+  /** The oldest supported version, as `[major, minor]`. */
   atLeast: readonly [number, number];
-  /** The environment variable that names a binary to use instead of looking for one. */
+  /** The environment variable that points to a binary and skips the search. */
   variable: string;
   ways: readonly InstallWay[];
-  /** What a person can run when no way worked. */
+  /** The command to suggest if every install method fails. */
   byHand: string;
 };
 
 /**
- * Finds a server's program: the one named by its variable, one on the PATH, one installed earlier, else installs it.
- * @throws ColonnadeError `unavailable` that names every way tried and the command that installs it
+ * Finds a server's binary through its environment variable, the PATH or the tools cache, and installs it if necessary.
+ * @throws ColonnadeError `unavailable` listing every method tried and the command that installs it
  */
 export async function findServer(
   kind: ServerKind,
@@ -47,7 +46,7 @@ export async function findServer(
   for (const way of kind.ways) {
     const found = await tryWay(kind, way, toolsCache(env), report).catch((error: Error) => error);
     if (!(found instanceof Error)) return found;
-    report(`${kind.name}: not from ${way.label}`);
+    report(`${kind.name}: could not install from ${way.label}`);
     reasons.push(`${way.label}: ${found.message}`);
   }
   throw new ColonnadeError(
@@ -64,7 +63,10 @@ async function useNamed(kind: ServerKind, file: string): Promise<FoundServer> {
   const version = await versionOf(file);
   if (version && isEnough(version, kind.atLeast)) return { path: file, version };
   const fault = version ? `is version ${version}` : 'cannot be run';
-  throw new ColonnadeError('misconfigured', `${kind.variable} names a ${kind.name} that ${fault}: ${file}`);
+  throw new ColonnadeError(
+    'misconfigured',
+    `${kind.variable} points to a ${kind.name} that ${fault}: ${file}`,
+  );
 }
 
 async function tryWay(
@@ -86,11 +88,12 @@ async function tryWay(
       async (partial) => {
         await way.install(partial);
         const version = await versionOf(path.join(partial, 'bin', kind.name));
-        if (!version) throw new ColonnadeError('unavailable', 'the installed program does not run here');
+        if (!version)
+          throw new ColonnadeError('unavailable', 'the installed program does not run on this machine');
         if (isEnough(version, kind.atLeast)) return;
-        throw new ColonnadeError('unavailable', `it has only version ${version}`);
+        throw new ColonnadeError('unavailable', `version ${version} is too old`);
       },
-      () => report(`${kind.name}: waiting for another run that installs it`),
+      () => report(`${kind.name}: waiting for another process to finish installing it`),
     );
   } finally {
     clearInterval(alive);
@@ -99,7 +102,7 @@ async function tryWay(
   return { path: file, version: (await versionOf(file)) ?? '' };
 }
 
-/** @returns as `7.0.15`; nothing when the file is missing or does not run */
+/** Returns a version such as `7.0.15`, or undefined if the file is missing or cannot be run. */
 async function versionOf(file: string): Promise<string | undefined> {
   if (!existsSync(file)) return undefined;
   const out = await runCommand(file, ['--version'], { limitMs: 10_000 }).catch(() => '');

@@ -4,15 +4,16 @@ import { once } from 'node:events';
 import { ColonnadeError } from '@colonnade/contracts';
 import { holdPort } from './hold-port.ts';
 
-/** Above the ports of MongoDB. Below the node ports of Kubernetes, and the ports that the system hands out. */
+/** This range is above MongoDB's ports, and below both Kubernetes node ports and the system's ephemeral ports. */
 const [FIRST_PORT, LAST_PORT] = [28_100, 30_000];
 const TRIES = 1000;
 const HOST = '127.0.0.1';
 
 /**
- * A TCP port of 127.0.0.1 for a server of this process. A port that the system picks could go to another process while
- * the server restarts. This one stays reserved: this process holds the UDP port of the same number until it ends.
- * @throws ColonnadeError `unavailable`: no port is free
+ * Finds a free TCP port on 127.0.0.1 for a server that this process runs. An ephemeral port could go to another process
+ * while the server restarts, so this process reserves the port by holding the UDP port with the same number until it
+ * exits.
+ * @throws ColonnadeError `unavailable` if no port is free
  */
 export async function freePort(): Promise<number> {
   for (let tries = 0; tries < TRIES; tries += 1) {
@@ -22,7 +23,10 @@ export async function freePort(): Promise<number> {
   throw new ColonnadeError('unavailable', `no port from ${FIRST_PORT} to ${LAST_PORT} is free`);
 }
 
-/** Keeps `freePort` of every process from taking a port. @returns false if it is reserved already */
+/**
+ * Prevents `freePort` from choosing this port in any process.
+ * @returns false if the port is already reserved
+ */
 export async function reserve(port: number): Promise<boolean> {
   const socket = createSocket('udp4').unref().bind(port, HOST);
   try {

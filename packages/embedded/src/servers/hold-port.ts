@@ -6,8 +6,8 @@ const HOST = '127.0.0.1';
 export type HeldPort = AsyncDisposable & { readonly port: number };
 
 /**
- * Takes a port of 127.0.0.1, so that no other process gets it until this is disposed.
- * @throws Error `EADDRINUSE`: another process has the port
+ * Holds a port on 127.0.0.1 so that no other process can take it until the result is disposed.
+ * @throws Error `EADDRINUSE` if another process is using the port
  */
 export async function holdPort(port: number): Promise<HeldPort> {
   const server = createServer((socket) => socket.destroy()).listen(port, HOST);

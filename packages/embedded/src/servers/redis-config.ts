@@ -7,13 +7,13 @@ export type RedisConfig = {
   port: number;
   unixSocket?: string | undefined;
   maxMemoryMb: number;
-  /** More lines of redis.conf, such as TLS. */
+  /** Extra lines for redis.conf, such as TLS settings. */
   extra: string;
 };
 
 /**
- * The bridge's Redis: it holds plaintext for moments, so nothing of it may reach a disk.
- * That includes snapshots, append-only files, replication files, crash logs, and the slow log's arguments.
+ * Renders the configuration of the bridge's Redis. That server briefly holds plaintext, so none of its data may reach a
+ * disk through snapshots, append-only files, replication files, crash logs or the slow log.
  */
 export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, extra }: RedisConfig): string {
   const lines = [
@@ -32,23 +32,24 @@ export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, e
     'crash-log-enabled no',
     'crash-memcheck-enabled no',
     'slowlog-log-slower-than -1',
-    // What one client may make this server, and mergers, hold: packages/contracts/src/limits.ts has the sums.
+    // Limit how much memory one client can use on this server and the mergers. See packages/contracts/src/limits.ts for
+    // the calculation.
     `proto-max-bulk-len ${LIMITS.redisBulkBytes}`,
     `client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}`,
     `maxmemory-clients ${LIMITS.redisClientsBytes}`,
     `maxmemory ${maxMemoryMb}mb`,
     'maxmemory-policy noeviction',
     extra,
-    // The launcher reads in the log when it is ready.
+    // The launcher watches the log to see when the server is ready.
     'loglevel notice',
   ];
   return `${lines.join('\n')}\n`;
 }
 
 /**
- * The lines of redis.conf that only some servers know. Valkey has a `redis-server` too, and since 8.1 keeps large
- * requests and replies in a log.
- * @param version what `redis-server --version` prints, or the name of an image
+ * Returns the redis.conf lines that only some servers accept. Valkey also ships a `redis-server`, and since 8.1 it logs
+ * large requests and replies.
+ * @param version the output of `redis-server --version`, or an image name
  */
 export function serverSettings(version: string): string[] {
   const hasCommandLog =
@@ -57,13 +58,14 @@ export function serverSettings(version: string): string[] {
 }
 
 /**
- * The ACL file: nobody without a name, one administrator, and the users given. It holds no password, only hashes.
- * @throws ColonnadeError `bad_request` for a line that is more than one
+ * Renders an ACL file that disables anonymous access and defines one administrator plus the given users. It contains
+ * password hashes, never passwords.
+ * @throws ColonnadeError `bad_request` if a rule contains a line break
  */
 export function redisAclText(adminUser: string, adminPassword: string, users: readonly string[]): string {
   const hash = createHash('sha256').update(adminPassword).digest('hex');
   if (users.some((line) => /[\r\n]/.test(line))) {
-    throw new ColonnadeError('bad_request', 'a Redis ACL rule is one line');
+    throw new ColonnadeError('bad_request', 'a Redis ACL rule must be a single line');
   }
   const lines = ['user default off', `user ${adminUser} on #${hash} ~* &* +@all`, ...users];
   return `${lines.join('\n')}\n`;

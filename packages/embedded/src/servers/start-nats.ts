@@ -6,33 +6,34 @@ import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
 import type { Report } from './tools.ts';
 
 export type NatsOptions = {
-  /** The program, from `findNatsServer`. */
+  /** The path returned by `findNatsServer`. */
   binary: string;
-  /** Users, rights and limits. It names no store_dir; address and port are set here and win over it. */
+  /** Users, permissions and limits. It must not set store_dir, and any address or port in it is overridden. */
   configText: string;
-  /** For the configuration file and the log. */
+  /** The folder for the configuration file and the log. */
   dir: string;
-  /** For JetStream's files; below `dir` unless given. */
+  /** The folder for JetStream's files. Defaults to a subfolder of `dir`. */
   storeDir?: string;
-  /** Any free one unless given. */
+  /** Defaults to any free port. */
   port?: number;
-  /** Told while the server takes long to start. */
+  /** Receives progress messages if the server is slow to start. */
   report?: Report;
-  /** Default: SIGTERM. */
+  /** Defaults to SIGTERM. */
   stopSignal?: StopSignal;
 };
 
 export type NatsServer = RunningServer & { readonly url: string; readonly port: number };
 
 /**
- * Starts a nats-server with JetStream on 127.0.0.1. It ends with this process; a restart keeps port and store.
- * @throws ColonnadeError `unavailable` when it does not start, with the end of its log
+ * Starts a nats-server with JetStream on 127.0.0.1. It exits with this process, and keeps its port and store across
+ * restarts.
+ * @throws ColonnadeError `unavailable` with the end of the log if it fails to start
  */
 export async function startNats(options: NatsOptions): Promise<NatsServer> {
   const { dir, configText, storeDir = path.join(dir, 'jetstream') } = options;
   await mkdir(dir, { recursive: true });
   await mkdir(storeDir, { recursive: true, mode: 0o700 });
-  // A test may have put a password into it.
+  // Keep the file private, because a test's configuration may contain a password.
   await writeFile(path.join(dir, 'nats.conf'), configText, { mode: 0o600 });
   const start = (wanted: number) => launch(options, storeDir, wanted);
   const { child, port, logFile } = await start(options.port || (await freePort()));
@@ -59,7 +60,10 @@ async function launch({ binary, dir, report, stopSignal }: NatsOptions, storeDir
   return { child, port, logFile };
 }
 
-/** The server writes this file when it takes connections; a half-written one is read again. */
+/**
+ * The server writes this file once it accepts connections. A partly written file yields undefined, so the caller
+ * retries.
+ */
 async function readPort(file: string): Promise<number | undefined> {
   const text = await readFile(file, 'utf8').catch(() => '');
   const match = /"(?:nats|tls):\/\/[^"]*:(\d+)"/.exec(text);

@@ -8,33 +8,33 @@ import { type RunningServer, superviseServer, waitReady } from './supervise.ts';
 import { type Report, runCommand } from './tools.ts';
 
 export type RedisOptions = {
-  /** The program, from `findRedisServer`. */
+  /** The path returned by `findRedisServer`. */
   binary: string;
-  /** For the configuration, the ACL file and the log. */
+  /** The folder for the configuration, the ACL file and the log. */
   dir: string;
-  /** Any free one unless given. */
+  /** Defaults to any free port. */
   port?: number;
-  /** A path of at most 100 bytes; Redis then listens there too. */
+  /** An additional socket for Redis to listen on. The path is limited to 100 bytes. */
   unixSocket?: string;
-  /** Made up unless given. */
+  /** Defaults to a random password. */
   adminPassword?: string;
-  /** Lines of an ACL file, `user <name> on #<sha256> ...`, for users known from the start. */
+  /** The initial users, as ACL file lines: `user <name> on #<sha256> ...`. */
   aclUsers?: readonly string[];
   maxMemoryMb?: number;
-  /** More lines of redis.conf. */
+  /** Extra lines for redis.conf. */
   extraConfig?: string;
-  /** Told while the server takes long to start. */
+  /** Receives progress messages if the server is slow to start. */
   report?: Report;
 };
 
 export type RedisServer = RunningServer & {
-  /** Without user and password. */
+  /** The URL does not include credentials. */
   readonly url: string;
   readonly host: string;
   readonly port: number;
   readonly unixSocket: string | undefined;
   readonly adminUser: string;
-  /** A secret: not for logs. */
+  /** Never log this value. */
   readonly adminPassword: string;
 };
 
@@ -42,9 +42,9 @@ const adminUser = 'colonnade-admin';
 const host = '127.0.0.1';
 
 /**
- * Starts a redis-server fit for the bridge on 127.0.0.1. It ends with this process; a restart keeps the port, and
- * the users that were saved with ACL SAVE.
- * @throws ColonnadeError `unavailable` when it does not start, with the end of its log
+ * Starts a redis-server configured for the bridge on 127.0.0.1. It exits with this process. A restart keeps the port
+ * and any users saved with ACL SAVE.
+ * @throws ColonnadeError `unavailable` with the end of the log if it fails to start
  */
 export async function startRedis(options: RedisOptions): Promise<RedisServer> {
   const { dir, adminPassword = randomBytes(24).toString('base64url') } = options;
@@ -78,7 +78,7 @@ async function launch(options: RedisOptions, port: number) {
   return child;
 }
 
-/** Reads Redis' own log. Asking over the network could send the password to another process on that port. */
+/** Checks Redis's log, because a network probe could send the password to another process on that port. */
 async function saysReady(logFile: string, from: number): Promise<true | undefined> {
   const text = (await readFile(logFile)).subarray(from).toString();
   return text.includes('Ready to accept connections') ? true : undefined;

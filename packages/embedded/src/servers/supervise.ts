@@ -5,22 +5,22 @@ import type { Child, Exit } from './child.ts';
 import type { Report } from './tools.ts';
 import { untilStopped } from './until-stopped.ts';
 
-/** A server process that can be taken away and brought back at the same address. */
+/** A server process that can be stopped and restarted at the same address. */
 export type RunningServer = AsyncDisposable & {
-  /** The pid of the process that runs now. A restart changes it. */
+  /** The PID of the current process, which changes on restart. */
   readonly pid: number;
   readonly logFile: string;
-  /** Sends a signal; for one that stops or ends the process, returns once it has done so. */
+  /** Sends a signal. If the signal suspends or terminates the process, waits until it has taken effect. */
   kill: (signal: NodeJS.Signals) => Promise<void>;
-  /** Ends the process, should it run, and starts it anew with the same address, configuration and store. */
+  /** Stops the process if it is running, and starts it again with the same address, configuration and store. */
   restart: () => Promise<void>;
-  /** Resolves when the process that runs now ends without having been asked to through this object. */
+  /** Resolves when the current process exits, unless it was stopped through this object. */
   endedByItself: () => Promise<Exit>;
 };
 
 const ending: ReadonlySet<NodeJS.Signals> = new Set(['SIGTERM', 'SIGKILL', 'SIGINT', 'SIGQUIT', 'SIGABRT']);
 
-/** Wraps a first process and the way to start the next one. */
+/** Wraps a running child so that it can be restarted with `startAgain`. */
 export function superviseServer(
   first: Child,
   logFile: string,
@@ -60,15 +60,17 @@ export function superviseServer(
 }
 
 export type WaitOptions = {
-  /** For as long as the process lives unless given, milliseconds. */
+  /** By default, waits for as long as the process is alive. */
   limitMs?: number;
-  /** Told now and then that the process is still starting. */
+  /** Receives periodic progress messages while the process is starting. */
   report?: Report | undefined;
 };
 
 const TELL_EVERY_MS = 10_000;
 
-/** Calls `tell` with the seconds since now, each time ten more have passed. */
+/**
+ * Returns a function to call while polling. It passes the elapsed seconds to `tell`, at most once every ten seconds.
+ */
 export function createProgressReporter(tell: (seconds: number) => void): () => void {
   const beganMs = performance.now();
   let nextMs = TELL_EVERY_MS;
@@ -81,8 +83,8 @@ export function createProgressReporter(tell: (seconds: number) => void): () => v
 }
 
 /**
- * Waits until a fresh process is ready, and not longer than it lives.
- * @throws ColonnadeError `unavailable` with the end of the log, after having stopped the process
+ * Waits until a new process is ready, and gives up if it exits.
+ * @throws ColonnadeError `unavailable` with the end of the log, after stopping the process
  */
 export async function waitReady<T>(
   name: string,
@@ -107,7 +109,7 @@ export async function waitReady<T>(
   await child.stop();
   const log = await readFile(logFile, 'utf8').catch(() => '');
   const lines = log.trim().split('\n');
-  // With a wrong setting, a service says it in plain lines after its last line of JSON.
+  // A misconfigured service prints the problem as plain text after its last line of JSON.
   const plain =
     child.exit?.code === 78 ? lines.slice(lines.findLastIndex((line) => line.startsWith('{')) + 1) : [];
   const last = (plain.length > 0 ? plain : lines.slice(-5)).join('\n');

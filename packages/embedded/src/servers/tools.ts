@@ -7,22 +7,22 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { acquireFileLock } from '@colonnade/service-kit/file-lock';
 
-/** No install takes this long. */
+/** A partial folder older than this has been abandoned, because no install takes this long. */
 const forgottenMs = 3_600_000;
 
-/** Takes one line of progress for a person to read. */
+/** Receives one human-readable line of progress. */
 export type Report = (text: string) => void;
 
 /**
- * The folder where installed tools stay between runs: COLONNADE_CACHE (the bootstrap always sets it), else a
- * folder of the user's cache.
+ * Returns the folder that keeps installed tools between runs: COLONNADE_CACHE, which the bootstrap always sets, or else
+ * a folder in the user's cache.
  */
 export function toolsCache(env: NodeJS.ProcessEnv): string {
   if (env.COLONNADE_CACHE) return path.resolve(env.COLONNADE_CACHE);
   return path.join(env.XDG_CACHE_HOME || path.join(homedir(), '.cache'), 'colonnade');
 }
 
-/** The environment of an installer: where the home cannot be written, a home inside the tools cache. */
+/** Returns the environment for an installer. If the home folder is not writable, HOME points into the tools cache. */
 export function installerEnv(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (isWritable(path.join(homedir(), '.cache'))) return env;
   const home = path.join(toolsCache(env), 'home');
@@ -39,28 +39,31 @@ function isWritable(dir: string): boolean {
   }
 }
 
-/** Creates one folder after the other. Node.js' recursive mkdir never ends where none can be made, as below /proc. */
+/**
+ * Creates one level at a time, because Node's recursive mkdir hangs where folders cannot be created, such as under
+ * /proc.
+ */
 function makeDir(dir: string): void {
   if (existsSync(dir)) return;
   makeDir(path.dirname(dir));
   try {
     mkdirSync(dir);
   } catch (error) {
-    // Another process may have made it just now.
+    // Another process may have just created it.
     if (!existsSync(dir)) throw error;
   }
 }
 
-/** Every file of that name on the PATH, in its order. */
+/** Returns every file with this name on the PATH, in PATH order. */
 export function findOnPath(name: string, env: NodeJS.ProcessEnv): string[] {
   const dirs = (env.PATH ?? '').split(path.delimiter).filter((dir) => path.isAbsolute(dir));
   return dirs.map((dir) => path.join(dir, name)).filter((file) => existsSync(file));
 }
 
 /**
- * Fills `dir` once: `build` works in a folder beside it, which is renamed when complete. Nobody sees half of it.
- * A second run waits for the first, and builds only if the first fails or is killed.
- * @param onWait called once, if this run has to wait
+ * Populates `dir` once. `build` works in a sibling folder that is renamed when complete, so a partial install is never
+ * visible. A second run waits for the first, and builds only if the first fails or is killed.
+ * @param onWait called once if this run has to wait
  */
 export async function installOnce(
   dir: string,
@@ -70,7 +73,7 @@ export async function installOnce(
   if (existsSync(dir)) return;
   await mkdir(path.dirname(dir), { recursive: true });
   const never = new AbortController().signal;
-  // On a file system without locks both runs build, and the slower one drops its copy.
+  // On a file system without locks, both runs build and the slower one discards its copy.
   using _lock = await acquireFileLock(`${dir}.install-lock`, never, onWait).catch(() => undefined);
   if (existsSync(dir)) return;
   const partial = `${dir}.${randomUUID()}.partial`;
@@ -86,7 +89,7 @@ export async function installOnce(
   }
 }
 
-/** Half-made folders of runs that were killed; one being made is younger. */
+/** Removes partial folders left by killed runs. Recent ones are kept, because they may still be in use. */
 async function dropForgotten(dir: string): Promise<void> {
   for (const name of await readdir(path.dirname(dir))) {
     if (!name.startsWith(`${path.basename(dir)}.`) || !name.endsWith('.partial')) continue;
@@ -99,9 +102,8 @@ async function dropForgotten(dir: string): Promise<void> {
 export type CommandOptions = { cwd?: string; env?: NodeJS.ProcessEnv; limitMs?: number };
 
 /**
- * Runs a command to its end.
- * @returns what it wrote to its standard output
- * @throws ColonnadeError `unavailable` with the last lines it printed
+ * @returns the command's standard output
+ * @throws ColonnadeError `unavailable` with the last lines that the command printed
  */
 export async function runCommand(
   command: string,
@@ -127,7 +129,7 @@ export async function runCommand(
   child.on('error', (error) => fail('could not be run', error));
   child.on('close', (code, signal) => {
     if (code === 0) resolve(out);
-    else fail(signal ? `was ended by ${signal}` : `ended with exit code ${code}`);
+    else fail(signal ? `was killed by ${signal}` : `ended with exit code ${code}`);
   });
   return await promise;
 }

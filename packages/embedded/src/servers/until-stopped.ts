@@ -1,12 +1,12 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** The state follows the program's name. T is stopped, Z and X have ended. */
+/** In /proc's stat format, the state follows the program name. T means stopped, and Z and X mean exited. */
 const NOT_RUNNING = /\) [TZX] [^)]*$/u;
 
 /**
- * Waits until no thread of a process runs. On Linux, threads go on for a moment after SIGSTOP, and may still answer.
- * It returns at once for a process that has ended, and on a system without `/proc`.
+ * Waits until none of a process's threads is running. On Linux, threads keep running briefly after SIGSTOP and may
+ * still respond. Returns immediately if the process has exited or the system has no `/proc`.
  */
 export async function untilStopped(pid: number): Promise<void> {
   while (await isRunning(pid)) await delay(2);

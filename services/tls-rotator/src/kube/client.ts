@@ -6,25 +6,27 @@ import manifest from '../../package.json' with { type: 'json' };
 type KubeRequest = {
   query?: Readonly<Record<string, string>>;
   body?: unknown;
-  /** `application/merge-patch+json` for a PATCH. */
+  /** The content type, such as `application/merge-patch+json` for a PATCH. */
   type?: string;
   signal?: AbortSignal;
-  /** How long the answer may take, milliseconds. */
   timeoutMs?: number;
 };
 
-/** What we ask of an API server. Errors are ColonnadeErrors whose code tells what to do. */
+/** A minimal Kubernetes API client. It throws ColonnadeErrors, so callers can act on the error code. */
 export type KubeClient = Disposable & {
   /** @throws ColonnadeError `not_found`, `conflict`, `expired` (410), `rate_limited`, `forbidden`, `unprocessable`, `unavailable` … */
   request<T>(method: string, path: string, options?: KubeRequest): Promise<T>;
-  /** Reads a watch line by line until it ends or the signal. @throws ColonnadeError as request does */
+  /**
+   * Reads a watch line by line until it ends or the signal is aborted.
+   * @throws ColonnadeError with the same codes as `request`
+   */
   watch(
     path: string,
     query: Readonly<Record<string, string>>,
     onLine: (line: string) => void,
     signal: AbortSignal,
   ): Promise<void>;
-  /** CA and bearer token, to ask one API server past every balancer. */
+  /** Returns the CA and bearer token, for querying one API server directly instead of through a load balancer. */
   credentials(): Promise<{ ca: Buffer | string | undefined; authorization: string | undefined }>;
 };
 
@@ -42,16 +44,17 @@ const CODES: Readonly<Record<number, ErrorCode>> = {
 /** The rotator's name in `managedFields`. GitOps tools are configured with it, so it must not change. */
 export const FIELD_MANAGER = 'colonnade-tls-rotator';
 const REQUEST_TIMEOUT_MS = 15_000;
-/** Tokens of a Pod are renewed on disk; the client looks there when asked. */
+/** How often to reload credentials, because Kubernetes renews a Pod's token on disk. */
 const CREDENTIALS_MS = 30_000;
 const MAX_ANSWER_BYTES = 64 * 1024 * 1024;
 
 type Access = { options: https.RequestOptions; agent: https.Agent; sign: string; atMs: number };
 
 /**
- * Requests with the credentials of a kubeconfig, or of the Pod where there is none. The typed client's own requests are
- * not used: a merge patch with a resourceVersion and a watch that can be given up are ten lines each.
- * @throws ColonnadeError `misconfigured`: there is no readable kubeconfig
+ * Creates a client that uses a kubeconfig's credentials, or the Pod's if no kubeconfig is given. It bypasses the typed
+ * client's request methods, because a merge patch with a resourceVersion and an abortable watch take only ten lines
+ * each.
+ * @throws ColonnadeError `misconfigured` if the kubeconfig cannot be read
  */
 export function createKubeClient(kubeconfigFile: string | undefined): KubeClient {
   const config = new KubeConfig();
@@ -62,7 +65,8 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
     throw new ColonnadeError('misconfigured', 'KUBECONFIG_FILE is not a readable kubeconfig', { cause });
   }
   const server = config.getCurrentCluster()?.server;
-  if (server === undefined) throw new ColonnadeError('misconfigured', 'the kubeconfig names no cluster');
+  if (server === undefined)
+    throw new ColonnadeError('misconfigured', 'the kubeconfig does not specify a cluster');
   let access: Access | undefined;
   const current = async (): Promise<Access> => {
     if (access !== undefined && Date.now() - access.atMs < CREDENTIALS_MS) return access;
@@ -85,7 +89,7 @@ export function createKubeClient(kubeconfigFile: string | undefined): KubeClient
       const response = await open(method, path, how);
       const text = await readText(response, path);
       const status = response.statusCode ?? 0;
-      // The next request looks for a new token.
+      // Make the next request reload the token.
       if (status === 401 && access !== undefined) access.atMs = 0;
       if (status >= 300) throw statusError(method, path, status, text);
       return parseAnswer<T>(text, path);
@@ -125,9 +129,11 @@ function send({ options, agent }: Access, url: string, method: string, how: Kube
     { ...options, headers, agent, method, ...(signal === undefined ? {} : { signal }), timeout: timeoutMs },
     resolve,
   );
-  request.on('timeout', () => request.destroy(new Error('no answer in time')));
+  request.on('timeout', () => request.destroy(new Error('the request timed out')));
   request.on('error', (cause) => {
-    reject(new ColonnadeError('unavailable', `${method} ${url}: the API server does not answer`, { cause }));
+    reject(
+      new ColonnadeError('unavailable', `${method} ${url}: the API server is not responding`, { cause }),
+    );
   });
   request.end(payload);
   return promise;
@@ -139,12 +145,13 @@ async function readText(response: Response, path: string): Promise<string> {
   try {
     for await (const part of response as AsyncIterable<Buffer>) {
       bytes += part.length;
-      if (bytes > MAX_ANSWER_BYTES) throw new ColonnadeError('too_large', `${path}: the answer is too large`);
+      if (bytes > MAX_ANSWER_BYTES)
+        throw new ColonnadeError('too_large', `${path}: the response is too large`);
       parts.push(part);
     }
   } catch (cause) {
     if (cause instanceof ColonnadeError) throw cause;
-    throw new ColonnadeError('unavailable', `${path}: the answer broke off`, { cause });
+    throw new ColonnadeError('unavailable', `${path}: the response was cut off`, { cause });
   }
   return Buffer.concat(parts).toString('utf8');
 }
@@ -159,7 +166,7 @@ async function readLines(response: Response, path: string, onLine: (line: string
       for (const line of lines) if (line !== '') onLine(line);
     }
   } catch (cause) {
-    throw new ColonnadeError('unavailable', `${path}: the watch broke off`, { cause });
+    throw new ColonnadeError('unavailable', `${path}: the watch was interrupted`, { cause });
   }
 }
 
@@ -167,11 +174,11 @@ function parseAnswer<T>(text: string, path: string): T {
   try {
     return JSON.parse(text) as T;
   } catch (cause) {
-    throw new ColonnadeError('unavailable', `${path}: the answer is not JSON`, { cause });
+    throw new ColonnadeError('unavailable', `${path}: the response is not JSON`, { cause });
   }
 }
 
-/** The body of an error of Kubernetes. */
+/** The body of a Kubernetes error response. */
 export type KubeStatus = {
   reason?: string;
   message?: string;
@@ -184,16 +191,19 @@ function statusError(method: string, path: string, status: number, text: string)
   try {
     answer = JSON.parse(text) as KubeStatus;
   } catch {
-    // The body is a balancer's own page, so only the status is known.
+    // A body that is not JSON comes from a load balancer, so only the status is known.
   }
   return kubeError(`${method} ${path}`, status, answer);
 }
 
-/** PEM, base64 and lists of bytes: the forms in which an admission message can repeat a key. */
+/** Matches the forms in which an admission message might quote a key: PEM, base64 and byte lists. */
 const KEY_MATERIAL =
   /-----BEGIN [\s\S]*?(?:-----END [A-Z ]+-----|$)|[A-Za-z0-9+/]{32,}=*|(?:(?:0x)?[\da-f]{1,3},? ){16,}/gu;
 
-/** Why a request for a Secret was refused. Validation errors can quote any value, so they only name the fields. */
+/**
+ * Explains why a request for a Secret was refused. Validation errors can quote any value, so only their field names and
+ * reasons are kept.
+ */
 function secretRefusal(status: number, { message = '', details }: KubeStatus): string {
   const isPolicy = status === 403 || /denied (?:the )?request|failed calling webhook/u.test(message);
   if (isPolicy) return message.replaceAll(KEY_MATERIAL, '*******');
@@ -201,7 +211,7 @@ function secretRefusal(status: number, { message = '', details }: KubeStatus): s
   return causes.slice(0, 4).join(', ');
 }
 
-/** The error for an HTTP status of the API server, with its reason. */
+/** Converts an API server's error status and reason into a ColonnadeError. */
 export function kubeError(what: string, status: number, answer: KubeStatus): ColonnadeError {
   const code = CODES[status] ?? 'unavailable';
   const told = (what.includes('/secrets') ? secretRefusal(status, answer) : (answer.message ?? '')).slice(
@@ -212,14 +222,14 @@ export function kubeError(what: string, status: number, answer: KubeStatus): Col
   return new ColonnadeError(code, `${what}: ${status}${detail === '' ? '' : ` ${detail}`}`);
 }
 
-/** For `catch`: what is not there is undefined, anything else is thrown on. */
+/** A `catch` handler that turns `not_found` into undefined and rethrows everything else. */
 export function undefinedIfNotFound(thrown: unknown): undefined {
   if (toColonnadeError(thrown).code !== 'not_found') throw thrown;
 }
 
 export const MERGE_PATCH = 'application/merge-patch+json';
 
-/** The parts of Kubernetes objects that are used here. */
+/** The following types list only the Kubernetes fields that tls-rotator uses. */
 export type ObjectMeta = {
   name: string;
   namespace?: string;
@@ -247,12 +257,12 @@ export type KubeList<T> = { metadata: { resourceVersion: string; continue?: stri
 export const GROUP = 'tls.dropapp.ru';
 export const VERSION = 'v1alpha1';
 export const INGRESS_TLS_PATH = `/apis/${GROUP}/${VERSION}/ingresstlses`;
-/** On Secrets we made: the UID of the IngressTLS they were made for. */
+/** Marks a Secret that we created with the UID of its IngressTLS. */
 export const CREATED_FOR = `${GROUP}/created-for`;
 export const FINALIZER = `${GROUP}/finish`;
-/** A change of it lets a rollout that stopped begin again. */
+/** Changing this annotation restarts a stopped rollout. */
 export const RETRY = `${GROUP}/retry`;
-/** Annotation of an IngressTLS: the SHA-256 of a certificate that may drop hosts, or be self-signed. */
+/** An IngressTLS annotation that approves, by SHA-256, a certificate that drops hosts or is self-signed. */
 export const CONFIRM = `${GROUP}/confirm`;
 
 export function secretPath(namespace: string, name?: string): string {

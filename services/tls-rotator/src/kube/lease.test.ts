@@ -4,7 +4,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { KubeClient } from './client.ts';
 import { createLeadership } from './lease.ts';
 
-/** An API server with one Lease, whose answers can be held back. */
+/** A fake API server with one Lease, whose responses can be delayed. */
 function createSlowServer() {
   let lease: { metadata: { resourceVersion: string }; spec: Record<string, unknown> } | undefined;
   let held: Promise<void> | undefined;
@@ -39,7 +39,7 @@ function createSlowServer() {
   };
 }
 
-test('a leadership that lapsed while an answer was slow is told as lost and gained again', async (t) => {
+test('reports leadership as lost and regained if it lapsed during a slow response', async (t) => {
   const server = createSlowServer();
   const told: string[] = [];
   let nowMs = 0;

@@ -2,22 +2,25 @@ import { toColonnadeError } from '@colonnade/contracts';
 import { type KubeClient, MERGE_PATCH, type ObjectMeta, undefinedIfNotFound } from './client.ts';
 
 export type Leadership = {
-  /** Takes or renews the Lease if that is allowed, and reports a change of the lead. @throws what the API server answers */
+  /**
+   * Acquires or renews the Lease if possible, and reports any change in leadership.
+   * @throws any error from the API server
+   */
   renew(): Promise<void>;
-  /** Gives the Lease back, so that the next process need not wait. Never rejects. */
+  /** Releases the Lease so that the next process does not have to wait. Never rejects. */
   release(): Promise<void>;
-  /** By our own clock, and false well before anyone else may take over. */
+  /** Uses the local clock, and turns false well before another replica can take over. */
   isLeader(): boolean;
-  /** The holder of the Lease at the last look. */
+  /** The holder of the Lease as of the last check. */
   holder(): string | undefined;
 };
 
 export type LeaseOptions = {
   namespace: string;
   name: string;
-  /** The name of this process. No other ever has the same. */
+  /** The name of this process, which must be unique and never reused. */
   identity: string;
-  /** For so long nobody else takes over, milliseconds. */
+  /** How long other replicas wait before taking over. */
   durationMs: number;
   onGained: () => void;
   onLost: () => void;
@@ -34,8 +37,8 @@ type Lease = {
 };
 
 /**
- * Leadership by a Lease of coordination.k8s.io. As in client-go the clocks of two machines are never compared: another
- * holder is taken for gone when its Lease has not changed for its duration, as we see it.
+ * Elects a leader with a coordination.k8s.io Lease. As in client-go, clocks on different machines are never compared.
+ * Another holder is considered gone once we have seen its Lease stay unchanged for the full duration.
  */
 export function createLeadership(client: KubeClient, options: LeaseOptions): Leadership {
   const base = `/apis/coordination.k8s.io/v1/namespaces/${encodeURIComponent(options.namespace)}/leases`;
@@ -78,9 +81,10 @@ export function createLeadership(client: KubeClient, options: LeaseOptions): Lea
       return;
     }
     holder = options.identity;
-    // The lead may have lapsed during a slow answer. Reporting the loss lets `onGained` repeat the passes that were refused.
+    // Leadership may have lapsed during a slow response. Reporting the loss lets `onGained` rerun the passes that were
+    // refused.
     reportChange();
-    // The last fifth is a margin for processes whose clock runs faster.
+    // The last fifth of the duration is a safety margin for processes with faster clocks.
     leaderUntilMs = startMs + options.durationMs * 0.8;
   };
   const reportChange = () => {
@@ -96,7 +100,7 @@ export function createLeadership(client: KubeClient, options: LeaseOptions): Lea
       try {
         await tryOnce();
       } catch (thrown) {
-        // A conflict means that another process was first.
+        // A conflict means that another process got there first.
         if (toColonnadeError(thrown).code !== 'conflict') throw thrown;
       } finally {
         reportChange();

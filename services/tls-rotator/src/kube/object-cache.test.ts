@@ -15,7 +15,7 @@ const copy = () => {
   return { ...made, changed };
 };
 
-test('an answer that comes after the watch has told of a later change does not undo it', () => {
+test('a late write response does not undo a newer change from the watch', () => {
   const { put, pass, note, get } = copy();
   put(at(101));
   pass('101');
@@ -23,7 +23,7 @@ test('an answer that comes after the watch has told of a later change does not u
   assert.equal(get('a'), '101');
 });
 
-test('nor does it bring back what the watch has told is gone', () => {
+test('a late write response does not bring back a deleted object', () => {
   const { put, drop, pass, note, get } = copy();
   put(at(9));
   drop(at(101));
@@ -32,7 +32,7 @@ test('nor does it bring back what the watch has told is gone', () => {
   assert.equal(get('a'), undefined);
 });
 
-test('what an answer shows ahead of the watch stays until the watch is there too', () => {
+test('a write response that is ahead of the watch is kept until the watch catches up', () => {
   const { put, drop, pass, note, get, changed } = copy();
   put(at(98));
   pass('98');
@@ -48,7 +48,7 @@ test('what an answer shows ahead of the watch stays until the watch is there too
   assert.equal(get('a'), undefined);
 });
 
-test('a list takes away what is gone, but not what was made after it', () => {
+test('a list removes deleted objects, but not ones created after it', () => {
   const { replace, note, entries } = copy();
   replace([at(1, 'old'), at(2, 'stays')], '10');
   note(at(21, 'made'));
@@ -60,7 +60,7 @@ test('a list takes away what is gone, but not what was made after it', () => {
   ]);
 });
 
-test('a store that was restored from a copy, with lower versions, is believed', () => {
+test('a list with lower versions is accepted after the store is restored from a backup', () => {
   const { put, pass, replace, entries } = copy();
   put(at(500));
   pass('500');

@@ -1,28 +1,31 @@
 import type { KubeObject } from './client.ts';
 
-/** Objects as list, watch and the answers to our own writes show them; keys are `namespace/name`, or the name alone. */
+/**
+ * A cache fed by lists, watch events and the responses to our own writes. Keys are `namespace/name`, or just the name.
+ */
 type Copy<T> = {
   get(key: string): T | undefined;
   entries(): IterableIterator<[string, T]>;
-  /** What the watch tells. */
+  /** Applies a watch event. */
   put(object: KubeObject): void;
   drop(object: KubeObject): void;
-  /** The watch has come as far as this version. */
+  /** Records that the watch has reached this version. */
   pass(version: string): void;
-  /** What a list says there is. */
+  /** Replaces the contents with the result of a list. */
   replace(objects: readonly KubeObject[], version: string): void;
-  /** What an answer to a write of ours shows: ahead of the watch, or behind it when the answer was slow. */
+  /** Applies the response to one of our writes. It may be ahead of the watch, or behind it if the response was slow. */
   note(object: KubeObject): void;
 };
 
 type CopyOptions<T> = { keep: (object: KubeObject) => T; onChange: (key: string) => void };
 
-/** `ahead`: shown by an answer, and the watch is not there yet. */
+/** `ahead` is true if the entry came from a write response that the watch has not reached yet. */
 type Entry<T> = { kept: T; version: string; ahead: boolean };
 
 /**
- * A copy in which an older state never replaces a newer one. List and watch come in the order of versions. But the
- * answer to our write may come after the watch has shown a later change, and would undo that change here for good.
+ * Creates a cache in which an older state never replaces a newer one. Lists and watch events arrive in version order,
+ * but the response to one of our writes can arrive after the watch has reported a later change. Applying it would
+ * permanently hide that change.
  */
 export function createCopy<T>({ keep, onChange }: CopyOptions<T>): Copy<T> {
   const store = new Map<string, Entry<T>>();
@@ -50,7 +53,8 @@ export function createCopy<T>({ keep, onChange }: CopyOptions<T>): Copy<T> {
       passed = version;
     },
     replace(objects, version) {
-      // Only our writes after the list outrank it, because a restored store begins at lower versions again.
+      // Only writes that we made after the list take precedence over it, because a restored store goes back to lower
+      // versions.
       const stays = (key: string) => {
         const entry = store.get(key);
         return entry?.ahead === true && isNewer(entry.version, version);
@@ -75,7 +79,7 @@ function keyOf({ metadata }: KubeObject): string {
   return metadata.namespace === undefined ? metadata.name : `${metadata.namespace}/${metadata.name}`;
 }
 
-/** The versions of one resource are growing whole numbers of any length. */
+/** A resource's versions are increasing integers of arbitrary length. */
 function isNewer(version: string, than: string): boolean {
   return version.length === than.length ? version > than : version.length > than.length;
 }

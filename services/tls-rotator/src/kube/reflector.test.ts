@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import type { KubeClient } from './client.ts';
 import { startReflector } from './reflector.ts';
 
-test('where nothing happens a watch ends and begins again, without a list and without an alarm', async (t) => {
+test('reopens an idle watch without relisting or raising an alarm', async (t) => {
   t.mock.timers.enable({ apis: ['setInterval', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
   const told: string[] = [];
   const third = Promise.withResolvers<void>();
   const client = {
     request: async () => ({ metadata: { resourceVersion: '7' }, items: [] }),
-    // An API server that has nothing to say ends the watch when its time is over.
+    // With no events to send, the API server closes the watch when it times out.
     watch: async (
       _path: string,
       { resourceVersion, timeoutSeconds }: Record<string, string>,

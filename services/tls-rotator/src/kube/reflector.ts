@@ -8,13 +8,13 @@ export type ReflectorOptions<T> = {
   path: string;
   /** Selects one named object in every namespace: `metadata.name=ingress-tls`. */
   fieldSelector?: string;
-  /** What is kept of an object; what is not kept is not in memory. */
+  /** Extracts the part of an object to cache. The rest is not kept in memory. */
   keep: (object: KubeObject) => T;
-  /** An object appeared, changed or went. */
+  /** Called when an object is added, changed or deleted. */
   onChange: (key: string) => void;
-  /** Everything is listed anew after so long, with jitter. */
+  /** The interval between full lists, before jitter. */
   relistMs: number;
-  /** A watch that says nothing for so long, and does not end either, is taken for dead. */
+  /** A watch that stays open but silent for this long is considered dead. */
   silenceMs: number;
   watcher: ReflectorWatcher;
 };
@@ -25,31 +25,34 @@ export type ReflectorWatcher = {
   watchFailed(path: string, error: ColonnadeError): void;
 };
 
-/** A copy of some objects of the API server, kept up to date. Keys are `namespace/name`, or the name alone. */
+/** An up-to-date cache of objects from the API server. Keys are `namespace/name`, or just the name. */
 export type Reflector<T> = AsyncDisposable & {
   get(key: string): T | undefined;
   entries(): IterableIterator<[string, T]>;
-  /** Resolves once everything has been listed for the first time; rejects, `unavailable`, when it is disposed before. */
+  /** Resolves after the first complete list. Rejects with `unavailable` if the reflector is disposed first. */
   synced: Promise<void>;
   isSynced(): boolean;
-  /** As `synced`, but rejects, `forbidden`, as long as the API server does not let us list. */
+  /** Like `synced`, but rejects with `forbidden` while the API server denies the list. */
   listed(): Promise<void>;
-  /** Takes an object that an answer of the API server showed, unless the watch has come past it already. */
+  /** Caches an object from an API response, unless the watch has already passed its version. */
   note(object: KubeObject): void;
 };
 
 const PAGE = '500';
 const WATCH_SECONDS = 290;
-/** The API server must end a quiet watch before we take its silence for death. */
+/** The API server must close an idle watch before we consider that watch dead. */
 const PART_OF_SILENCE = 0.8;
 const SHORT_MS = 1000;
 
-/** Lists and watches until disposed. A 429 just after a CRD was made, a 410, a broken connection: it goes on. */
+/**
+ * Lists and watches until disposed. It recovers from a 410, a broken connection, or the 429 that follows the creation
+ * of a CRD.
+ */
 export function startReflector<T>(client: KubeClient, options: ReflectorOptions<T>): Reflector<T> {
   const copy = createCopy(options);
   const stopped = new AbortController();
   const first = Promise.withResolvers<void>();
-  // Nobody may be waiting for it.
+  // Avoid an unhandled rejection if nothing awaits this promise.
   first.promise.catch(() => undefined);
   const refused = Promise.withResolvers<never>();
   refused.promise.catch(() => undefined);
@@ -79,8 +82,8 @@ export function startReflector<T>(client: KubeClient, options: ReflectorOptions<
     note: copy.note,
     async [Symbol.asyncDispose]() {
       stopped.abort();
-      // A pass that waits for the first list would wait for ever, and its object with it.
-      first.reject(new ColonnadeError('unavailable', `${options.path} is not watched any more`));
+      // Otherwise a pass that is waiting for the first list would block its IngressTLS forever.
+      first.reject(new ColonnadeError('unavailable', `${options.path} is no longer being watched`));
       await done;
     },
   };
@@ -89,7 +92,7 @@ export function startReflector<T>(client: KubeClient, options: ReflectorOptions<
 type Sink = {
   put(object: KubeObject): void;
   drop(object: KubeObject): void;
-  /** The watch has come as far as this version. */
+  /** Records that the watch has reached this version. */
   pass(version: string): void;
   replace(objects: readonly KubeObject[], version: string): void;
 };
@@ -114,7 +117,7 @@ async function run<T>(
         thrown instanceof ColonnadeError
           ? thrown
           : new ColonnadeError('internal', 'a watch failed', { cause: thrown });
-      // Gone: the list comes again at once.
+      // After a 410 Gone, list again immediately.
       if (error.code === 'expired') continue;
       options.watcher.watchFailed(options.path, error);
       await pause(backoffMs(failures, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
@@ -145,7 +148,7 @@ type WatchEvent = {
   object: KubeObject & KubeStatus;
 };
 
-/** Watches, over and over, until the next list is due. */
+/** Keeps reopening the watch until the next list is due. */
 async function watchFrom<T>(
   client: KubeClient,
   options: ReflectorOptions<T>,
@@ -169,7 +172,7 @@ async function watchFrom<T>(
       options.watcher.watchSilent(options.path);
       return;
     }
-    // A watch that keeps ending at once without an event means a balancer with no API server behind it.
+    // A watch that keeps closing immediately without events suggests a load balancer with no API server behind it.
     short = version === began && performance.now() - startMs < SHORT_MS ? short + 1 : 0;
     if (short > 0) await pause(backoffMs(short, { firstMs: 200, maxMs: 30_000, jitter: JITTER }), stop);
   }
@@ -180,7 +183,9 @@ function watchSeconds(silenceMs: number): number {
   return Math.min(Math.max(seconds, 1), WATCH_SECONDS);
 }
 
-/** One connection. @returns why it ended; what was said last stands in the caller's `version` */
+/**
+ * Runs one watch connection and returns the reason it ended. The caller tracks the latest version through `onEvent`.
+ */
 async function watchOnce<T>(
   client: KubeClient,
   { path, fieldSelector, silenceMs }: ReflectorOptions<T>,

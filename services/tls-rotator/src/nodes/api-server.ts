@@ -7,29 +7,29 @@ import type { Ssh } from '../ssh/connection.ts';
 
 export type ReadyProbe = {
   port: number;
-  /** A name of the API server's certificate. */
+  /** A name in the API server's certificate. */
   serverName: string;
-  /** The authority of the API server's certificate. */
+  /** The CA that issued the API server's certificate. */
   ca: Buffer | string | undefined;
   authorization: string | undefined;
 };
 
 const PROBE_MS = 5000;
-/** Metrics of a large cluster are tens of megabytes; they come in the order of their names, ours among the first. */
+/** A large cluster has tens of megabytes of metrics, but they are sorted by name and the one we need comes early. */
 const METRICS_MS = 20_000;
 const MAX_LINE = 64 * 1024;
 
 export type ApiServerState = {
   ready: boolean;
-  /** SHA-256 of the certificate that it showed. */
+  /** The SHA-256 of the certificate that the server presented. */
   fingerprint?: string;
-  /** Why it cannot be asked until somebody acts. */
+  /** A problem that prevents the check until someone fixes it. */
   obstacle?: Refusal | undefined;
 };
 
 /**
- * Asks the node's own API server whether it is ready: through the SSH connection, past every load balancer. The token
- * is sent only to a server with a certificate of the cluster's CA.
+ * Checks whether the node's own API server is ready. The request goes through the SSH connection, bypassing any load
+ * balancer. The token is sent only to a server whose certificate was issued by the cluster's CA.
  */
 export function inspectApiServer(ssh: Ssh, probe: ReadyProbe): Promise<ApiServerState> {
   const read = async ({ statusCode }: IncomingMessage, fingerprint: string) => ({
@@ -52,7 +52,7 @@ function obstacleOf(
   if (ssh.refusesForwarding())
     return {
       reason: 'ForwardingRefused',
-      message: 'sshd refuses forwarding, so its API server cannot be asked',
+      message: "sshd refuses forwarding, so the node's API server cannot be checked",
     };
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return {
@@ -62,14 +62,14 @@ function obstacleOf(
   if (!/CERT|UNABLE_TO_VERIFY/u.test(code)) return undefined;
   return {
     reason: 'APIServerNotTrusted',
-    message: `the certificate of its API server is refused: ${message}`,
+    message: `its API server's certificate was rejected: ${message}`,
   };
 }
 
 /**
- * SHA-256 of the authentication configuration the node's own API server runs with (Kubernetes ≥ 1.34), asked in the same
- * way.
- * @returns undefined: it does not answer, does not let us, or tells of none
+ * Returns the SHA-256 of the authentication configuration that the node's own API server has loaded (Kubernetes ≥
+ * 1.34). The request goes through the SSH connection.
+ * @returns undefined if the server does not respond, denies access or reports no hash
  */
 export function loadedConfig(ssh: Ssh, probe: ReadyProbe): Promise<string | undefined> {
   return ask(ssh, probe, { path: '/metrics', timeoutMs: METRICS_MS, read: findHash }).catch(() => undefined);
@@ -96,7 +96,7 @@ type Question<T> = {
   read: (response: IncomingMessage, fingerprint: string) => Promise<T>;
 };
 
-/** @throws Error: no connection, no answer in time, or an answer that broke off */
+/** @throws Error if the connection fails, or if the response times out or is cut off */
 async function ask<T>(
   ssh: Ssh,
   { port, ca, serverName, authorization }: ReadyProbe,
@@ -104,7 +104,7 @@ async function ask<T>(
 ): Promise<T> {
   let socket: TLSSocket | undefined;
   const { promise, reject } = Promise.withResolvers<never>();
-  const timer = setTimeout(() => reject(new Error('no answer in time')), timeoutMs);
+  const timer = setTimeout(() => reject(new Error('the request timed out')), timeoutMs);
   const answer = async () => {
     const channel = await ssh.forward(port);
     socket = connectTls({ socket: channel, servername: serverName, ...(ca === undefined ? {} : { ca }) });

@@ -38,7 +38,7 @@ describe('work on a node', () => {
   });
   afterEach(() => mock.restoreAll());
 
-  /** A look takes a second, by a clock of its own. */
+  /** Each inspection advances the mocked clock by one second. */
   const job = (look: () => NodeFacts, changes: Partial<DriveJob> = {}) => {
     const steps: string[] = [];
     const tooLong = new AbortController();
@@ -75,7 +75,7 @@ describe('work on a node', () => {
     return { steps, job: { ...base, ...changes } };
   };
 
-  test('that waits for an API server is left when another source is wanted, and no sooner', async () => {
+  test('stops waiting for an API server only when the source changes', async () => {
     let looks = 0;
     const starting = job(
       () => {
@@ -90,7 +90,7 @@ describe('work on a node', () => {
     assert.deepEqual(starting.steps, []);
   });
 
-  test('is not left for another source while the manifest is parked, or on the way back', async () => {
+  test('is not interrupted by a new source while the manifest is parked or during a rollback', async () => {
     const path = [
       facts({ manifest: { where: 'parked', ageMs: 1000 } }),
       facts({ manifest: { where: 'parked', ageMs: 30_000 } }),
@@ -115,7 +115,7 @@ describe('work on a node', () => {
     assert.equal(looks, 3);
   });
 
-  test('with its manifest parked goes on until the node has brought it back by itself, and no longer', async () => {
+  test('continues while the manifest is parked, but only until the node would have restored it', async () => {
     let looks = 0;
     const parked = job(() => {
       looks += 1;
@@ -128,7 +128,7 @@ describe('work on a node', () => {
     assert.ok(looks * 1000 < restoreMs(OIDC) + 10_000, `${looks} looks`);
   });
 
-  test('whose manifest cannot be brought back is told of, with the words of the node', async () => {
+  test("reports the node's own error when the manifest cannot be restored", async () => {
     const parked = job(() => facts({ manifest: { where: 'parked', ageMs: restoreMs(OIDC) } }));
     parked.job.session.run = async () => {
       throw new ColonnadeError('unprocessable', 'unpark: exit code 1: mv: Read-only file system');

@@ -19,11 +19,13 @@ export type DriveJob = {
   oidc: OidcSpec;
   plan: NodePlan;
   payload: Payload;
-  /** Why the node's API server must not go down, or its file not change, now; asked anew before each step. */
+  /**
+   * Returns any reason not to stop the node's API server or change its file right now. It is checked before each step.
+   */
   gate: () => Promise<Gates>;
-  /** Whether a node may be begun: as the leader, and not while paused. */
+  /** Whether work on a node may start, which requires being the leader and not being paused. */
   mayBegin: () => boolean;
-  /** Whether another source or spec is wanted by now than the one this is done for. */
+  /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
   pollMs: number;
   stop: AbortSignal;
@@ -37,15 +39,15 @@ type Gates = Pick<Surroundings, 'gate' | 'gateReload'>;
 export type DriveResult =
   | { end: 'done' }
   | { end: 'waiting'; message: string }
-  /** No further node is touched until a person, or a new source, says so. */
+  /** No other node is touched until someone retries the rollout or the source changes. */
   | { end: 'stopped'; step: string; output: string; unfinished: boolean };
 
-/** A disk that is full or read-only will be so again; a connection may be better the next time. */
+/** Only a few tries, because a full or read-only disk will fail again, although a bad connection may recover. */
 const HELPER_TRIES = 3;
 
 /**
- * Works on one node until it is finished, has to wait for others, or needs a person. While its manifest is parked, the
- * work goes on whatever happens: it needs only this node, not the cluster's API or the leadership.
+ * Works on one node until it is done, has to wait for other nodes, or needs an operator. While the manifest is parked,
+ * the work continues no matter what, because it needs only this node and not the cluster's API or the Lease.
  */
 export async function driveNode(job: DriveJob): Promise<DriveResult> {
   const failures = new Map<Action['do'], number>();
@@ -68,11 +70,11 @@ export async function driveNode(job: DriveJob): Promise<DriveResult> {
       await pause(backoffMs(count, { firstMs: job.pollMs, maxMs: 10_000, jitter: JITTER }), job.stop);
     }
     if (job.stop.aborted)
-      return { end: 'waiting', message: 'tls-rotator is stopping; the next leader continues' };
+      return { end: 'waiting', message: 'tls-rotator is stopping; the next leader will continue' };
   }
 }
 
-/** `awayUntilMs`: until then the manifest is parked, or may be; after that the node has brought it back by itself. */
+/** The manifest may be parked until `awayUntilMs`. After that, the node will have restored it on its own. */
 type Seen = { facts: NodeFacts | undefined; awayUntilMs: number };
 
 async function look(job: DriveJob, seen: Seen): Promise<NodeFacts> {
@@ -83,7 +85,7 @@ async function look(job: DriveJob, seen: Seen): Promise<NodeFacts> {
   return facts;
 }
 
-/** @returns undefined: there is more to do */
+/** @returns undefined if there is more to do */
 async function step(
   job: DriveJob,
   action: Action,
@@ -93,7 +95,8 @@ async function step(
   await job.onPhase(phaseOf(action, facts.journal), messageOf(action), facts);
   if (action.do === 'nothing') return { end: 'done' };
   const isFirst = action.do === 'begin' || (action.do === 'fail' && facts.journal === undefined);
-  if (isFirst && !job.mayBegin()) return { end: 'waiting', message: 'no work on a node starts now' };
+  if (isFirst && !job.mayBegin())
+    return { end: 'waiting', message: 'work on a new node cannot start right now' };
   if (action.do === 'fail')
     return { end: 'stopped', step: action.step, output: action.reason, unfinished: isUnfinished(facts) };
   if (action.do === 'wait') {
@@ -108,7 +111,10 @@ async function step(
     : undefined;
 }
 
-/** A failed look only means that the node cannot be reached. A failed step is the node's own fault. */
+/**
+ * A failed inspection only means that the node is unreachable, but a failed step means that something is wrong on the
+ * node.
+ */
 function giveUp(error: ColonnadeError, action: Action, facts: NodeFacts | undefined): DriveResult {
   if (error.retryable || action.do === 'nothing') return { end: 'waiting', message: error.message };
   return {
@@ -128,14 +134,17 @@ async function decide(job: DriveJob, facts: NodeFacts): Promise<Action> {
   return nextAction(facts, job.plan, { ready, loaded, ...(await job.gate()) });
 }
 
-/** The rotator leaves a node only while it waits for others, never while it is stopping or starting. */
+/**
+ * The rotator leaves a node only while that node is waiting for others, never while its API server is stopping or
+ * starting.
+ */
 function mayLeave(facts: NodeFacts, action: Extract<Action, { do: 'wait' }>): boolean {
   return action.phase === 'Waiting' || !isUnfinished(facts);
 }
 
 /**
- * Whether the node waits for an outdated source or spec, which the next pass replaces. A rollback is never overtaken,
- * because its end must report what it went back from.
+ * Whether the node is waiting on an outdated source or spec that the next pass will replace. A rollback is never
+ * superseded, because it has to report the failure that caused it.
  */
 function isOvertaken({ isOutdated }: DriveJob, { journal, manifest }: NodeFacts): boolean {
   return journal?.phase === 'forward' && manifest.where === 'in-place' && isOutdated();
@@ -151,25 +160,25 @@ function messageOf(action: Action): string {
   if (action.do === 'wait') return action.reason;
   if (action.do === 'fail') return `${action.step}: ${action.reason}`;
   if (action.do === 'finish' && action.failure !== undefined)
-    return `${action.failure.step}: ${action.failure.output}; the old CA is back`;
+    return `${action.failure.step}: ${action.failure.output}; the old CA was restored`;
   return '';
 }
 
-/** Actions that change something. */
+/** The actions that modify the node. */
 type Change = Exclude<Action, { do: 'nothing' | 'wait' | 'fail' }>;
 
-/** What is brought to a node. */
+/** The file contents to write to a node. */
 type Payload = { bundle: string; key: string | undefined };
 
-/** Longer than any wait of ours. After it, the node restores its manifest by itself. */
+/** Makes the node's deadline for restoring its own manifest later than any of our waits. */
 const RESTORE_SLACK_MS = 60_000;
 
-/** How long a manifest may be parked before the node brings it back by itself, milliseconds. */
+/** How long a manifest may stay parked before the node restores it on its own. */
 export function restoreMs({ restart }: Pick<OidcSpec, 'restart'>): number {
   return (restart.minimumWaitSeconds + restart.stopTimeoutSeconds) * 1000 + RESTORE_SLACK_MS;
 }
 
-/** @throws ColonnadeError as the session's `run`; the next look shows what was done */
+/** @throws ColonnadeError from the session's `run`. The next inspection shows how far the step got. */
 async function perform(
   session: NodeSession,
   access: Access,
@@ -199,7 +208,7 @@ function journalLine(journal: Journal): string {
   return `${JSON.stringify(journal)}\n`;
 }
 
-/** The phase in the status of a node that is about to do this. */
+/** Returns the status phase of a node that is about to perform this action. */
 function phaseOf(action: Action, journal: Journal | undefined): NodePhase {
   if (action.do === 'nothing') return 'Done';
   if (action.do === 'fail') return 'Failed';

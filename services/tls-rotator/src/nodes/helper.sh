@@ -1,5 +1,5 @@
-# The one program that runs on a node, as root: handed over whole with every call, so nothing of ours is installed
-# there. Everything it works on comes as an argument, and nothing of an argument is ever evaluated.
+# The only program that tls-rotator runs on a node, as root. The whole script is sent with every call, so nothing has
+# to be installed there. Every path it works on is passed as an argument, and arguments are never evaluated.
 #   sh -c "$this" colonnade VERB MANIFEST CA_FILE [KEY_FILE] …   (content on standard input)
 set -eu
 umask 077
@@ -10,7 +10,7 @@ verb=$1 manifest=$2 ca=$3 key=$4
 shift 4
 folder=$(dirname "$manifest")
 name=$(basename "$manifest")
-# Beside the watched folder: on its file system, so that a move is atomic, and not read by the kubelet.
+# Work next to the manifest folder, where moves are atomic but the kubelet does not look.
 home=$(dirname "$folder")/colonnade-tls
 parked=$home/$name
 journal=$home/journal
@@ -26,15 +26,15 @@ fail() {
   exit 3
 }
 
-# Seconds with any fraction or none, as milliseconds. Programs differ in whether they obey a width, or know %N at all.
+# Converts seconds to milliseconds. The fraction can have any length, because some programs ignore widths or lack %N.
 to_ms() {
   case $1 in *.[0-9]*) fraction=${1#*.}000 ;; *) fraction=000 ;; esac
   echo "${1%%.*}${fraction%"${fraction#???}"}"
 }
 
-# Ages instead of times: nothing here is ever compared with another machine's clock.
+# Reports an age instead of a timestamp, so that it is never compared with another machine's clock.
 age_ms() {
-  # The seconds of %Z with the fraction of %z, because not every stat obeys %.3Z.
+  # Combine the seconds of %Z with the fraction of %z, because not every stat supports %.3Z.
   changed=$(to_ms "$(stat -c '%Z %z' "$1" | sed 's/ [^.]*//; s/ .*//')")
   age=$(($(to_ms "$(date +%s.%N)") - changed))
   # A date without a fraction is up to a second behind.
@@ -55,12 +55,12 @@ prepare() {
   chown 0:0 "$home"
   chmod 0700 "$home"
   [ "$(stat -c %d "$home")" = "$(stat -c %d "$folder")" ] || fail "$home is not on the file system of $folder"
-  # Between two mounts nothing is moved in one step, not even on one file system.
+  # A move between two mounts is not atomic, even on the same file system.
   if is_mount "$home" || is_mount "$folder"; then fail "$home and $folder are not on one mount"; fi
   [ -w "$folder" ] || fail "$folder cannot be written to"
 }
 
-# Standard input becomes a file, whole or not at all, with the owner and mode of the one it replaces.
+# Atomically replaces a file with standard input, keeping its owner and mode.
 replace() {
   target=$1
   at=$(dirname "$target")
@@ -94,15 +94,15 @@ boot_id() {
   cat /proc/sys/kernel/random/boot_id
 }
 
-# Start and identity of every kube-apiserver of this node.
+# Prints the identity and age of every kube-apiserver on this node.
 processes() {
   up=$(uptime_ms)
   boot=$(boot_id)
   for status in /proc/[0-9]*/stat; do
-    # Built in, for there may be hundreds of them.
+    # Use a builtin, because there may be hundreds of processes.
     { IFS= read -r comm <"${status%/stat}/comm"; } 2>/dev/null || continue
     [ "$comm" = kube-apiserver ] || continue
-    # The name may hold spaces and brackets: what comes after the last one is numbers.
+    # The name may contain spaces and parentheses, so skip to the last closing one.
     numbers=$(sed 's/.*) //' "$status" 2>/dev/null) || continue
     state=${numbers%% *}
     started=$(echo "$numbers" | cut -d ' ' -f 20)
@@ -137,7 +137,7 @@ look() {
   echo end
 }
 
-# Brings the manifest back by itself: at the deadline, or at once after a reboot.
+# Prints the restorer, a script that puts the manifest back at the deadline or right after a reboot.
 write_restorer() {
   cat <<'RESTORER'
 # Written by Colonnade's tls-rotator. Brings a parked manifest back if the rotator does not.
@@ -163,14 +163,14 @@ done
 RESTORER
 }
 
-# Out of reach of whatever ends our session: a unit of its own, for a session's processes may be killed with it.
+# Runs the restorer in its own unit, because the processes of an SSH session may be killed when it ends.
 start_restorer() {
   set -- "$restorer" "$home" "$manifest" armed
   if [ -d /run/systemd/system ] && systemd-run --quiet --collect /bin/sh "$@" </dev/null >/dev/null 2>&1; then return; fi
   setsid /bin/sh "$@" </dev/null >/dev/null 2>&1 &
 }
 
-# After a reboot systemd or cron starts it.
+# Starts the restorer now, and has systemd or cron start it again after a reboot.
 arm() {
   prepare
   write_restorer | replace "$restorer" 0700
@@ -192,19 +192,19 @@ UNIT
   elif has_cron; then
     printf '@reboot root /bin/sh %s %s %s\n' "$restorer" "$home" "$manifest" | replace "$cron" 0644
   else
-    fail 'neither systemd nor cron: nothing would bring the manifest back after a reboot'
+    fail 'neither systemd nor cron: nothing would restore the manifest after a reboot'
   fi
   extend "$1" 0
   start_restorer
   tries=0
   until is_armed; do
     tries=$((tries + 1))
-    [ $tries -lt 50 ] || fail 'the timer that restores the manifest does not start'
+    [ $tries -lt 50 ] || fail 'the timer that restores the manifest failed to start'
     sleep 0.1
   done
 }
 
-# The restorer's time begins anew.
+# Resets the restorer's deadline.
 extend() {
   printf '%s %s %s\n' "$(boot_id)" $(($(uptime_ms) + $1)) "$2" | replace "$deadline" 0600
 }
@@ -216,7 +216,7 @@ disarm() {
     systemctl daemon-reload || true
   fi
   if [ -e "$cron" ]; then remove "$cron"; fi
-  # The process sees that nothing is parked and that its time is over, and ends.
+  # The restorer exits once it sees that its deadline has passed and nothing is parked.
   extend 0 0
 }
 
@@ -226,7 +226,7 @@ read-ca) if [ -e "$ca" ]; then cat "$ca"; fi ;;
 read-manifest) if [ -e "$manifest" ]; then cat "$manifest"; fi ;;
 read-previous) if [ -e "$previous" ]; then cat "$previous"; fi ;;
 begin)
-  # Standard input: the journal as one line, then the bundle. What is there now is kept once, whatever comes after.
+  # Standard input holds the journal on one line, then the bundle. Only the first `begin` backs up the current file.
   prepare
   IFS= read -r text
   cat >"$staged.new"
@@ -239,7 +239,7 @@ begin)
   printf '%s\n' "$text" | replace "$journal" 0600
   ;;
 write)
-  [ -e "$staged" ] || fail 'the new bundle is not there'
+  [ -e "$staged" ] || fail 'the new bundle is missing'
   replace "$ca" 0644 <"$staged"
   ;;
 write-previous)
@@ -252,7 +252,7 @@ note)
   printf '%s\n' "$text" | replace "$journal" 0600
   ;;
 park)
-  # Without a whole line, as when the rotator has died, nothing is changed.
+  # If the rotator dies before it sends a full line, nothing is changed.
   IFS= read -r text
   is_armed || fail 'no timer is set to restore the manifest'
   read -r _ _ pid <"$deadline"
@@ -263,7 +263,7 @@ park)
   ;;
 unpark)
   if [ -e "$parked" ]; then
-    if [ -e "$manifest" ]; then fail 'another manifest was created meanwhile'; fi
+    if [ -e "$manifest" ]; then fail 'another manifest was created in the meantime'; fi
     mv "$parked" "$manifest"
   fi
   [ -e "$manifest" ] || fail 'the manifest is gone'

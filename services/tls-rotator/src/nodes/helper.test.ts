@@ -9,12 +9,12 @@ import { parseLook, quote } from './session.ts';
 
 const helper = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
 
-test('a quoted word is one word to a shell, whatever stands in it', () => {
+test('a quoted string is a single shell word, whatever it contains', () => {
   for (const word of ['plain', "it's", '$(id)', '`id`', 'a b', '"x"', '\\', 'a\nb', '', "'", '*', '; exit 3'])
     assert.equal(runTool('/bin/sh', '-c', `printf %s ${quote(word)}`), word);
 });
 
-test('what look prints is read; what is cut off is refused', () => {
+test('parses the output of look, and rejects truncated output', () => {
   const journal = { version: 1, phase: 'forward', target: 't', previous: 'none', oldProcesses: [], parks: 0 };
   const text = `ca abc 1500\nmanifest parked 20\nprocess boot:1:2 300\narmed\njournal ${Buffer.from(JSON.stringify(journal)).toString('base64')}\nend\n`;
   assert.deepEqual(parseLook(text), {
@@ -35,7 +35,7 @@ test('what look prints is read; what is cut off is refused', () => {
     assert.throws(() => parseLook(bad), { code: 'unprocessable' });
 });
 
-test('the manifest is read as it is; one that is not in its folder is empty', async () => {
+test('reads the manifest verbatim, or as empty if it is not in its folder', async () => {
   await using dir = await tempDir('helper');
   const manifest = path.join(dir.path, 'kube-apiserver.yaml');
   const read = () => runTool('/bin/sh', '-c', helper, 'colonnade', 'read-manifest', manifest, '/none', '-');
@@ -44,7 +44,7 @@ test('the manifest is read as it is; one that is not in its folder is empty', as
   assert.equal(read(), 'kind: Pod\n');
 });
 
-test('the journal stays as it is when the rotator dies before it has sent a whole line', async () => {
+test('leaves the journal unchanged if the rotator dies before sending a full line', async () => {
   await using dir = await tempDir('helper');
   const manifest = path.join(dir.path, 'manifests', 'kube-apiserver.yaml');
   const journal = path.join(dir.path, 'colonnade-tls', 'journal');
@@ -59,7 +59,7 @@ test('the journal stays as it is when the rotator dies before it has sent a whol
   assert.equal(readFileSync(journal, 'utf8'), '{"parks":1}\n');
 });
 
-test('ages are right with a date that ignores widths, and with one that has no fraction', async () => {
+test('computes correct ages when date ignores field widths or prints no fraction', async () => {
   await using dir = await tempDir('helper');
   const manifest = path.join(dir.path, 'kube-apiserver.yaml');
   writeFileSync(manifest, '');

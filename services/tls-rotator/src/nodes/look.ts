@@ -20,13 +20,15 @@ import { type NodeSeen, type PlanJob, planFor } from './plan-node.ts';
 import { type Access, type NodeAddress, type NodeSession, pathsOf } from './session.ts';
 
 /**
- * The nodes of a spec, sorted by name: those listed, or those with the labels, at their internal addresses.
- * @throws ColonnadeError `not_found`: there is none; `forbidden`: the rotator's settings do not allow one of them
+ * Returns a spec's nodes sorted by name: either the listed ones, or those with matching labels at their internal
+ * addresses.
+ * @throws ColonnadeError `not_found` if there are none, or `forbidden` if the rotator's settings do not allow one of
+ * them
  */
 async function findNodes(client: KubeClient, { nodes }: OidcSpec, allowed: Allowed): Promise<NodeAddress[]> {
   const found = nodes.list ?? (await labelled(client, nodes.matchLabels ?? {}));
   if (found.length === 0)
-    throw new ColonnadeError('not_found', 'no node has the labels of spec.apiServerOIDC.nodes');
+    throw new ColonnadeError('not_found', 'no node matches the labels in spec.apiServerOIDC.nodes');
   for (const { address } of found) requireAddress(address, allowed);
   return [...found].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
@@ -52,8 +54,8 @@ async function labelled(
 }
 
 /**
- * How the nodes are reached: key and pinned host keys stand in the rotator's own namespace.
- * @throws ColonnadeError `not_found`: a Secret or its key is missing, with the command that makes it
+ * Reads the SSH key and the pinned host keys from Secrets in the rotator's own namespace.
+ * @throws ColonnadeError `not_found` if a Secret or key is missing, with the command that creates it
  */
 async function readSshAccess(
   client: KubeClient,
@@ -69,7 +71,7 @@ async function readSshAccess(
     client,
     namespace,
     hosts,
-    `ssh-keyscan -p ${ssh.port} NODES > FILE, compare it, then ${create(hosts.name, hosts.key)}`,
+    `ssh-keyscan -p ${ssh.port} NODES > FILE, verify the keys, then ${create(hosts.name, hosts.key)}`,
   );
   return { port: ssh.port, user: ssh.user, privateKey, knownHosts: parseKnownHosts(known) };
 }
@@ -85,27 +87,30 @@ async function readField(
   if (encoded) return Buffer.from(encoded, 'base64').toString('utf8');
   throw new ColonnadeError(
     'not_found',
-    `there is no ${key} in the Secret ${namespace}/${name}; make it with: ${command}`,
+    `there is no ${key} in the Secret ${namespace}/${name}; create it with: ${command}`,
   );
 }
 
-/** A node as it was seen at the beginning of a pass. */
+/** The state of a node at the start of a pass. */
 export type NodeLook = ApiServerState & {
   node: NodeAddress;
   session: NodeSession;
-  /** Undefined: it cannot be looked at, and `fault` says why. */
+  /** Undefined if the node could not be inspected, in which case `fault` says why. */
   facts: NodeFacts | undefined;
   fault: string | undefined;
   plan: (NodePlan & { bundle: string }) | undefined;
-  /** How it is reached, with the file that work on it was begun with. */
+  /** How to reach the node. If work is in progress, the CA path is the one that the work started with. */
   access: Access;
-  /** See `Surroundings`. */
+  /** The hash of the API server's loaded configuration, as in `Surroundings`. */
   loaded: string | undefined;
 };
 
 type Seen = NodeSeen & ApiServerState & Pick<NodeLook, 'access' | 'loaded'>;
 
-/** Begun work is finished on the file that it began with, because the copy beside the journal belongs to that file. */
+/**
+ * Work in progress is finished on the file that it started with, because the backup next to the journal is a copy of
+ * that file.
+ */
 async function lookAt(
   session: NodeSession,
   asked: Access,
@@ -129,22 +134,22 @@ async function lookAt(
   if (facts.ca !== undefined && hashOf(present) !== facts.ca.hash)
     throw new ColonnadeError(
       'unavailable',
-      `${access.paths.ca} changed while it was read, or is larger than can be read`,
+      `${access.paths.ca} changed while it was being read, or is too large to read`,
     );
   const trusted =
     facts.journal === undefined ? present : await trustedBefore(session, access, facts.journal, present);
   const server = await session.inspect(access);
   const loaded =
     server.ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
-  // What was begun is finished, whatever the manifest says by now.
+  // Work in progress is finished even if the manifest has changed since.
   const manifest = facts.journal === undefined ? await session.readManifest(access) : '';
   const unread = whyUnread(manifest, access.paths.ca);
   return { access, facts, present, trusted, ...server, loaded, begunWith, unread };
 }
 
 /**
- * What the node trusted before work on it began, which covers everything that is served. A CA that was added since may
- * be what its API server refuses, and must not be passed on.
+ * Returns the CAs that the node trusted before work started, which cover every certificate being served. A CA added
+ * since then may be the one that the API server is rejecting, so it must not be carried forward.
  */
 async function trustedBefore(
   session: NodeSession,
@@ -157,9 +162,9 @@ async function trustedBefore(
 }
 
 /**
- * Finds the nodes of a spec and looks at all of them at once. One that cannot be reached is one that says nothing.
- * @param namespace of the rotator
- * @throws ColonnadeError of `findNodes` and `readSshAccess`
+ * Finds a spec's nodes and inspects them all concurrently. An unreachable node is returned without facts.
+ * @param namespace the rotator's namespace
+ * @throws ColonnadeError from `findNodes` and `readSshAccess`
  */
 export async function lookAtAll(
   { client, allowed, namespace }: { client: KubeClient; allowed: Allowed; namespace: string },
@@ -185,7 +190,7 @@ export async function lookAtAll(
   return Promise.all(nodes.map(sessionOf).map(look));
 }
 
-/** Why a node cannot be looked at until somebody acts; undefined: the error may pass by itself. */
+/** Classifies an inspection error that needs an operator. Returns undefined if the error may be temporary. */
 function obstacleOf({ code, message, retryable }: ColonnadeError): Refusal | undefined {
   if (retryable || code === 'internal') return undefined;
   if (code === 'unauthorized' || message.includes('SSH key')) return { reason: 'SSHKeyRefused', message };

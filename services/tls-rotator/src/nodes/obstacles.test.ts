@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { NodeLook } from './look.ts';
 import { findObstacle } from './obstacles.ts';
 
-test('a node needs a person only if it stays down', (t) => {
+test('a node needs an operator only if it stays down', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const downSince = new Map<string, number>();
   const reasons = [false, false, false, true, false].map((ready) => {

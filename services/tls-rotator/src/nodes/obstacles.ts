@@ -5,8 +5,9 @@ import type { NodeLook } from './look.ts';
 import type { RollResult } from './plan-node.ts';
 
 /**
- * The first node that needs a person. A node that is only down may be rebooting, so it gets `graceMs` first.
- * @param downSince when each node was first seen down, milliseconds since 1970; this function keeps it current
+ * Finds the first node that needs an operator. A node that is merely down may be rebooting, so it gets `graceMs` to
+ * recover.
+ * @param downSince when each node was first seen down, in epoch milliseconds. This function updates the map.
  */
 export function findObstacle(
   looks: readonly NodeLook[],
@@ -25,7 +26,7 @@ export function findObstacle(
   return found[0];
 }
 
-/** Marks a rollout that waits for a person, not for time to pass. */
+/** Marks a rollout that cannot make progress until an operator steps in. */
 export function withObstacle(result: RollResult, obstacle: Refusal | undefined): RollResult {
   const { state, message } = result;
   if (state !== 'working') return result;

@@ -12,16 +12,19 @@ import type { NodeStatus, Status } from '../status.ts';
 export type RollJob = {
   ingress: IngressTls;
   oidc: OidcSpec;
-  /** Undefined: there is none that may be written; what was begun is finished all the same. */
+  /** Undefined if there is no usable source. Work in progress is still finished. */
   source: Source | undefined;
-  /** Since when every Secret holds this source, milliseconds since 1970. */
+  /** The time since which every Secret has held this source, in epoch milliseconds. */
   servedSinceMs: number | undefined;
-  /** No node is begun: paused, or on its way out. */
+  /**
+   * Finishes work in progress without starting another node, for example while the IngressTLS is paused or being
+   * deleted.
+   */
   finishOnly: boolean;
   status: Status;
-  /** Told while a node is worked on; must not throw. */
+  /** Receives progress updates while a node is being changed. It must not throw. */
   onProgress: (result: RollResult) => Promise<void>;
-  /** Whether another source or spec is wanted by now than this one. */
+  /** Whether the source or spec has changed since this job started. */
   isOutdated: () => boolean;
   /** Aborted when the rotator stops. The next leader continues the work. */
   stop: AbortSignal;
@@ -31,17 +34,17 @@ export type PlanJob = Pick<RollJob, 'ingress' | 'oidc' | 'source' | 'servedSince
   Partial<Pick<RollJob, 'finishOnly'>>;
 
 export type RollResult = {
-  /** `done`: every node trusts the source and runs with it. */
+  /** `done` means that every node's API server is running with the source's CA. */
   state: 'done' | 'working' | 'stopped';
   reason: string;
   message: string;
   nodes: readonly NodeStatus[];
   stopped?: NonNullable<Status['stopped']>;
-  /** What somebody must mend before the rollout goes on by itself. */
+  /** A problem that an operator must fix. The rollout then resumes on its own. */
   obstacle?: Refusal;
-  /** Something is begun and not finished. */
+  /** Whether any node still has work in progress. */
   unfinished: boolean;
-  /** Look again after so long, milliseconds. */
+  /** The delay before the next check. */
   againMs?: number;
 };
 
@@ -49,25 +52,25 @@ export function doneResult(nodes: readonly NodeStatus[]): RollResult {
   return { state: 'done', reason: 'Rotated', message: '', nodes, unfinished: false };
 }
 
-/** What would be done on one node; `done`: it needs nothing. */
+/** The planned step for one node. `done` means that the node needs no change. */
 export type NodeStep = { name: string; does: TlsStep['does'] | 'done'; why: string };
 
-/** Brings nodes to what they have to trust, one after the other. */
+/** Rolls out the trusted CAs to the nodes, one at a time. */
 export type NodeRoller = AsyncDisposable & {
   /**
-   * Looks at every node and works on one, until that one is finished or has to wait. Once the API server of a node is
-   * on its way down nothing but the node itself is asked: the cluster's API may be the one that is away.
+   * Inspects every node, then works on one until it is done or has to wait. Once that node's API server starts shutting
+   * down, only the node itself is contacted, because that server may be the one serving the cluster's API.
    */
   roll(job: RollJob): Promise<RollResult>;
   /**
-   * Looks at every node, through connections of its own, and tells what `roll` would do, in its order. Changes nothing.
-   * @throws ColonnadeError `forbidden`, `not_found` …: why the nodes cannot be looked at at all
+   * Lists what `roll` would do, in order, without changing anything. It inspects the nodes over separate connections.
+   * @throws ColonnadeError such as `forbidden` or `not_found` if no node can be inspected
    */
   plan(job: PlanJob): Promise<{ steps: readonly NodeStep[]; stopped: RollResult['stopped'] }>;
   forget(uid: string): void;
 };
 
-/** What decides whether old CAs go; `source` is the CA bundle of the source. */
+/** Collects the facts that determine when old CAs are dropped. `source` is the source's CA bundle. */
 export function trustOf(
   { oidc, servedSinceMs }: Pick<RollJob, 'oidc' | 'servedSinceMs'>,
   source: string,
@@ -75,22 +78,22 @@ export function trustOf(
   return { source, servedSinceMs, dropAfterMs: oidc.dropOldCAAfterSeconds * 1000, nowMs: Date.now() };
 }
 
-/** What was seen on a node that matters for its plan. */
+/** The inspection results that a node's plan depends on. */
 export type NodeSeen = {
   present: string;
-  /** What is to be trusted further on, beside what is new. */
+  /** The CAs to keep trusting in addition to the new ones. */
   trusted: string;
   facts: NodeFacts;
-  /** The file that work was begun with, where the spec names another one by now. */
+  /** The file that work started with, if the spec now names a different one. */
   begunWith: string | undefined;
-  /** See `whyUnread`. */
+  /** The reason the API server does not read the file, from `whyUnread`. */
   unread?: string | undefined;
 };
 
 /**
- * What a node is to become. It finishes its begun work instead when there is no source, when the spec names another
- * file by now, or when nothing may be begun.
- * @throws ColonnadeError `unprocessable`: its authentication configuration cannot be changed, and why
+ * Computes a node's desired state. If there is no source, the spec now names a different file, or new work is not
+ * allowed, the plan only finishes the work in progress.
+ * @throws ColonnadeError `unprocessable` if the node's authentication configuration cannot be changed
  */
 export function planFor(
   job: Pick<PlanJob, 'oidc' | 'source' | 'servedSinceMs' | 'finishOnly'>,
@@ -128,7 +131,10 @@ function waitsOf(oidc: OidcSpec, begun: Journal | undefined): Omit<NodePlan, 'ta
   };
 }
 
-/** The file of the node: a bundle, or its configuration with the bundle in it. One that needs no change stays as it is. */
+/**
+ * Returns the new contents of the node's file: a bundle, or a configuration that embeds it. A file that needs no change
+ * is returned as is.
+ */
 function textFor({ reload }: OidcSpec, trust: TrustFacts, present: string): string {
   if (!reload.enabled) return bundleFor(trust, present).text;
   const { issuerURL = '' } = reload;
@@ -137,13 +143,14 @@ function textFor({ reload }: OidcSpec, trust: TrustFacts, present: string): stri
   return text === now ? present : writeIssuerCa(present, issuerURL, text);
 }
 
-/** What lets a rollout that stopped begin again: another spec, or the annotation. */
+/** Combines the two things that restart a stopped rollout: the spec's generation and the retry annotation. */
 export function retryOf({ metadata }: RollJob['ingress']): string {
   return `${metadata.generation} ${metadata.annotations?.[RETRY] ?? ''}`;
 }
 
 /**
- * Identifies the CA bundle, spec and retry annotation of a stopped rollout. No node is begun while it stays the same.
+ * Identifies the CA bundle, spec and retry annotation of a stopped rollout. No work starts on a node until this value
+ * changes.
  */
 export function stopSign({ source, ingress }: Pick<RollJob, 'source' | 'ingress'>): string {
   return `${hashOf(source?.facts.caBundle ?? '').slice(0, 16)} ${retryOf(ingress)}`;

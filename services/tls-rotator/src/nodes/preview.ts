@@ -6,14 +6,14 @@ import { lookAtAll, type NodeLook } from './look.ts';
 import { type NodeRoller, type NodeStep, type PlanJob, stopSign } from './plan-node.ts';
 import { createNodeSession } from './session.ts';
 
-/** Whether a node has everything it is to have, and runs with it. */
+/** Whether a node has the desired files and its API server is running with them. */
 export function isDone({ facts, plan, ready, loaded }: NodeLook): boolean {
   if (facts === undefined || plan === undefined) return false;
   const gate = 'asked later';
   return nextAction(facts, plan, { ready, loaded, gate, gateReload: gate }).do === 'nothing';
 }
 
-/** See `NodeRoller.plan`. */
+/** Implements `NodeRoller.plan`. */
 export async function planNodes(
   deps: { client: KubeClient; allowed: Allowed; namespace: string },
   job: PlanJob,
@@ -23,7 +23,7 @@ export async function planNodes(
   const steps = looks.map((look) => stepOf(look, looks, job.oidc));
   const { stopped } = job.status;
   return {
-    // As `pickNode` takes them: what was begun first, what cannot be reached last.
+    // Use the same order as `pickNode`: work in progress first, and unreachable nodes last.
     steps: steps.toSorted((a, b) => rankOf(a) - rankOf(b)),
     stopped: stopped?.for === stopSign(job) ? stopped : undefined,
   };
@@ -41,7 +41,7 @@ function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): Nod
   if (facts === undefined || plan === undefined) return step('unreachable', fault ?? '');
   if (isDone(look)) return step('done', '');
   if (look.obstacle !== undefined) return step('wait', look.obstacle.message);
-  if (isUnfinished(facts)) return step('finish', 'work on it has begun and is not finished');
+  if (isUnfinished(facts)) return step('finish', 'work on this node is unfinished');
   const views = looks.map((l) => ({ name: l.node.name, ready: l.ready }));
   const action = nextAction(facts, plan, {
     ready,
@@ -52,8 +52,8 @@ function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): Nod
   if (action.do === 'wait') return step('wait', action.reason);
   if (action.do === 'fail') return step('stop', `${action.step}: ${action.reason}`);
   if (action.do === 'write-key') return step('write-key', 'its key file differs from the source');
-  if (action.do !== 'begin') return step('finish', 'its manifest is not where it belongs');
+  if (action.do !== 'begin') return step('finish', 'its manifest is not in the expected place');
   const { apply = 'restart' } = action.journal;
-  if (facts.ca?.hash !== plan.target) return step(apply, `${plan.file ?? 'its file'} is to be written`);
-  return step(apply, 'its API server runs with an older file');
+  if (facts.ca?.hash !== plan.target) return step(apply, `${plan.file ?? 'its file'} needs to be written`);
+  return step(apply, 'its API server is running with an older file');
 }

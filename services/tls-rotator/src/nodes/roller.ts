@@ -27,10 +27,10 @@ type RollerDeps = {
   resyncMs: number;
 };
 
-/** What is remembered of one IngressTLS between passes. */
+/** The state kept for one IngressTLS between passes. */
 type Memory = {
   sessions: Map<string, NodeSession>;
-  /** See `findObstacle`. */
+  /** When each node was first seen down. `findObstacle` maintains it. */
   downSince: Map<string, number>;
   unlessSettled: SettledGuard;
 };
@@ -68,7 +68,7 @@ async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise
   try {
     looks = await lookAtAll(deps, job, (node) => sessionFor(memory, node));
   } catch (thrown) {
-    // The Secrets for SSH and the Nodes are not watched.
+    // Poll, because the SSH Secrets and the Nodes are not watched.
     return { ...refusal(toColonnadeError(thrown), job), againMs: 5 * deps.pollMs };
   }
   const book = createNodeBook(job.status.nodes ?? [], looks);
@@ -77,7 +77,7 @@ async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise
   return withObstacle(await workOnOne(deps, { ...job, onProgress, looks, book }), obstacle);
 }
 
-/** A node that has got another address is another one to talk to. */
+/** A node gets a new session when its address changes. */
 function sessionFor({ sessions }: Memory, node: { name: string; address: string }): NodeSession {
   const key = `${node.name} ${node.address}`;
   const session = sessions.get(key) ?? createNodeSession(node);
@@ -125,7 +125,9 @@ async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
   return waiting(deps, book, messageOf(look, result), result.end === 'waiting' && isUnfinished(look.facts));
 }
 
-/** Whether the node is rolling back from an outdated source, or from a reported failure that a person has cleared. */
+/**
+ * Whether the node is rolling back from an outdated source, or from a reported failure that an operator has cleared.
+ */
 function wentBackBefore({ facts, plan }: NodeLook, { stopped }: Status): boolean {
   if (facts?.journal?.phase !== 'back') return false;
   return stopped !== undefined || facts.journal.target !== plan?.target;
@@ -162,7 +164,7 @@ function stoppedResult(
   };
 }
 
-/** Something was begun on a node that cannot be reached now. */
+/** Whether a node with work in progress has become unreachable. */
 function isLeft(book: NodeBook): boolean {
   return book.rows().some((row) => row.phase === 'Unreachable' && isBegun(row));
 }
@@ -196,7 +198,7 @@ function driveJob(deps: RollerDeps, work: Work, look: NodeLook): DriveJob {
     },
     async onPhase(phase, said, facts) {
       const message = look.obstacle?.message ?? said;
-      // A failure is no progress. The end of the pass reports it, and `stopped` stays until then.
+      // A failure is not reported as progress. The end of the pass reports it, and `stopped` is kept until then.
       if (!book.note(name, phase, message, facts) || phase === 'Failed') return;
       await work.onProgress(waiting(deps, book, message === '' ? name : `${name}: ${message}`, true));
     },

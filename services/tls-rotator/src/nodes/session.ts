@@ -6,7 +6,7 @@ import { connectSsh } from '../ssh/connect.ts';
 import type { Ssh, SshTarget } from '../ssh/connection.ts';
 import { type ApiServerState, inspectApiServer, loadedConfig, type ReadyProbe } from './api-server.ts';
 
-/** Paths on a node; the helper gets them as arguments. */
+/** Paths on a node, which are passed to the helper script as arguments. */
 type NodePaths = { manifest: string; ca: string; key: string | undefined };
 
 const HELPER = readFileSync(new URL('./helper.sh', import.meta.url), 'utf8');
@@ -31,9 +31,10 @@ type Verb =
   | 'finish';
 
 /**
- * Runs one verb of the helper on a node, as root.
- * @returns what it printed
- * @throws ColonnadeError `unavailable`: the connection; `unprocessable`: the helper or sudo said no, with its words
+ * Runs one verb of the helper script on a node, as root.
+ * @returns the script's output
+ * @throws ColonnadeError `unavailable` if the connection fails, or `unprocessable` with the error output if the script
+ * or sudo fails
  */
 async function runHelper(
   ssh: Ssh,
@@ -68,21 +69,24 @@ async function runHelper(
   );
 }
 
-/** One word of a POSIX shell, whatever stands in it. */
+/** Quotes any string as a single POSIX shell word. */
 export function quote(word: string): string {
   return `'${word.replaceAll("'", `'\\''`)}'`;
 }
 
-/** @throws ColonnadeError `unprocessable` for an age that no file can have: every decision on a node rests on ages */
+/** @throws ColonnadeError `unprocessable` for an impossible age, because every decision about a node depends on ages */
 function readAge(text: string): number {
   if (/^-?\d{1,13}$/u.test(text)) return Number(text);
   throw new ColonnadeError(
     'unprocessable',
-    'the node gives an impossible age: check its clock, and its programs date and stat',
+    'the node reported an impossible age: check its clock and its date and stat commands',
   );
 }
 
-/** What `look` printed. @throws ColonnadeError `unprocessable`: it is not whole */
+/**
+ * Parses the output of the helper's `look` verb.
+ * @throws ColonnadeError `unprocessable` if the output is incomplete
+ */
 export function parseLook(text: string): NodeFacts {
   const lines = text.trimEnd().split('\n');
   if (lines.pop() !== 'end')
@@ -118,26 +122,26 @@ export function parseLook(text: string): NodeFacts {
 
 export type NodeAddress = { name: string; address: string };
 
-/** How the nodes of one IngressTLS are reached in one pass. */
+/** The connection details for the nodes of one IngressTLS during one pass. */
 export type Access = {
   ssh: Omit<SshTarget, 'host'>;
   paths: NodePaths;
   probe: ReadyProbe;
 };
 
-/** A node that we talk to. The connection is kept, and made again when it has gone. */
+/** A session with one node. It keeps its SSH connection open, and reconnects when needed. */
 export type NodeSession = AsyncDisposable & {
   node: NodeAddress;
-  /** @throws ColonnadeError of `connectSsh` and `runHelper` */
+  /** @throws ColonnadeError from `connectSsh` and `runHelper` */
   look(access: Access): Promise<NodeFacts>;
   readCa(access: Access): Promise<string>;
-  /** Empty: it is not in its folder. */
+  /** Returns an empty string if the manifest is not in its folder. */
   readManifest(access: Access): Promise<string>;
-  /** What was there before work on it was begun, as it is kept beside the journal. */
+  /** Reads the backup of the original file, which is stored next to the journal. */
   readPrevious(access: Access): Promise<string>;
   inspect(access: Access): Promise<ApiServerState>;
   ready(access: Access): Promise<boolean>;
-  /** SHA-256 of the authentication configuration its API server says it runs with; undefined: it tells of none. */
+  /** Returns the SHA-256 of the API server's loaded authentication configuration, or undefined if it reports none. */
   loaded(access: Access): Promise<string | undefined>;
   run(access: Access, step: { verb: Verb; args?: readonly string[]; input?: string }): Promise<void>;
 };
@@ -155,8 +159,8 @@ export function createNodeSession(node: NodeAddress): NodeSession {
   let ssh: Ssh | undefined;
   let sign = '';
   const connected = async (access: Access): Promise<Ssh> => {
-    // A connection made with an older key or older pins is not kept. A corrected sshd_config holds only for new
-    // connections.
+    // Reconnect if the key or the pinned host keys have changed, or if forwarding was refused, because a fixed
+    // sshd_config applies only to new connections.
     const now = JSON.stringify(access.ssh);
     if (ssh?.isOpen() && sign === now && !ssh.refusesForwarding()) return ssh;
     await ssh?.[Symbol.asyncDispose]();

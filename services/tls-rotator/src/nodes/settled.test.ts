@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { doneResult, type RollJob } from './plan-node.ts';
 import { createSettledGuard } from './settled.ts';
 
-test('a pass between two resyncs leaves the nodes alone, and does not put off the next look', async (t) => {
+test('a pass between resyncs skips the nodes without delaying their next inspection', async (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const roll = t.mock.fn(async () => doneResult([]));
   const unlessSettled = createSettledGuard(1000);

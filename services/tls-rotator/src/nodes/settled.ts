@@ -2,16 +2,16 @@ import { hashOf } from '../rules/certificates.ts';
 import { mayDropOld } from '../rules/rollout.ts';
 import { doneResult, type RollJob, type RollResult, retryOf, trustOf } from './plan-node.ts';
 
-/** Calls `roll`, unless the nodes already have what the job wants. */
+/** Calls `roll` unless the nodes are already up to date. */
 export type SettledGuard = (job: RollJob, roll: () => Promise<RollResult>) => Promise<RollResult>;
 
-/** Once all nodes of an IngressTLS are done, leaves them alone for `resyncMs`, or until they need something else. */
+/** Once all nodes of an IngressTLS are done, skips them for `resyncMs` or until their desired state changes. */
 export function createSettledGuard(resyncMs: number): SettledGuard {
   let settled: { sign: string; untilMs: number } | undefined;
   return async (job, roll) => {
     const sign = signOf(job);
     const againMs = settled?.sign === sign ? settled.untilMs - Date.now() : 0;
-    // Without `againMs`, each pass in between would put off the next look at the nodes.
+    // Without `againMs`, each pass in between would delay the next inspection of the nodes.
     if (againMs > 0) return { ...doneResult(job.status.nodes ?? []), againMs };
     const result = await roll();
     settled = result.state === 'done' ? { sign, untilMs: Date.now() + resyncMs } : undefined;
@@ -19,7 +19,7 @@ export function createSettledGuard(resyncMs: number): SettledGuard {
   };
 }
 
-/** Everything that decides what nodes should have. */
+/** Hashes everything that determines the nodes' desired state. */
 function signOf(job: RollJob): string {
   const { oidc, source } = job;
   const dropping = source !== undefined && mayDropOld(trustOf(job, source.facts.caBundle ?? ''));

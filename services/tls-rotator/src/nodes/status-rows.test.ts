@@ -4,7 +4,7 @@ import type { NodeFacts } from '../rules/node-facts.ts';
 import type { NodeLook } from './look.ts';
 import { createNodeBook, isBegun } from './status-rows.ts';
 
-test('work that begins in the second in which the last work ended counts as begun', (t) => {
+test('work counts as started even in the same second that earlier work finished', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const facts = { manifest: { where: 'in-place', ageMs: 0 }, processes: [] } as unknown as NodeFacts;
   const book = createNodeBook([], [{ node: { name: 'one', address: '192.0.2.1' }, facts } as NodeLook]);

@@ -4,21 +4,22 @@ import { type NodePhase, type NodeStatus, nowInSeconds } from '../status.ts';
 import type { NodeLook } from './look.ts';
 import { hashOnNode } from './session.ts';
 
-/** The rows of `status.nodes`, as they change during a pass. */
+/** Tracks the rows of `status.nodes` during a pass. */
 export type NodeBook = {
   rows(): readonly NodeStatus[];
-  /** @returns whether the row says something else now */
+  /** @returns whether the row's phase or message changed */
   note(name: string, phase: NodePhase, message: string, facts: NodeFacts): boolean;
 };
 
 /**
- * Whether work on a node began and its end was not seen. Such a node may be `Unreachable`, but must not be forgotten.
+ * Whether work on a node started but was never seen to finish. Such a node must not be forgotten, even if it is
+ * `Unreachable`.
  */
 export function isBegun({ startedAt, finishedAt }: NodeStatus): boolean {
   return startedAt !== undefined && (finishedAt === undefined || finishedAt < startedAt);
 }
 
-/** @param before the rows of the last pass */
+/** @param before the rows from the previous pass */
 export function createNodeBook(before: readonly NodeStatus[], looks: readonly NodeLook[]): NodeBook {
   const rows = new Map(looks.map((look) => [look.node.name, firstRow(before, look)]));
   return {
@@ -30,7 +31,7 @@ export function createNodeBook(before: readonly NodeStatus[], looks: readonly No
       if (message === '') delete row.message;
       if (phase === 'Writing' && old.phase !== 'Writing') {
         row.startedAt = nowInSeconds();
-        // An earlier end within the same second would hide this work from `isBegun`.
+        // An earlier `finishedAt` in the same second would hide this work from `isBegun`.
         delete row.finishedAt;
       }
       if ((phase === 'Done' || phase === 'RolledBack') && old.phase !== phase)
@@ -56,7 +57,7 @@ function firstRow(before: readonly NodeStatus[], { node, facts, fault, fingerpri
     caHash: hashOnNode(facts),
     ...(fingerprint === undefined ? {} : { fingerprint }),
   };
-  // The rotator that finished the work ended before it could report that.
+  // The rotator that finished this work exited before it could update the status.
   return isBegun(row) && !isUnfinished(facts)
     ? { ...row, phase: 'Pending', finishedAt: nowInSeconds() }
     : row;

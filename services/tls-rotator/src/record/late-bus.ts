@@ -11,18 +11,21 @@ import type { Logger } from '@colonnade/service-kit';
 import type { SpoolItem } from './spool.ts';
 
 export type LateBus = AsyncDisposable & {
-  /** Connects, and starts to answer requests. A job calls it until it succeeds. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Connects and starts serving requests. A job retries this until it succeeds.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   connect(): Promise<void>;
-  /** @throws ColonnadeError `bus_unavailable`: not connected, or not stored */
+  /** @throws ColonnadeError `bus_unavailable` if there is no connection or the message was not stored */
   publish(item: SpoolItem): Promise<void>;
-  /** Names the requests to answer, until the result is disposed of. Call it once, before `connect`. */
+  /** Registers the routes to serve until the result is disposed. Call it once, before `connect`. */
   serve(service: ServiceDescription, routes: readonly Route[]): AsyncDisposable;
   isConnected(): boolean;
 };
 
 const PUBLISH_BUDGET_MS = 5000;
 
-/** A connection to NATS that may come later: nothing of a rotation waits for it. */
+/** Creates a NATS connection that can be established later, so that a rotation never waits for NATS. */
 export function createLateBus(config: BusConfig, logger: Logger): LateBus {
   let bus: Bus | undefined;
   let wanted: [ServiceDescription, readonly Route[]] | undefined;
@@ -45,7 +48,7 @@ export function createLateBus(config: BusConfig, logger: Logger): LateBus {
     },
     async publish({ subject, msgId, payload }) {
       if (bus?.isConnected() !== true) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
-      // It may have been stored by a try whose acknowledgement was lost.
+      // An earlier attempt may have stored the message even though its acknowledgment was lost.
       await bus.publishDurable(
         { subject, msgId, payload, allowDuplicate: true },
         startCall(PUBLISH_BUDGET_MS),

@@ -23,7 +23,7 @@ const statusOf = (degraded: string, phase: NodePhase, updated = 0): Status => ({
 const eventsOf = (before: Status, after: Status) =>
   notesOf(before, after).map(({ reason, event }) => event ?? reason);
 
-test('what has changed is told once, and nothing else', () => {
+test('reports each change once, and nothing else', () => {
   const calm = statusOf('', 'Done');
   assert.deepEqual(eventsOf(calm, calm), []);
   assert.deepEqual(eventsOf(calm, statusOf('SourceInvalid', 'Done')), ['tls.source_refused']);
@@ -37,7 +37,7 @@ test('what has changed is told once, and nothing else', () => {
   assert.deepEqual(eventsOf(calm, statusOf('', 'Done', 3)), ['tls.secrets_synced']);
 });
 
-test('Recovered is told once, when Ready is True again', () => {
+test('reports Recovered once, when Ready becomes True again', () => {
   const at = (degraded: 'True' | 'False', ready: 'True' | 'False', since: [number, number]) => ({
     conditions: [
       { ...condition('Degraded', degraded, 'x'), lastTransitionTime: `2026-01-01T00:00:0${since[0]}Z` },

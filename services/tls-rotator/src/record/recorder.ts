@@ -14,11 +14,11 @@ import type { IngressTls } from '../spec.ts';
 import { type ConditionType, type NodeStatus, nowInSeconds, type Status } from '../status.ts';
 import type { Spool } from './spool.ts';
 
-/** Tells of what was done: Kubernetes Events, events on the bus, audit records. None of it can stop the work. */
+/** Reports activity as Kubernetes Events, bus events and audit records. A failure to report never stops the work. */
 export type Recorder = {
   statusChanged(ingress: IngressTls, before: Status, after: Status): Promise<void>;
   secretsChanged(ingress: IngressTls, secretName: string, changes: readonly SecretChange[]): Promise<void>;
-  /** Before a node is changed, and after. */
+  /** Records a step that was performed or attempted on a node. */
   nodeChanged(ingress: IngressTls, facts: { node: string; act: string; failure?: string }): Promise<void>;
   removed(ingress: IngressTls): Promise<void>;
 };
@@ -30,7 +30,7 @@ export type RecorderDeps = {
   client: KubeClient;
   spool: Spool;
   auditor: AuditRecorder;
-  /** Our name in records, as the API server knows us. */
+  /** The user name in audit records, which matches our identity on the API server. */
   username: string;
   failed: (what: string, error: unknown) => void;
 };
@@ -94,7 +94,7 @@ function busEvent({ metadata }: IngressTls, { event, reason, message }: Note) {
   return { subject: eventSubject(event), msgId: eventMsgId(built), payload: encode(zCloudEvent, built) };
 }
 
-/** Events of a cluster's own object stand in the namespace `default`. */
+/** Events for cluster-scoped objects go in the `default` namespace. */
 async function kubeEvent(
   { client, failed }: RecorderDeps,
   { metadata: { name, uid } }: IngressTls,
@@ -122,7 +122,7 @@ async function kubeEvent(
     .catch((thrown) => failed('event', toColonnadeError(thrown)));
 }
 
-/** What has become different, in words; what is as it was is not told again. */
+/** Describes the differences between two statuses. Anything unchanged is not reported again. */
 export function notesOf(before: Status, after: Status): Note[] {
   const notes: Note[] = [];
   const tell = (reason: string, message: string, event: TlsEventType) =>
@@ -132,7 +132,7 @@ export function notesOf(before: Status, after: Status): Note[] {
   for (const { name, phase } of after.nodes ?? []) {
     const old = before.nodes?.find((node) => node.name === name);
     if (phase === 'Done' && old !== undefined && isAtWork(old))
-      tell('NodeRotated', `${name} runs with the CA bundle`, 'tls.node_rotated');
+      tell('NodeRotated', `${name} is running with the CA bundle`, 'tls.node_rotated');
   }
   const written = (after.targets?.updated ?? 0) + (after.targets?.created ?? 0);
   if (written > 0 && is('SecretsSynced')?.status === 'True')
@@ -144,16 +144,19 @@ export function notesOf(before: Status, after: Status): Note[] {
     if (!now?.message.startsWith(message))
       notes.push({ type: 'Warning', reason: 'TargetsNotEqual', message });
   if (now?.status === 'False' && is('Ready')?.status === 'True' && wasDegraded(before))
-    tell('Recovered', 'everything is as it should be', 'tls.recovered');
+    tell('Recovered', 'all problems are resolved', 'tls.recovered');
   return notes;
 }
 
-/** A message without the time of the next try, which changes while the cause stays. */
+/** Strips the retry time from a message, because that time changes while the cause stays the same. */
 function causeOf(message: string): string {
   return message.replace(/; the next try is at \S+Z/u, '');
 }
 
-/** Failures with a new cause. `Degraded` shows only the first failure, so the others need Events of their own. */
+/**
+ * Returns the failures that have a new cause. `Degraded` shows only the first failure, so the others need their own
+ * Events.
+ */
 function newFailures({ failures: old = [] }: Status, { failures = [] }: Status): string[] {
   return failures
     .filter(
@@ -163,7 +166,7 @@ function newFailures({ failures: old = [] }: Status, { failures = [] }: Status):
     .map(({ namespace, reason }) => `${namespace}: ${reason}`);
 }
 
-/** Whether somebody had to act since everything was last as it should be. */
+/** Whether the resource has been Degraded since it was last Ready. */
 function wasDegraded(before: Status): boolean {
   const [degraded, ready] = [conditionIn(before)('Degraded'), conditionIn(before)('Ready')];
   if (degraded?.status === 'True') return true;

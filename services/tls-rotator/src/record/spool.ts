@@ -6,17 +6,23 @@ import { replaceFile } from '@colonnade/service-kit/replace-file';
 export type SpoolItem = { subject: string; msgId: string; payload: Uint8Array };
 
 export type SpoolWatcher = {
-  /** Messages that NATS has not taken yet. */
+  /** Reports the number of messages that NATS has not accepted yet. */
   pending(count: number): void;
-  /** Given up, because there are too many or the disk has no room. */
+  /** Reports messages dropped because the spool is full. A failed disk write is reported with a count of 0. */
   lost(count: number, error?: unknown): void;
 };
 
-/** Messages for NATS that survive its outage and a restart. Each is on disk from `put` until the stream has it. */
+/**
+ * A queue for NATS messages that survives outages and restarts. Each message stays on disk from `put` until the stream
+ * has stored it.
+ */
 export type Spool = {
-  /** Never throws: a rotation does not stop because nobody can be told of it. */
+  /** Never throws, because a failure to report a rotation must not stop it. */
   put(items: readonly SpoolItem[]): Promise<void>;
-  /** Publishes the waiting messages in their order, until none is left or until the signal. @throws what `publish` throws */
+  /**
+   * Publishes pending messages in order until none are left or the signal is aborted.
+   * @throws any error from `publish`
+   */
   drain(signal: AbortSignal): Promise<void>;
 };
 
@@ -25,9 +31,10 @@ const MAX_PENDING = 50_000;
 const DRAFT = '.draft';
 
 /**
- * @param publish resolves once the stream has acknowledged the message; called in order, again after a failure
+ * @param publish resolves once the stream has acknowledged the message. It is called in order, and again after a
+ * failure.
  * @param wake wakes the job that calls `drain`
- * @throws what the file system throws when the folder cannot be made
+ * @throws the file system's error if the folder cannot be created
  */
 export async function openSpool(
   dir: string,
@@ -51,7 +58,7 @@ export async function openSpool(
       if (pending + items.length > MAX_PENDING) return watcher.lost(items.length);
       sequence = Math.max(sequence + 1, Date.now() * 1000);
       const file = path.join(dir, `${sequence}-${randomUUID().slice(0, 8)}.json`);
-      // Without room on the disk it is kept in memory at least.
+      // If the disk is full, at least keep the batch in memory.
       const kept = await writeBatch(file, items).then(
         () => file,
         (thrown: unknown) => watcher.lost(0, thrown) as undefined,
@@ -71,7 +78,7 @@ export async function openSpool(
   };
 }
 
-/** Whole or not at all, and there after a power cut. */
+/** Writes atomically and durably, so that the batch survives a power failure. */
 async function writeBatch(file: string, items: readonly SpoolItem[]): Promise<void> {
   const rows = items.map(({ subject, msgId, payload }) => ({
     subject,
@@ -81,7 +88,7 @@ async function writeBatch(file: string, items: readonly SpoolItem[]): Promise<vo
   await replaceFile(file, JSON.stringify(rows), { mode: 0o600, draft: `${file}${DRAFT}` });
 }
 
-/** What an earlier process has left, oldest first. A file that cannot be read is left where it is. */
+/** Reads the batches left by an earlier process, oldest first. Unreadable files are left in place. */
 async function readBatches(dir: string): Promise<Batch[]> {
   const names = (await readdir(dir)).sort();
   await Promise.all(
@@ -101,7 +108,7 @@ async function readBatches(dir: string): Promise<Batch[]> {
         items: rows.map((row) => ({ ...row, payload: Buffer.from(row.payload, 'base64') })),
       });
     } catch {
-      // Not ours, or from another version: a person may want to see it.
+      // The file belongs to another program or version, so leave it for an operator to examine.
     }
   }
   return batches;

@@ -20,14 +20,14 @@ jwt:
 anonymous: { enabled: false }
 `;
 
-test('the CA of one issuer is replaced, and all else stays', () => {
+test("replaces one issuer's CA and leaves everything else unchanged", () => {
   assert.equal(readIssuerCa(CONFIG, url), OLD);
   const text = writeIssuerCa(CONFIG, url, NEW);
   assert.equal(readIssuerCa(text, url), NEW);
   assert.equal(text, CONFIG.replace('AAA=', 'BBB='));
 });
 
-test('an issuer without a CA gets one, also in a file of JSON', () => {
+test('adds a CA to an issuer that has none, in YAML or JSON', () => {
   for (const config of [CONFIG.replace('https://dex.example', 'https://x.example'), json()]) {
     const issuer = 'https://other.example';
     assert.equal(readIssuerCa(config, issuer), '');
@@ -41,13 +41,13 @@ test('an issuer without a CA gets one, also in a file of JSON', () => {
   }
 });
 
-test('what is no such file, or does not know the issuer, is refused', () => {
+test('rejects an invalid configuration, or one without the issuer', () => {
   for (const bad of ['', 'a: [', 'kind: Pod', 'kind: AuthenticationConfiguration', OLD, '[]', '1', 'null'])
     assert.throws(() => writeIssuerCa(bad, url, NEW), { code: 'unprocessable' }, bad);
   assert.throws(() => readIssuerCa(CONFIG, 'https://dex.example/'), { code: 'unprocessable' });
 });
 
-test('the hash of what an API server runs with is read from its metrics', () => {
+test("reads the loaded configuration's hash from the API server's metrics", () => {
   const hash = 'a'.repeat(64);
   const name = 'apiserver_authentication_config_controller_last_config_info';
   assert.equal(

@@ -2,8 +2,8 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type Document, isMap, isSeq, parseDocument, Scalar, type YAMLMap } from 'yaml';
 
 /**
- * The CA of an issuer in the text of an AuthenticationConfiguration (Kubernetes ≥ 1.30); empty: there is none.
- * @throws ColonnadeError `unprocessable`: it is no such file, or does not know the issuer
+ * Reads an issuer's CA from an AuthenticationConfiguration (Kubernetes ≥ 1.30). Returns an empty string if it has none.
+ * @throws ColonnadeError `unprocessable` if the file is invalid or does not list the issuer
  */
 export function readIssuerCa(text: string, issuerUrl: string): string {
   const ca: unknown = issuerOf(parseConfig(text), issuerUrl).get('certificateAuthority');
@@ -11,8 +11,8 @@ export function readIssuerCa(text: string, issuerUrl: string): string {
 }
 
 /**
- * The text with another CA of that issuer; all else, comments included, stays, white space aside.
- * @throws ColonnadeError `unprocessable` as `readIssuerCa`
+ * Replaces an issuer's CA. Everything else except whitespace is preserved, including comments.
+ * @throws ColonnadeError `unprocessable` in the same cases as `readIssuerCa`
  */
 export function writeIssuerCa(text: string, issuerUrl: string, bundle: string): string {
   const document = parseConfig(text);
@@ -36,7 +36,7 @@ function issuerOf(document: Document.Parsed, issuerUrl: string): YAMLMap {
     ? authenticators.items.filter(isMap).map((one) => one.get('issuer'))
     : [];
   const found = issuers.filter(isMap).find((issuer) => issuer.get('url') === issuerUrl);
-  if (found === undefined) throw refuse('has no issuer with the url of spec.apiServerOIDC.reload.issuerURL');
+  if (found === undefined) throw refuse('has no issuer that matches spec.apiServerOIDC.reload.issuerURL');
   return found;
 }
 
@@ -48,8 +48,8 @@ const LOADED =
   /^apiserver_authentication_config_controller_last_config_info\{[^}]*\bhash="sha256:([0-9a-f]{64})"/u;
 
 /**
- * SHA-256 of the configuration an API server runs with, from a line of its metrics.
- * @returns undefined: the line tells of something else
+ * Extracts the SHA-256 of an API server's loaded configuration from one line of its metrics.
+ * @returns undefined for any other line
  */
 export function readLoadedHash(line: string): string | undefined {
   return LOADED.exec(line)?.[1];

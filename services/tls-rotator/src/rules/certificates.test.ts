@@ -35,7 +35,7 @@ describe('the source', () => {
     return verdict.facts.warnings.map(({ reason }) => reason);
   };
 
-  test('a curve that is spelled out is refused, in the certificate and in the key', () => {
+  test('is rejected if its certificate or key has explicit curve parameters', () => {
     const key = runTool(
       'openssl',
       'ecparam',
@@ -48,12 +48,12 @@ describe('the source', () => {
     );
     const faults = faultsOf({ crt: root.issue('explicit', { key }).cert, key });
     assert.deepEqual(
-      faults.map((fault) => fault.split(' spells out')[0]),
+      faults.map((fault) => fault.split(' has explicit')[0]),
       ['pem: certificate 1 of tls.crt', 'key: tls.key'],
     );
   });
 
-  test('a whole one is taken', () => {
+  test('is accepted when complete', () => {
     const verdict = checkSource(good, Date.now());
     assert.ok(verdict.ok);
     assert.equal(verdict.facts.caBundle, `${root.cert.trim()}\n`);
@@ -69,7 +69,7 @@ describe('the source', () => {
     assert.deepEqual(faultsOf({ ...good, ca: root.cert + other.cert + root.cert }), [], 'one of several CAs');
   });
 
-  test('is written in a form that a TLS server reads, whatever its line ends are', () => {
+  test('is written in a form that a TLS server can read, regardless of line endings', () => {
     const tight = (text: string) => text.trim();
     const key = `${runTool('openssl', 'ecparam', '-name', 'prime256v1')}${leaf.key}`;
     for (const [what, material] of [
@@ -91,13 +91,13 @@ describe('the source', () => {
     assert.ok(whole.ok && whole.facts.key === good.key, 'what is in order stays as it is');
   });
 
-  test('with a CA bundle that nobody gets is taken, whatever the bundle is', () => {
+  test('is accepted with any CA bundle if that bundle is unused', () => {
     const late = root.issue('old root', { notAfter: '20210101000000Z' });
     for (const unusedCa of ['', '\n', 'rubbish', late.cert, root.cert + late.cert, root.cert.slice(0, -40)])
       assert.deepEqual(warningsOf({ crt: good.crt, key: good.key, unusedCa }), [], unusedCa);
   });
 
-  test('expired CAs are left out of the bundle and reported; a bundle of them alone is refused', () => {
+  test('has expired CAs removed from its bundle with a warning, and is rejected if all have expired', () => {
     const later = Date.now() + 10 * 86_400_000;
     const short = expiringCa(dir.path, 5);
     const verdict = checkSource({ ...good, ca: short + root.cert }, later);
@@ -111,7 +111,7 @@ describe('the source', () => {
     );
   });
 
-  test('a leaf that may lack its intermediate is taken with a warning', () => {
+  test('is accepted with a warning if an intermediate may be missing', () => {
     const lacks = [/^tls\.crt may lack an intermediate/u];
     const alone = { crt: leaf.cert, key: leaf.key };
     const direct = root.issue('direct');
@@ -129,12 +129,12 @@ describe('the source', () => {
     }
   });
 
-  test('of any kind of key is taken', () => {
+  test('is accepted with a PKCS#8 key', () => {
     const pkcs8 = runTool('openssl', 'pkcs8', '-topk8', '-nocrypt', '-in', leaf.keyFile);
     assert.deepEqual(faultsOf({ ...good, key: pkcs8 }), []);
   });
 
-  test('that is wrong is refused, and the check is named', () => {
+  test('is rejected when invalid, with the name of the failed check', () => {
     const stranger = other.issue('ingress');
     const table: [string, Partial<SourceMaterial>, RegExp][] = [
       ['no PEM', { crt: 'hello' }, /^pem: tls\.crt holds no PEM block/u],
@@ -150,7 +150,7 @@ describe('the source', () => {
         { crt: leaf.cert + leaf.key },
         /^pem: block 2 of tls\.crt is a private key/u,
       ],
-      ['another key', { key: stranger.key }, /^key: tls\.key is not the key/u],
+      ['another key', { key: stranger.key }, /^key: tls\.key does not match/u],
       ['no key', { key: leaf.cert }, /^key: tls\.key does not hold exactly one/u],
       ['two keys', { key: leaf.key + leaf.key }, /^key/u],
       ['without its intermediate', { crt: leaf.cert }, /^chain: the last certificate.*intermediate/u],
@@ -166,7 +166,7 @@ describe('the source', () => {
       assert.match(faultsOf({ ...good, ...change })[0] ?? 'taken', expected, what);
   });
 
-  test('expires with the first of its certificates, be it of the chain or of the bundle', () => {
+  test('expires with its earliest certificate, in either the chain or the bundle', () => {
     const long = root.issue('long', { notAfter: '20990101000000Z' });
     const verdict = checkSource({ crt: long.cert, key: long.key, ca: root.cert }, Date.now());
     assert.ok(verdict.ok);
@@ -174,18 +174,18 @@ describe('the source', () => {
     assert.ok(days > 29 && days <= 30, `${days}`);
   });
 
-  test('brings a key for the nodes only if it is one, and nothing beside it', () => {
+  test('provides a key for the nodes only if that field holds a key and nothing else', () => {
     for (const key of [leaf.key, runTool('openssl', 'ecparam', '-name', 'prime256v1', '-genkey')])
       assert.deepEqual(faultsOf({ ...good, extraKey: key }), []);
     for (const [text, expected] of [
       ['apiVersion: v1\nkind: Pod\n', /^key: the key of writeKey does not hold exactly one/u],
-      [`kind: Pod\n${leaf.key}`, /^key: the key of writeKey holds something else/u],
+      [`kind: Pod\n${leaf.key}`, /^key: the key of writeKey holds something besides/u],
       [leaf.cert, /^key: the key of writeKey/u],
     ] as const)
       assert.match(faultsOf({ ...good, extraKey: text })[0] ?? 'taken', expected);
   });
 
-  test('that is out of date is refused', () => {
+  test('is rejected outside its validity period', () => {
     const expired = root.issue('late', { notAfter: '20210101000000Z' });
     const [fault] = faultsOf({ crt: expired.cert, key: expired.key, ca: root.cert });
     assert.match(fault ?? '', /^dates: certificate 1 of tls\.crt expired/u);
@@ -200,7 +200,7 @@ describe('the source', () => {
     );
   });
 
-  test('bundles are joined: the new first, nothing twice, what cannot be read left out', () => {
+  test('joins bundles with the new CAs first, skipping duplicates and unreadable blocks', () => {
     const joined = joinBundles(root.cert, `rubbish\n${other.cert}${root.cert}`);
     assert.equal(joined, `${root.cert.trim()}\n${other.cert.trim()}\n`);
     assert.ok(bundleHolds(joined, root.cert));

@@ -1,62 +1,68 @@
 import { createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 
-/** The texts of the source Secret. */
+/** The contents of the source Secret. */
 export type SourceMaterial = {
-  /** The fullchain. */
+  /** The full certificate chain. */
   crt: string;
   key: string;
-  /** The CA bundle that nodes get. */
+  /** The CA bundle to write to the nodes. */
   ca?: string | undefined;
-  /** A CA bundle that nobody gets. It only shows whether the fullchain is complete, and is never refused. */
+  /**
+   * A CA bundle that is not written anywhere. It is used only to check that the chain is complete, and is never
+   * rejected.
+   */
   unusedCa?: string | undefined;
   /** The private key that `writeKey` asks for. */
   extraKey?: string | undefined;
 };
 
 export type SourceFacts = {
-  /** The fullchain as targets get it: certificates alone, each with its line ends. */
+  /** The full chain as written to targets: only the certificates, each ending in a newline. */
   crt: string;
-  /** The key as targets get it. */
+  /** The key as written to targets. */
   key: string;
-  /** The key of `writeKey` as nodes get it. */
+  /** The `writeKey` key as written to nodes. */
   extraKey: string | undefined;
-  /** The moment the first certificate that is written expires, milliseconds since 1970. */
+  /** The earliest expiry among the certificates to be written, in epoch milliseconds. */
   notAfterMs: number;
-  /** SHA-256 of the leaf, hexadecimal. */
+  /** The SHA-256 of the leaf, in hex. */
   leafFingerprint: string;
-  /** SHA-256 of `crt`. */
+  /** The SHA-256 of `crt`. */
   chainFingerprint: string;
-  /** The CA bundle as nodes get it: each certificate once, in its order, without expired ones. */
+  /** The CA bundle as written to nodes: in its original order, without duplicates or expired certificates. */
   caBundle: string | undefined;
-  /** What does not prevent the rotation, but somebody should mend. */
+  /** Problems that should be fixed but do not block the rotation. */
   warnings: readonly Fault[];
 };
 
 export type SourceVerdict = { ok: true; facts: SourceFacts } | { ok: false; faults: readonly Fault[] };
 
-/** What is wrong; `check` is stable, the reason is for people and never repeats the material. */
+/**
+ * A problem with the source. `check` is a stable identifier. `reason` is human-readable and never quotes the Secret's
+ * contents.
+ */
 export type Fault = {
   check: CheckName;
   reason: string;
-  /** When it ends by itself, milliseconds since 1970. */
+  /** When the problem will resolve itself, in epoch milliseconds. */
   untilMs?: number;
 };
 export type CheckName = 'pem' | 'key' | 'chain' | 'dates' | 'ca-bundle';
 
 const MAX_BYTES = 256 * 1024;
-/** Certificates in one file; beyond that somebody has put a trust store in. */
+/** The limit per file. More than this suggests that someone pasted in a whole trust store. */
 const MAX_CERTIFICATES = 64;
-/** DER of an elliptic-curve key whose parameters are a sequence, and not the name of a curve. */
+/** The DER bytes that mark an elliptic-curve key with explicit parameters instead of a named curve. */
 const EXPLICIT_CURVE = Buffer.from('06072a8648ce3d020130', 'hex');
 const NAME_THE_CURVE =
-  'spells out its elliptic curve, which programs in Go cannot read: use a key with a named curve';
+  'has explicit elliptic curve parameters, which Go programs cannot read: use a key with a named curve';
 const BLOCK = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/gu;
 
 /**
- * Checks the source before anything is written, and puts it into the form in which it is written. Each fault names the
- * check that failed, and nothing of the key.
- * @param nowMs milliseconds since 1970
+ * Validates the source and normalizes it for writing. Each problem names the check that failed, and reveals nothing
+ * about the key.
+ * @param nowMs the current time in epoch milliseconds
  */
 export function checkSource(material: SourceMaterial, nowMs: number): SourceVerdict {
   const chain = readCertificates(material.crt, 'tls.crt');
@@ -69,7 +75,7 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
   const trusted = bundle?.certificates.filter((ca) => Date.parse(ca.validTo) > nowMs);
   if (leaf !== undefined) {
     if (typeof key !== 'string' && !leaf.checkPrivateKey(key)) {
-      faults.push({ check: 'key', reason: 'tls.key is not the key of the first certificate of tls.crt' });
+      faults.push({ check: 'key', reason: 'tls.key does not match the first certificate in tls.crt' });
     }
     faults.push(...chainFaults(chain.certificates, trusted));
     faults.push(...dateFaults(chain.certificates, 'tls.crt', nowMs));
@@ -96,7 +102,7 @@ export function checkSource(material: SourceMaterial, nowMs: number): SourceVerd
   };
 }
 
-/** Whether a TLS server could begin with what is written. How strong a key has to be is for the ingress to say. */
+/** Checks that a TLS server can load the certificate and key. Key strength is left for the ingress to enforce. */
 function contextFault({ crt, key }: { crt: string; key: string }): Fault | undefined {
   try {
     createSecureContext({ cert: crt, key, ciphers: 'DEFAULT@SECLEVEL=0' });
@@ -107,18 +113,18 @@ function contextFault({ crt, key }: { crt: string; key: string }): Fault | undef
   }
 }
 
-/** SHA-256 as hexadecimal. */
+/** Returns the SHA-256 in hex. */
 export function hashOf(text: string | Uint8Array): string {
   return createHash('sha256').update(text).digest('hex');
 }
 
-/** The certificates of a PEM text; what else stands between the blocks is a comment, as everywhere. */
+/** Parses the certificates in a PEM file. As usual, any text between the blocks is ignored. */
 function readCertificates(text: string, what: string): { certificates: X509Certificate[]; faults: Fault[] } {
   const fail = (reason: string) => ({ certificates: [], faults: [{ check: 'pem' as const, reason }] });
   if (text.length > MAX_BYTES) return fail(`${what} is larger than ${MAX_BYTES} bytes`);
   const blocks = [...text.matchAll(BLOCK)];
   if (blocks.length === 0) return fail(`${what} holds no PEM block`);
-  // A block cut off is no match: the count of beginnings tells.
+  // A truncated block does not match the pattern, so count the BEGIN lines to detect one.
   if ((text.match(/-----BEGIN /gu) ?? []).length !== blocks.length) return fail(`${what} is cut off`);
   if (blocks.length > MAX_CERTIFICATES)
     return fail(`${what} holds more than ${MAX_CERTIFICATES} certificates`);
@@ -153,17 +159,20 @@ function readKey(text: string, what: string): KeyObject | string {
   }
 }
 
-/** The text becomes a root-owned file on every node, so it must be a key and nothing else. */
+/** This value becomes a root-owned file on every node, so it must contain a key and nothing else. */
 function extraKeyFaults(text: string | undefined): Fault[] {
   if (text === undefined) return [];
   const what = 'the key of writeKey';
   const key = readKey(text, what);
   if (typeof key === 'string') return [{ check: 'key', reason: key }];
   if (text.replaceAll(BLOCK, '').trim() === '') return [];
-  return [{ check: 'key', reason: `${what} holds something else beside the key` }];
+  return [{ check: 'key', reason: `${what} holds something besides the key` }];
 }
 
-/** Leaf first, each certificate signed by the next one, and the last one by the bundle where there is one. */
+/**
+ * Checks that the leaf comes first, that each certificate is signed by the next, and that the last is signed by a CA in
+ * the bundle, if there is one.
+ */
 function chainFaults(
   chain: readonly X509Certificate[],
   bundle: readonly X509Certificate[] | undefined,
@@ -186,7 +195,7 @@ function chainFaults(
   );
 }
 
-/** Clients that do not fetch intermediates by themselves, such as those in Go, refuse an incomplete chain. */
+/** Clients that do not fetch intermediates themselves, such as Go programs, reject an incomplete chain. */
 function endWarnings(chain: readonly X509Certificate[], unusedCa: string | undefined): Fault[] {
   const last = chain.at(-1) as X509Certificate;
   const issuers = lenientCertificates(unusedCa ?? '').filter(({ ca }) => ca);
@@ -236,7 +245,7 @@ function isSelfSigned(certificate: X509Certificate): boolean {
   return isIssuedBy(certificate, certificate);
 }
 
-/** PEM of certificates, each once, in the order given. */
+/** Formats certificates as PEM in the given order, without duplicates. */
 function writeBundle(certificates: readonly X509Certificate[]): string {
   return writeCertificates([...new Map(certificates.map((c) => [c.fingerprint256, c])).values()]);
 }
@@ -245,7 +254,7 @@ function writeCertificates(certificates: readonly X509Certificate[]): string {
   return certificates.map((certificate) => `${certificate.toString().trim()}\n`).join('');
 }
 
-/** The PEM blocks of a text, in lines of 64 characters as RFC 7468 has them, and nothing else. */
+/** Extracts the PEM blocks and rewraps them at 64 characters, as RFC 7468 specifies. */
 function writeBlocks(text: string): string {
   const blocks = [...text.matchAll(BLOCK)].map(([block, label]) => {
     const edge = (word: string) => `-----${word} ${label}-----`;
@@ -256,15 +265,15 @@ function writeBlocks(text: string): string {
 }
 
 /**
- * A bundle that trusts both: the new certificates first, then those of what is on a node now. What cannot be read
- * there is left out: an API server could not read it either.
+ * Combines the new certificates with those currently on a node, new ones first. Unreadable blocks are dropped, because
+ * an API server could not read them either.
  */
 export function joinBundles(newBundle: string, present: string): string {
   const certificates = [newBundle, present].flatMap((text) => lenientCertificates(text));
   return writeBundle(certificates);
 }
 
-/** Whether every certificate of `wanted` stands in `present`. */
+/** Whether `present` contains every certificate in `wanted`. */
 export function bundleHolds(present: string, wanted: string): boolean {
   const there = new Set(lenientCertificates(present).map((c) => c.fingerprint256));
   return lenientCertificates(wanted).every((c) => there.has(c.fingerprint256));

@@ -20,7 +20,7 @@ function manifestOf(flags: readonly string[], mountPath = '/etc/kubernetes/pki',
   return stringify({ kind: 'Pod', spec: { containers: [container], volumes } });
 }
 
-test('an API server reads a file that a flag names, wherever it is mounted', () => {
+test('treats a file as read if a flag names it, wherever it is mounted', () => {
   for (const manifest of [
     manifestOf([`--oidc-ca-file=${FILE}`]),
     manifestOf(['--oidc-ca-file', FILE]),
@@ -31,7 +31,7 @@ test('an API server reads a file that a flag names, wherever it is mounted', () 
     assert.equal(whyUnread(manifest, FILE), undefined, manifest);
 });
 
-test('any other is named, with the flag that is there', () => {
+test('reports a file that is not read, along with the actual flag', () => {
   assert.match(whyUnread(manifestOf(['--v=2']), FILE) ?? '', /does not read \/etc.*has no --oidc-ca-file/u);
   const other = manifestOf(['--oidc-ca-file=/etc/kubernetes/pki/ca.crt']);
   assert.match(whyUnread(other, FILE) ?? '', /has --oidc-ca-file=\/etc\/kubernetes\/pki\/ca\.crt/u);
@@ -39,7 +39,7 @@ test('any other is named, with the flag that is there', () => {
   assert.match(whyUnread(elsewhere, FILE) ?? '', /does not read/u);
 });
 
-test('a manifest that cannot be judged prevents nothing', () => {
+test('does not block on a manifest that it cannot interpret', () => {
   for (const manifest of ['', 'a: [', 'kind: Pod', 'spec: {containers: []}'])
     assert.equal(whyUnread(manifest, FILE), undefined, manifest);
 });

@@ -14,9 +14,9 @@ type Pod = {
 };
 
 /**
- * Why a restart would not bring a file of the node to its API server.
- * @param manifest of the static pod
- * @returns undefined: a flag names the file, or the manifest cannot be judged
+ * Explains why restarting the API server would not make it read a file on the node.
+ * @param manifest the static pod's manifest
+ * @returns undefined if a flag names the file, or if the manifest cannot be interpreted
  */
 export function whyUnread(manifest: string, file: string): string | undefined {
   const { spec } = (readYaml(manifest) ?? {}) as Pod;
@@ -39,7 +39,7 @@ function readYaml(text: string): unknown {
   return document.errors.length > 0 ? undefined : document.toJS();
 }
 
-/** Where a path of the container is on the node; the same path, where no folder of the node is mounted there. */
+/** Maps a path in the container to its path on the node. A path outside any hostPath mount is returned unchanged. */
 function onNode(
   path: string,
   { volumeMounts = [] }: Container,

@@ -1,50 +1,52 @@
-/** What one look at a node tells. Ages instead of times: two machines' clocks are never compared. */
+/**
+ * The result of inspecting a node. It uses ages instead of timestamps, so that two machines' clocks are never compared.
+ */
 export type NodeFacts = {
-  /** The file at destCAPath; undefined: there is none. */
+  /** The file at destCAPath, or undefined if it does not exist. */
   ca: { hash: string; ageMs: number } | undefined;
-  /** The key file of writeKey. */
+  /** The hash of the `writeKey` file. */
   keyHash: string | undefined;
   /**
-   * Where the static pod's manifest is. `both`: somebody has made a new one while ours was parked. The age is the time
-   * since it was moved there.
+   * The location of the static pod's manifest, and the time since it was moved there. `both` means that someone created
+   * a new manifest while ours was parked.
    */
   manifest: { where: 'in-place' | 'parked' | 'both' | 'missing'; ageMs: number };
-  /** The running kube-apiservers: while one is ending there may be two. */
+  /** The running kube-apiserver processes. There may be two while one is shutting down. */
   processes: readonly NodeProcess[];
-  /** Whether a restorer would bring the manifest back now, without us and after a reboot. */
+  /** Whether a restorer is set up to put the manifest back without the rotator, even after a reboot. */
   armed: boolean;
   /** The node has neither systemd nor cron, so no restorer can be armed. */
   lacksTimer?: true;
   journal: Journal | undefined;
 };
 
-/** `id` is boot id, pid and start: no two processes share it, whatever the clock does. */
+/** `id` combines the boot ID, PID and start time, so it is unique even if the clock changes. */
 export type NodeProcess = { id: string; ageMs: number };
 
-/** What is kept on the node while work on it is unfinished. The next rotator continues from it. */
+/** The record kept on a node while work on it is unfinished, so that the next rotator can resume that work. */
 export type Journal = {
   version: 1;
-  /** `back`: the old CA is being put back. */
+  /** `back` means that the old CA is being restored. */
   phase: 'forward' | 'back';
-  /** SHA-256 of the bundle that is brought. */
+  /** The SHA-256 of the bundle being installed. */
   target: string;
-  /** SHA-256 of what was there before and is kept beside the journal; `none`: there was no file. */
+  /** The SHA-256 of the original file, which is backed up next to the journal, or `none` if there was no file. */
   previous: string;
-  /** The processes that ran when work began. */
+  /** The processes that were running when work started. */
   oldProcesses: readonly string[];
-  /** How often the manifest was parked in this phase. */
+  /** How many times the manifest has been parked in this phase. */
   parks: number;
-  /** How the API server gets to know of the file; a journal without it is of a restart. */
+  /** How the API server picks up the file. Defaults to `restart`. */
   apply?: 'restart' | 'reload';
-  /** The path of the file that is brought, for the spec may have got another one meanwhile. */
+  /** The path of the file being installed, in case the spec changes in the meantime. */
   file?: string;
-  /** Why it goes back. */
+  /** The failure that caused the rollback. */
   failure?: { step: string; output: string };
 };
 
 export const NO_FILE = 'none';
 
-/** @returns undefined for a text that is no journal; the node's own facts must then do */
+/** @returns undefined if the string is not a valid journal, in which case the node's other facts have to suffice */
 export function parseJournal(text: string): Journal | undefined {
   let found: unknown;
   try {

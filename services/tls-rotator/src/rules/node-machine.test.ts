@@ -12,20 +12,20 @@ const PLAN: NodePlan = {
   readyTimeoutMs: 120_000,
 };
 
-/** How the node of a test behaves. */
+/** The behavior of a simulated node. */
 type Habits = {
-  /** After TERM. */
+  /** The time that the API server takes to exit after SIGTERM. */
   stopMs: number;
-  /** From the manifest's appearance to a process, and to its readiness. */
+  /** The time that a new API server process takes to become ready. */
   startMs: number;
-  /** With which file the API server never gets ready. */
+  /** The file contents that keep the API server from becoming ready. */
   breaksWith: string;
   neverStops: boolean;
 };
 
 const GOOD: Habits = { stopMs: 30_000, startMs: 5_000, breaksWith: '-', neverStops: false };
 
-/** A node with its kubelet, of which only what matters is left; every effect is one that a kill may be the last of. */
+/** A minimal model of a node and its kubelet. The rotator can be killed after any of the effects. */
 class SimulatedNode {
   nowMs = 1_000_000;
   ca: { hash: string; atMs: number } | undefined = { hash: 'old', atMs: 0 };
@@ -145,7 +145,7 @@ class SimulatedNode {
   }
 }
 
-/** Runs until there is nothing to do or a person is needed. */
+/** Runs until there is nothing left to do or an operator is needed. */
 function run(node: SimulatedNode, plan = PLAN, trace: string[] = []): Action {
   for (let step = 0; step < 5000; step += 1) {
     const action = nextAction(node.facts(), plan, { ready: node.ready(), gate: undefined });
@@ -159,7 +159,7 @@ function run(node: SimulatedNode, plan = PLAN, trace: string[] = []): Action {
 }
 
 describe('a node', () => {
-  test('is written, restarted and proven, in this order', () => {
+  test('is written, restarted and verified, in that order', () => {
     const node = new SimulatedNode(GOOD);
     const trace: string[] = [];
     assert.deepEqual(run(node, PLAN, trace), { do: 'nothing' });
@@ -168,7 +168,7 @@ describe('a node', () => {
     assert.equal(node.restarts, 1);
   });
 
-  test('ends the same, wherever whoever works on it is killed', () => {
+  test('reaches the same state no matter when the rotator is killed', () => {
     const whole = new SimulatedNode(GOOD);
     run(whole);
     assert.ok(whole.effects >= 8);
@@ -183,7 +183,7 @@ describe('a node', () => {
     }
   });
 
-  test('is never without its manifest unless a restorer is armed, whatever happens', () => {
+  test('is never without its manifest unless a restorer is armed', () => {
     fc.assert(
       fc.property(
         fc.array(fc.integer({ min: 0, max: 12 }), { maxLength: 6 }),
@@ -210,7 +210,7 @@ describe('a node', () => {
     );
   });
 
-  test('gets the old CA back when its API server does not come back with the new one', () => {
+  test('is rolled back if its API server does not start with the new CA', () => {
     const node = new SimulatedNode({ ...GOOD, breaksWith: 'new' });
     const trace: string[] = [];
     const last = run(node, PLAN, trace);
@@ -220,7 +220,7 @@ describe('a node', () => {
     assert.equal(node.processes[0]?.loaded, 'old');
   });
 
-  test('that does not come back with the old CA either is left to a person', () => {
+  test('is left to an operator if it does not start with the old CA either', () => {
     const node = new SimulatedNode({ ...GOOD, breaksWith: 'new' });
     const start = nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
     node.apply(start);
@@ -232,30 +232,30 @@ describe('a node', () => {
       journal: {
         ...(node.journal as Journal),
         phase: 'back',
-        failure: { step: 'start', output: 'no kube-apiserver runs' },
+        failure: { step: 'start', output: 'no kube-apiserver is running' },
       },
     };
     const action = nextAction(broken, PLAN, { ready: false, gate: undefined });
     assert.equal(action.do, 'fail');
-    assert.match(JSON.stringify(action), /with the old CA too; before that: start/u);
+    assert.match(JSON.stringify(action), /even with the old CA; before that: start/u);
   });
 
-  test('whose old API server does not end gets its manifest back all the same', () => {
+  test('gets its manifest back even if the old API server does not exit', () => {
     const node = new SimulatedNode({ ...GOOD, neverStops: true });
     const action = run(node);
     assert.equal(action.do, 'fail');
-    assert.match(JSON.stringify(action), /does not end/u);
+    assert.match(JSON.stringify(action), /did not exit/u);
     assert.equal(node.where, 'in-place');
     assert.equal(node.ca?.hash, 'old');
   });
 
-  test('is not begun when its API server does not read the file', () => {
+  test('is left alone if its API server does not read the file', () => {
     const plan = { ...PLAN, unread: 'it reads another one' };
     const action = nextAction(new SimulatedNode(GOOD).facts(), plan, { ready: true, gate: undefined });
     assert.deepEqual(action, { do: 'fail', step: 'look', reason: 'it reads another one' });
   });
 
-  test('is not begun while another API server is down, nor while its own is', () => {
+  test('is left alone while its own or another API server is down', () => {
     const node = new SimulatedNode(GOOD);
     const gate = 'waiting for the API server of b';
     assert.deepEqual(nextAction(node.facts(), PLAN, { ready: true, gate }), {
@@ -283,17 +283,20 @@ describe('a node', () => {
     );
   });
 
-  test('keeps its manifest parked for the least wait, even if the API server ends at once', () => {
+  test('keeps its manifest parked for the minimum wait, even if the API server exits immediately', () => {
     const node = new SimulatedNode({ ...GOOD, stopMs: 0 });
     const next = () => nextAction(node.facts(), PLAN, { ready: true, gate: undefined });
     while (node.where !== 'parked') node.apply(next());
     node.tick(PLAN.minWaitMs - 1 - node.facts().manifest.ageMs);
-    assert.partialDeepStrictEqual(next(), { do: 'wait', reason: 'the manifest stays parked for a moment' });
+    assert.partialDeepStrictEqual(next(), {
+      do: 'wait',
+      reason: 'the manifest stays parked until the minimum wait is over',
+    });
     node.tick(1);
     assert.deepEqual(next(), { do: 'unpark' });
   });
 
-  test('is finished though another API server is down, once its manifest is parked', () => {
+  test('is finished once its manifest is parked, even if another API server is down', () => {
     const node = new SimulatedNode(GOOD);
     for (const _ of [1, 2, 3, 4])
       node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
@@ -302,7 +305,7 @@ describe('a node', () => {
     assert.deepEqual(nextAction(node.facts(), PLAN, { ready: false, gate: 'b is down' }), { do: 'unpark' });
   });
 
-  test('that has the file but runs an older process is restarted, with no other change', () => {
+  test('is only restarted if it has the file but runs an older process', () => {
     const node = new SimulatedNode(GOOD);
     node.ca = { hash: 'new', atMs: 900_000 };
     const trace: string[] = [];
@@ -310,7 +313,7 @@ describe('a node', () => {
     assert.deepEqual(trace, ['begin', 'arm', 'park', 'unpark', 'finish', 'nothing']);
   });
 
-  test('whose clock was set back and forth is still restarted: processes are known by name too', () => {
+  test('is restarted even after clock jumps, because processes are also tracked by ID', () => {
     const node = new SimulatedNode(GOOD);
     for (const _ of [1, 2]) node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const facts = node.facts();
@@ -318,7 +321,7 @@ describe('a node', () => {
     assert.equal(nextAction(aged, PLAN, { ready: true, gate: undefined }).do, 'arm');
   });
 
-  test('takes a source that changed meanwhile, and still goes back to what was there at first', () => {
+  test('picks up a source that changes midway, and still rolls back to the original file', () => {
     const node = new SimulatedNode(GOOD);
     for (const _ of [1, 2]) node.apply(nextAction(node.facts(), PLAN, { ready: true, gate: undefined }));
     const action = nextAction(node.facts(), { ...PLAN, target: 'newer' }, { ready: true, gate: undefined });
@@ -327,7 +330,7 @@ describe('a node', () => {
     assert.equal(action.do === 'begin' && action.journal.target, 'newer');
   });
 
-  test('with a manifest of somebody else in place keeps that one', () => {
+  test('keeps a manifest that someone else put in place', () => {
     const node = new SimulatedNode(GOOD);
     const facts: NodeFacts = { ...node.facts(), manifest: { where: 'both', ageMs: 0 } };
     assert.equal(nextAction(facts, PLAN, { ready: true, gate: undefined }).do, 'discard-parked');
@@ -336,7 +339,7 @@ describe('a node', () => {
   });
 });
 
-test('what is no journal is none', () => {
+test('ignores an invalid journal', () => {
   const good: Journal = {
     version: 1,
     phase: 'back',

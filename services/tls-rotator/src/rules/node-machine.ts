@@ -1,57 +1,59 @@
 import { type Journal, NO_FILE, type NodeFacts, type NodeProcess } from './node-facts.ts';
 
-/** What a node is to become, and how long each wait may take, milliseconds. */
+/** A node's desired state, and the timeouts for reaching it. */
 export type NodePlan = {
-  /** Why its API server does not read the file; then nothing is begun. */
+  /** The reason the API server does not read the file. If it is set, no restart is attempted. */
   unread?: string | undefined;
-  /** SHA-256 of the bundle to write. */
+  /** The SHA-256 of the bundle to write. */
   target: string;
-  /** SHA-256 of the key to write beside it; undefined: none is written. */
+  /** The SHA-256 of the key to write with the bundle, or undefined if no key is written. */
   keyTarget: string | undefined;
-  /** The manifest stays away at least so long (20 s unless the spec says otherwise). */
+  /** The minimum time that the manifest stays parked (20 seconds by default). */
   minWaitMs: number;
-  /** An API server with a watch open takes up to a minute after TERM. */
+  /** How long to wait for the old API server to exit. With a watch open, that takes up to a minute after SIGTERM. */
   goneTimeoutMs: number;
-  /** From the manifest's return until the API server must be ready. */
+  /** How long the API server has to become ready after the manifest is restored. */
   readyTimeoutMs: number;
-  /** The path of the file. */
   file?: string;
-  /** The API server reads the file anew by itself (AuthenticationConfiguration); undefined: it has to be restarted. */
+  /**
+   * Set if the API server reloads the file by itself (AuthenticationConfiguration), and undefined if it needs a
+   * restart.
+   */
   reload?: ReloadPlan | undefined;
 };
 
 export type ReloadPlan = {
-  /** From the write until it must run with the file; it looks once a minute where it gets no inotify events. */
+  /** How long the API server has to load the file after the write. Without inotify events, it checks once a minute. */
   timeoutMs: number;
-  /** An API server that does not tell what it runs with is restarted instead. */
+  /** Falls back to a restart if the API server does not report its loaded configuration. */
   otherwiseRestart: boolean;
 };
 
 export type Surroundings = {
-  /** The node's own API server, asked through the SSH connection. */
+  /** Whether the node's own API server is ready, as checked through the SSH connection. */
   ready: boolean;
-  /** Why this API server must not go down now; undefined: it may. */
+  /** The reason this API server must not be stopped now, or undefined if it may be. */
   gate: string | undefined;
-  /** For a node that stays up: why its file must not change now. */
+  /** For a reload without a restart, the reason the file must not change now. */
   gateReload?: string | undefined;
-  /** SHA-256 of the configuration the API server says it runs with; undefined: it tells of none. */
+  /** The SHA-256 of the API server's loaded configuration, or undefined if it reports none. */
   loaded?: string | undefined;
 };
 
-/** The one thing to do next. After each, the node is looked at again. */
+/** The next step to take. The node is inspected again after each one. */
 export type Action =
   | { do: 'nothing' }
-  /** The journal is written and what is there now is kept, before anything is changed. */
+  /** Writes the journal and backs up the current file before anything changes. */
   | { do: 'begin'; journal: Journal }
   | { do: 'write'; which: 'target' | 'previous' }
   | { do: 'write-key' }
   | { do: 'arm' }
-  /** The restorer's time begins anew, the journal is written, and then the manifest goes. */
+  /** Resets the restorer's deadline, writes the journal, and then moves the manifest away. */
   | { do: 'park'; journal: Journal }
   | { do: 'unpark' }
   | { do: 'discard-parked' }
   | { do: 'roll-back'; journal: Journal }
-  /** The work is over: restorer, journal and copy go. With a failure: over, but not as wanted. */
+  /** Removes the restorer, the journal and the backup. `failure` is set if the work ended in a rollback. */
   | { do: 'finish'; failure?: NonNullable<Journal['failure']> }
   | { do: 'wait'; phase: WaitPhase; reason: string }
   | { do: 'fail'; step: string; reason: string };
@@ -60,8 +62,8 @@ export type WaitPhase = 'Waiting' | 'Stopping' | 'Starting' | 'Reloading';
 const MAX_PARKS = 2;
 
 /**
- * Decides a node's next step only from what is seen there. So a rotator that is killed between two steps leaves nothing
- * that the next look does not show.
+ * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
+ * inspection shows everything needed to resume.
  */
 export function nextAction(facts: NodeFacts, plan: NodePlan, around: Surroundings): Action {
   const { journal, manifest } = facts;
@@ -101,11 +103,14 @@ function withoutJournal(facts: NodeFacts, plan: NodePlan, around: Surroundings):
 }
 
 const NO_TIMER =
-  'it has neither systemd nor cron, so nothing would bring the manifest back after a reboot. Install cron';
+  'it has neither systemd nor cron, so nothing would restore the manifest after a reboot. Install cron';
 const NO_PROOF =
-  'its API server does not report the hash of its authentication configuration: it is older than Kubernetes 1.34, or runs without --authentication-config, or tls-rotator may not read /metrics; reload.restartWithoutMetric restarts it instead';
+  'its API server does not report the hash of its authentication configuration. Either it is older than Kubernetes 1.34, it runs without --authentication-config, or tls-rotator is not allowed to read /metrics. Set reload.restartWithoutMetric to restart it instead';
 
-/** Decided once, while the API server is ready, and kept in the journal. */
+/**
+ * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
+ * journal.
+ */
 function applyOf({ reload }: NodePlan, { loaded }: Surroundings): Journal['apply'] {
   if (reload === undefined) return 'restart';
   if (loaded !== undefined) return 'reload';
@@ -122,21 +127,25 @@ function freshJournal(
   return file === undefined ? base : { ...base, file };
 }
 
-/** The API server is down, so the work must go on, whatever else has changed meanwhile. */
+/** The API server is down, so the work must continue no matter what else has changed. */
 function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action {
   const write = writeIfNeeded(facts, journal);
   if (write !== undefined) return write;
   const { ageMs } = facts.manifest;
   const remaining = facts.processes.length;
   if (remaining > 0 && ageMs < plan.goneTimeoutMs)
-    return { do: 'wait', phase: 'Stopping', reason: 'the old API server has not ended yet' };
+    return { do: 'wait', phase: 'Stopping', reason: 'the old API server has not exited yet' };
   if (ageMs < plan.minWaitMs)
-    return { do: 'wait', phase: 'Stopping', reason: 'the manifest stays parked for a moment' };
+    return {
+      do: 'wait',
+      phase: 'Stopping',
+      reason: 'the manifest stays parked until the minimum wait is over',
+    };
   return { do: 'unpark' };
 }
 
 function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around: Surroundings): Action {
-  // The source changed meanwhile. What was there at first is still what to go back to.
+  // The source has changed since work started. A rollback should still restore the original file.
   if (journal.phase === 'forward' && journal.target !== plan.target)
     return { do: 'begin', journal: freshJournal(facts, plan, journal) };
   const write = writeIfNeeded(facts, journal);
@@ -146,17 +155,17 @@ function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around
   if (isOld(facts, journal)) return restartNext(facts, journal, around);
   if (facts.processes.length > 0 && around.ready)
     return journal.failure === undefined ? { do: 'finish' } : { do: 'finish', failure: journal.failure };
-  // Since the last thing that was done to it.
+  // Count from the most recent change to the node.
   const sinceMs = Math.min(facts.manifest.ageMs, facts.ca?.ageMs ?? Number.POSITIVE_INFINITY);
   if (sinceMs < plan.readyTimeoutMs)
     return { do: 'wait', phase: 'Starting', reason: 'the API server is not ready yet' };
-  const output = facts.processes.length > 0 ? 'it runs but is not ready' : 'no kube-apiserver runs';
+  const output = facts.processes.length > 0 ? 'it runs but is not ready' : 'no kube-apiserver is running';
   return giveUp(facts, journal, { step: 'start', output });
 }
 
 /**
- * The API server reads the file by itself, and reports what it runs with. It keeps the old file if it refuses the new
- * one.
+ * The API server reloads the file by itself and reports which version it has loaded. If it rejects the new file, it
+ * keeps the old one.
  */
 function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: Surroundings): Action {
   const wanted = journal.phase === 'forward' ? journal.target : journal.previous;
@@ -167,17 +176,17 @@ function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: 
   const output =
     around.loaded === undefined
       ? 'its API server does not report which configuration it uses'
-      : 'its API server still runs with another file: it refused this one (its log says why), or does not see it (a file that is mounted alone never changes)';
+      : 'its API server is still using a different file. Either it rejected this one (see its log), or it cannot see the change (a file that is mounted on its own is never updated)';
   return giveUp(facts, journal, { step: 'reload', output });
 }
 
-/** Where the spec has gone over to restarts meanwhile. */
+/** The fallback timeout for when the spec switches to restarts during a reload. */
 const RELOAD_TIMEOUT_MS = 180_000;
 
-/** The running process has not read the file: it has to go, once the others can do without it. */
+/** The running process has not read the file, so restart it as soon as the other API servers can cover for it. */
 function restartNext(facts: NodeFacts, journal: Journal, around: Surroundings): Action {
   if (journal.parks >= MAX_PARKS)
-    return giveUp(facts, journal, { step: 'stop', output: 'the old API server does not end' });
+    return giveUp(facts, journal, { step: 'stop', output: 'the old API server did not exit' });
   // During a rollback the node is already broken, so taking it down harms no client.
   if (around.gate !== undefined && (journal.phase === 'forward' || around.ready))
     return { do: 'wait', phase: 'Waiting', reason: around.gate };
@@ -185,12 +194,12 @@ function restartNext(facts: NodeFacts, journal: Journal, around: Surroundings): 
   return { do: 'park', journal: { ...journal, parks: journal.parks + 1 } };
 }
 
-/** Rolls back to the old CA and restarts with it, once. Then a person has to look. */
+/** Rolls back to the old CA once. If that fails too, an operator has to step in. */
 function giveUp(facts: NodeFacts, journal: Journal, failure: NonNullable<Journal['failure']>): Action {
   if (journal.phase === 'back') {
     const first = journal.failure;
     const before = first === undefined ? '' : `; before that: ${first.step}: ${first.output}`;
-    return { do: 'fail', step: failure.step, reason: `${failure.output}, with the old CA too${before}` };
+    return { do: 'fail', step: failure.step, reason: `${failure.output}, even with the old CA${before}` };
   }
   const oldProcesses = facts.processes.map(({ id }) => id);
   return { do: 'roll-back', journal: { ...journal, phase: 'back', parks: 0, oldProcesses, failure } };
@@ -213,14 +222,14 @@ function oldProcesses(facts: NodeFacts): readonly NodeProcess[] {
   return ca === undefined ? [] : facts.processes.filter(({ ageMs }) => ageMs >= ca.ageMs);
 }
 
-/** By its identity, which no clock can change, or by its age. */
+/** Detects an old process either by its age or by its ID, which clock changes do not affect. */
 function isOld(facts: NodeFacts, journal: Journal): boolean {
   return (
     oldProcesses(facts).length > 0 || facts.processes.some(({ id }) => journal.oldProcesses.includes(id))
   );
 }
 
-/** Whether the node is in the middle of something: then it goes first, and no other is begun. */
+/** Whether the node has work in progress, which must be finished before any other node is started. */
 export function isUnfinished(facts: NodeFacts): boolean {
   return facts.journal !== undefined || facts.manifest.where === 'parked' || facts.manifest.where === 'both';
 }

@@ -19,7 +19,7 @@ const AROUND: Surroundings = {
   loaded: 'old',
 };
 
-/** A node whose API server reads its configuration anew a minute after it has changed, unless it refuses it. */
+/** A node whose API server reloads its configuration a minute after it changes, unless it rejects the file. */
 class ReloadingNode {
   nowMs = 0;
   ca = { hash: 'old', atMs: -1_000_000 };
@@ -63,7 +63,7 @@ class ReloadingNode {
   }
 }
 
-/** Runs until there is nothing to do, or a person is needed. */
+/** Runs until there is nothing left to do or an operator is needed. */
 function run(node: ReloadingNode, plan = PLAN): Action {
   for (let step = 0; step < 200; step += 1) {
     const action = node.next(plan);
@@ -74,14 +74,14 @@ function run(node: ReloadingNode, plan = PLAN): Action {
   throw new Error(`it goes on for ever: ${node.steps.slice(-10).join(' ')}`);
 }
 
-describe('a node whose API server reads the file anew', () => {
-  test('is written and proven, never restarted, also as the only one', () => {
+describe('a node whose API server reloads the file', () => {
+  test('is written and verified without a restart, even if it is the only node', () => {
     const node = new ReloadingNode();
     assert.deepEqual(run(node), { do: 'nothing' });
     assert.deepEqual(node.steps, ['begin', 'write', 'finish']);
   });
 
-  test('ends the same, wherever whoever works on it is killed', () => {
+  test('reaches the same state no matter when the rotator is killed', () => {
     for (const dies of [1, 2, 3]) {
       const node = new ReloadingNode();
       for (let step = 0; step < dies; step += 1) node.apply(node.next());
@@ -91,18 +91,18 @@ describe('a node whose API server reads the file anew', () => {
     }
   });
 
-  test('that refuses the file gets the old one back', () => {
+  test('is rolled back if it rejects the file', () => {
     const node = new ReloadingNode('new');
     const last = run(node);
     assert.match(
       JSON.stringify(last),
-      /"do":"finish","failure":\{"step":"reload","output":".*refused this one/u,
+      /"do":"finish","failure":\{"step":"reload","output":".*rejected this one/u,
     );
     assert.equal(node.ca.hash, 'old');
     assert.deepEqual(node.steps, ['begin', 'write', 'roll-back', 'write', 'finish']);
   });
 
-  test('that has the file by another hand is not done until its API server says so', () => {
+  test('is not done until its API server loads the file, even if someone else wrote it', () => {
     const node = new ReloadingNode('new');
     node.ca.hash = 'new';
     assert.equal(node.next().do, 'begin');
@@ -110,7 +110,7 @@ describe('a node whose API server reads the file anew', () => {
     assert.equal(node.next().do, 'nothing');
   });
 
-  test('that does not tell what it runs with is not begun, or restarted where that is allowed', () => {
+  test('is left alone if it reports no hash, or restarted if that is allowed', () => {
     const node = new ReloadingNode();
     node.loaded = undefined;
     const stop = node.next();
@@ -122,12 +122,12 @@ describe('a node whose API server reads the file anew', () => {
     assert.equal(begun.do === 'begin' && begun.journal.apply, 'restart');
     node.apply(begun);
     node.apply(node.next(plan));
-    // A metric that comes meanwhile does not change what was begun.
+    // A metric that appears later does not affect work in progress.
     node.loaded = 'old';
     assert.equal(nextAction(node.facts(), plan, { ...AROUND, gate: undefined }).do, 'arm');
   });
 
-  test('that stops to tell while it is waited for is given up in time, and not restarted', () => {
+  test('times out without a restart if it stops reporting its hash during the wait', () => {
     const node = new ReloadingNode('new');
     for (const _ of ['begin', 'write']) node.apply(node.next());
     node.loaded = undefined;

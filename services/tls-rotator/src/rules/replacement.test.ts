@@ -6,7 +6,7 @@ import { findLoss, isFingerprintOf, namesHost, readLeaf } from './replacement.ts
 
 const issued = (...hosts: string[]) => ({ fingerprint: '', hosts, isSelfSigned: false, notAfterMs: 0 });
 
-test('a certificate names its hosts, and one label for a wildcard', async () => {
+test('a certificate matches its hosts, and a wildcard matches one label', async () => {
   await using dir = await tempDir('leaf');
   const ca = makeCa(dir.path, 'ca');
   const names = ['DNS:*.Apps.example', 'IP:10.0.0.1', 'IP:fd00::1'];
@@ -21,13 +21,13 @@ test('a certificate names its hosts, and one label for a wildcard', async () => 
   );
 });
 
-test('a fingerprint may have colons, capitals, blanks and the label of openssl', () => {
+test("a fingerprint may have colons, capitals, spaces and openssl's label", () => {
   for (const text of ['ab01cd', 'AB:01:CD', ' ab 01 cd\n', 'sha256 Fingerprint=AB:01:CD'])
     assert.ok(isFingerprintOf(text, 'ab01cd'), text);
   for (const text of ['', 'true', 'ab01', 'ab01cdef']) assert.ok(!isFingerprintOf(text, 'ab01cd'), text);
 });
 
-test('a lost host or a lost issuer speaks against a certificate, and a wider one does not', () => {
+test('a certificate is flagged for dropping a host or its issuer, but not for covering more hosts', () => {
   const own = { ...issued('a.example'), isSelfSigned: true };
   assert.match(findLoss([issued('*.example')], issued('a.example')) ?? '', /does not name \*\.example,/u);
   assert.match(findLoss([issued('a.example')], own) ?? '', /^the new certificate is self-signed/u);

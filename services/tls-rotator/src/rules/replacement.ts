@@ -1,20 +1,20 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 
-/** What clients check of a server's certificate. */
+/** The parts of a server certificate that clients check. */
 export type Leaf = {
-  /** SHA-256, hexadecimal. */
+  /** The SHA-256 in hex. */
   fingerprint: string;
-  /** Its DNS names in lower case, and its IP addresses. Clients ignore the common name. */
+  /** The certificate's lowercase DNS names and its IP addresses. Clients ignore the common name. */
   hosts: readonly string[];
   isSelfSigned: boolean;
-  /** Milliseconds since 1970. */
+  /** The expiry time in epoch milliseconds. */
   notAfterMs: number;
 };
 
 const SHOWN_CHARS = 300;
 
-/** The first certificate of a PEM text, or one in DER. Undefined if there is none. */
+/** Parses a DER certificate, or the first certificate in a PEM string. Returns undefined if there is none. */
 export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
   try {
     const leaf = new X509Certificate(certificate);
@@ -30,7 +30,7 @@ export function readLeaf(certificate: string | Uint8Array): Leaf | undefined {
   }
 }
 
-/** Whether a person's text is this fingerprint, also as `openssl x509 -fingerprint -sha256` prints it. */
+/** Whether user input matches a fingerprint. It also accepts the output of `openssl x509 -fingerprint -sha256`. */
 export function isFingerprintOf(text: string, fingerprint: string): boolean {
   const plain = text.toLowerCase().replaceAll(/[\s:]/gu, '');
   return plain.replace(/^sha256fingerprint=/u, '') === fingerprint;
@@ -40,13 +40,16 @@ function normalize(host: string): string {
   return isIP(host) === 6 ? new URL(`tcp://[${host}]`).hostname.slice(1, -1) : host.toLowerCase();
 }
 
-/** A wildcard stands for exactly one label. A wildcard host needs that same wildcard. */
+/** A wildcard matches exactly one label. A host that is itself a wildcard needs the same wildcard. */
 export function namesHost({ hosts }: Pick<Leaf, 'hosts'>, host: string): boolean {
   const name = normalize(host);
   return hosts.includes(name) || (isIP(name) === 0 && hosts.includes(name.replace(/^[^.]+\./u, '*.')));
 }
 
-/** Why clients that accept the present certificates may refuse the next one. Undefined if nothing speaks against it. */
+/**
+ * Explains why clients that accept the current certificates might reject the next one, or returns undefined if they
+ * would not.
+ */
 export function findLoss(present: readonly Leaf[], next: Leaf): string | undefined {
   const dropped = [...new Set(present.flatMap(({ hosts }) => hosts))].filter(
     (host) => !namesHost(next, host),
@@ -54,10 +57,10 @@ export function findLoss(present: readonly Leaf[], next: Leaf): string | undefin
   const list = dropped.sort().join(', ');
   const shown = list.length > SHOWN_CHARS ? `${list.slice(0, SHOWN_CHARS)}…` : list;
   const losses = [
-    dropped.length > 0 && `the new certificate does not name ${shown}, which the present one names`,
+    dropped.length > 0 && `the new certificate does not name ${shown}, which the current one covers`,
     next.isSelfSigned &&
       present.some(({ isSelfSigned }) => !isSelfSigned) &&
-      'the new certificate is self-signed, and a CA issued the present one',
+      'the new certificate is self-signed, but the current one was issued by a CA',
   ];
   return losses.filter(Boolean).join('; ') || undefined;
 }

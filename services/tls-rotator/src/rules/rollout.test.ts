@@ -4,7 +4,7 @@ import { type TempDir, tempDir } from '../../../../test/support/temp.ts';
 import { makeCa } from '../../test/pki.ts';
 import { bundleFor, dropAt, mayDropOld, type TrustFacts } from './rollout.ts';
 
-describe('what a node trusts', () => {
+describe("a node's CA bundle", () => {
   let dir: TempDir;
   let [older, newer] = ['', ''];
   before(async () => {
@@ -24,19 +24,19 @@ describe('what a node trusts', () => {
     ...changes,
   });
 
-  test('is old and new together first, and the new alone long after it is served', () => {
+  test('holds both CAs at first, and only the new one after it has been served long enough', () => {
     assert.equal(bundleFor(facts(), older).text, newer + older);
     assert.equal(bundleFor(facts({ servedSinceMs: 4500 }), newer + older).text, newer + older);
     assert.equal(bundleFor(facts({ servedSinceMs: 4000 }), newer + older).text, newer);
     assert.equal(bundleFor(facts(), '').text, newer);
   });
 
-  test('is not touched when it trusts the new CA already', () => {
+  test('is left unchanged if it already holds the new CA', () => {
     const text = `# by hand\n${older}${newer}`;
     assert.equal(bundleFor(facts(), text).text, text);
   });
 
-  test('changes again at a known moment', () => {
+  test('drops the old CA at a predictable time', () => {
     assert.equal(dropAt(facts()), undefined);
     assert.equal(dropAt(facts({ servedSinceMs: 4500 })), 5500);
     assert.equal(dropAt(facts({ servedSinceMs: 4000 })), undefined);

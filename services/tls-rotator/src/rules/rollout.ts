@@ -1,21 +1,21 @@
 import { bundleHolds, hashOf, joinBundles } from './certificates.ts';
 
-/** One node of a rollout as far as it is known. */
+/** The known state of one node in a rollout. */
 export type NodeView = {
   name: string;
-  /** Answers on its own port. */
+  /** Whether the node's own API server is ready. */
   ready: boolean;
-  /** Cannot be looked at: no SSH. */
+  /** Whether the node could not be inspected over SSH. */
   unreachable: boolean;
-  /** Work on it was begun and not ended. */
+  /** Whether the node has work in progress. */
   unfinished: boolean;
-  /** Has everything it is to have, and runs with it. */
+  /** Whether the node has the desired files and is running with them. */
   done: boolean;
 };
 
 /**
- * The one node to work on: an unfinished one before all others, else the first that lacks something.
- * @returns undefined: nothing is to be done, or what is to be done cannot be reached
+ * Picks the node to work on: one with work in progress, or else the first that is not done.
+ * @returns undefined if every node is done or unreachable
  */
 export function pickNode(nodes: readonly NodeView[]): NodeView | undefined {
   return nodes.find((n) => n.unfinished) ?? nodes.find((n) => !n.done && !n.unreachable);
@@ -24,8 +24,8 @@ export function pickNode(nodes: readonly NodeView[]): NodeView | undefined {
 export const ONLY_NODE = 'it is the only node: its restart needs restart.allowDowntime';
 
 /**
- * Why the API server of a node must not go down now: every other one has to be ready.
- * @returns undefined: it may
+ * Explains why a node's API server must not be stopped now. All other API servers have to be ready first.
+ * @returns undefined if it may be stopped
  */
 export function gateFor(
   name: string,
@@ -39,28 +39,29 @@ export function gateFor(
   return `waiting for the API server of ${down.join(', ')}`;
 }
 
-/** What a node's file has to hold in this pass, and whether that is the last one. */
+/** The contents that a node's file should have in this pass, and their hash. */
 type NodeBundle = { text: string; hash: string };
 
 export type TrustFacts = {
-  /** The CA bundle of the source. */
+  /** The source's CA bundle. */
   source: string;
-  /** When every Secret was first seen to hold the source's certificate; undefined: not yet. */
+  /** When every Secret was first seen to hold the source's certificate, or undefined if that has not happened yet. */
   servedSinceMs: number | undefined;
-  /** How long after that old CAs are still trusted. */
+  /** How long old CAs remain trusted after `servedSinceMs`. */
   dropAfterMs: number;
   nowMs: number;
 };
 
-/** Whether old CAs may go: the ingress has served only certificates of the new CA for long enough. */
+/** Whether old CAs can be dropped, because the ingress has served only certificates from the new CA for long enough. */
 export function mayDropOld(facts: TrustFacts): boolean {
   return facts.servedSinceMs !== undefined && facts.nowMs - facts.servedSinceMs >= facts.dropAfterMs;
 }
 
 /**
- * The bundle for a node: first the new CA beside what the node trusts now, and only long after the Secrets have changed
- * the new one alone. So there is no moment at which an API server distrusts what the ingress serves.
- * @param present the node's file, empty: there is none
+ * Builds a node's bundle. The new CA is first added to those that the node already trusts, and the old ones are dropped
+ * only long after the Secrets have changed. That way, the API server always trusts the certificate that the ingress
+ * serves.
+ * @param present the node's current file, or an empty string if it has none
  */
 export function bundleFor(facts: TrustFacts, present: string): NodeBundle {
   const text = mayDropOld(facts)
@@ -69,7 +70,7 @@ export function bundleFor(facts: TrustFacts, present: string): NodeBundle {
   return { text, hash: hashOf(text) };
 }
 
-/** A file that already trusts the new CA is left as it is: every other text would cost a restart. */
+/** A file that already trusts the new CA is left unchanged, because any edit would cost a restart. */
 function bundleDuringChange(source: string, present: string): string {
   return bundleHolds(present, source) ? present : joinBundles(source, present);
 }
@@ -79,7 +80,7 @@ function bundleAfterwards(source: string, present: string): string {
   return same ? present : joinBundles(source, '');
 }
 
-/** When the old CAs are next to be dropped, milliseconds since 1970; undefined: nothing is waited for. */
+/** Returns when the old CAs will be dropped, in epoch milliseconds, or undefined if no drop is scheduled. */
 export function dropAt(facts: TrustFacts): number | undefined {
   return facts.servedSinceMs === undefined || mayDropOld(facts)
     ? undefined

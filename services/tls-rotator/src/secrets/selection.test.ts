@@ -8,7 +8,7 @@ const existing = ['ingress', 'a', 'b', 'c'].map((name) => ({ name, terminating: 
 const select = (namespaces: string[], secretName = 'ingress-tls') =>
   selectNamespaces({ namespaces, secretName, source }, existing);
 
-test('the star means every namespace but the source itself, and wins over all else', () => {
+test('* selects every namespace except the source, regardless of other entries', () => {
   assert.deepEqual(select(['*']), { targets: ['a', 'b'], terminating: ['c'], absent: [] });
   assert.deepEqual(select(['*', 'kube-system']), select(['*']));
   assert.deepEqual(
@@ -18,7 +18,7 @@ test('the star means every namespace but the source itself, and wins over all el
   );
 });
 
-test('without a star only what is named, once', () => {
+test('without *, selects only the listed namespaces, once each', () => {
   assert.deepEqual(select(['b', 'a', 'b', 'later']), {
     targets: ['a', 'b'],
     terminating: [],
@@ -27,7 +27,7 @@ test('without a star only what is named, once', () => {
   assert.deepEqual(select(['ingress', 'c']), { targets: [], terminating: ['c'], absent: [] });
 });
 
-test('of two that claim one Secret the older has it', () => {
+test('the older of two claims on a Secret wins', () => {
   const claim = (name: string, createdAtMs: number, namespaces: string[], secretName = 's') => ({
     name,
     createdAtMs,
@@ -46,7 +46,7 @@ test('of two that claim one Secret the older has it', () => {
   assert.equal(ownerOf(claims, 'u', 'c'), undefined);
 });
 
-test('three fights in ten minutes are a contest; its pauses grow and are forgotten after a calm day', () => {
+test('three overwrites in ten minutes make a Secret contested, with a growing backoff that resets after a quiet day', () => {
   const minute = 60_000;
   let contest = noteFight(noteFight(NO_CONTEST, 0), 4 * minute);
   assert.ok(!isContested(contest, 4 * minute));
@@ -60,7 +60,7 @@ test('three fights in ten minutes are a contest; its pauses grow and are forgott
   assert.equal(contest.backOffUntilMs, 3012 * minute);
 });
 
-test('one node at a time: what was begun first, and never while another is down', () => {
+test('picks one node at a time, unfinished ones first, and none while another is down', () => {
   const node = (name: string, changes: Partial<NodeView> = {}): NodeView => ({
     name,
     ready: true,

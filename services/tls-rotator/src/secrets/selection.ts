@@ -4,17 +4,17 @@ import type { Spec } from '../spec.ts';
 type Labels = Readonly<Record<string, string>>;
 export type NamespaceFacts = { name: string; terminating: boolean; labels?: Labels | undefined };
 
-/** The fields of a spec that choose namespaces. A namespace must pass all of them. */
+/** The spec fields that select namespaces. A namespace must satisfy all of them. */
 type Choice = Pick<Spec, 'namespaces' | 'excludeNamespaces' | 'namespaceSelector'>;
 
-/** Whether a namespace is listed and not excluded, whatever its labels are. */
+/** Whether a namespace is listed and not excluded, ignoring its labels. */
 export function isListed({ namespaces, excludeNamespaces = [] }: Choice, name: string): boolean {
   const fits = (entry: string) =>
     entry.endsWith('*') ? name.startsWith(entry.slice(0, -1)) : entry === name;
   return namespaces.some(fits) && !excludeNamespaces.some(fits);
 }
 
-/** Whether labels satisfy the label selector, by the rules of Kubernetes. */
+/** Whether the labels match the selector, following Kubernetes rules. */
 function hasLabels({ namespaceSelector = {} }: Choice, labels: Labels = {}): boolean {
   const { matchLabels = {}, matchExpressions = [] } = namespaceSelector;
   return (
@@ -28,15 +28,17 @@ function hasLabels({ namespaceSelector = {} }: Choice, labels: Labels = {}): boo
 }
 
 export type Selection = {
-  /** Namespaces whose Secret is kept equal, sorted. */
+  /** The namespaces whose Secret is kept in sync, sorted by name. */
   targets: readonly string[];
-  /** Being deleted: nothing can be created there, and what is there goes anyway. */
+  /**
+   * Namespaces that are being deleted. Nothing can be created in them, and their Secrets are about to disappear anyway.
+   */
   terminating: readonly string[];
-  /** Named, but not there (yet). */
+  /** Namespaces that are listed but do not exist yet. */
   absent: readonly string[];
 };
 
-/** The namespaces that a spec chooses. The source itself is never a target. */
+/** Returns the namespaces that a spec selects. The source itself is never a target. */
 export function selectNamespaces(
   spec: Choice & { secretName: string; source: { namespace: string; name: string } },
   existing: readonly NamespaceFacts[],
@@ -56,8 +58,8 @@ export function selectNamespaces(
 type Claim = Choice & { name: string; createdAtMs: number; secretName: string };
 
 /**
- * When several IngressTLS want the same Secret, the oldest gets it. Within one second, the first name wins.
- * @returns the owner of the target, or undefined if none claims it
+ * If several IngressTLS resources claim the same Secret, the oldest wins. Ties within a second are broken by name.
+ * @returns the target's owner, or undefined if it is unclaimed
  */
 export function ownerOf(
   claims: readonly Claim[],
@@ -72,13 +74,13 @@ export function ownerOf(
   return first?.name;
 }
 
-/** What is remembered of a Secret that others change too. Times in milliseconds since 1970. */
+/** The history of a Secret that something else also writes to. Times are in epoch milliseconds. */
 export type Contest = {
-  /** When it was put back, the last few times. */
+  /** The most recent times that we had to restore the Secret. */
   fights: readonly number[];
-  /** Until then it is left alone. */
+  /** The Secret is left alone until this time. */
   backOffUntilMs: number;
-  /** How often that has been so; the pauses grow. */
+  /** How many times we have backed off. Each backoff is longer than the last. */
   rounds: number;
 };
 
@@ -87,15 +89,15 @@ export const NO_CONTEST: Contest = { fights: [], backOffUntilMs: 0, rounds: 0 };
 const WINDOW_MS = 10 * 60_000;
 const FIGHTS = 3;
 const MAX_BACK_OFF_MS = 4 * 60 * 60_000;
-/** After so long without a fight all is forgotten. */
+/** The backoff resets after this long without an overwrite. */
 const CALM_MS = 24 * 60 * 60_000;
 
-/** Whether the target is left to the other side for now. */
+/** Whether we are currently leaving the target to the other writer. */
 export function isContested(contest: Contest, nowMs: number): boolean {
   return nowMs < contest.backOffUntilMs;
 }
 
-/** Notes that a target was changed by someone else and put back; three times in ten minutes is a contest. */
+/** Records that we restored a target after someone else changed it. Three times in ten minutes makes it contested. */
 export function noteFight(contest: Contest, nowMs: number): Contest {
   const last = contest.fights.at(-1) ?? 0;
   const rounds = nowMs - Math.max(last, contest.backOffUntilMs) > CALM_MS ? 0 : contest.rounds;

@@ -12,7 +12,7 @@ const WATCHER: SyncWatcher = {
   targetContested() {},
 };
 
-/** An API server with some Secrets, each alone in its namespace. */
+/** A fake API server with one Secret per namespace. */
 function clusterOf(types: Readonly<Record<string, string>>) {
   const views = new Map<string, TargetView>();
   const secretOf = (namespace: string, type: string, data: Secret['data'] = {}): Secret => ({
@@ -45,13 +45,13 @@ function clusterOf(types: Readonly<Record<string, string>>) {
   const refuse = (next: ColonnadeError | undefined) => {
     refusal = next;
   };
-  /** What somebody else does to a Secret. */
+  /** Simulates another writer changing a Secret. */
   const change = (namespace: string) =>
     views.set(namespace, viewOf(secretOf(namespace, 'kubernetes.io/tls', { 'tls.crt': 'eA==' })));
   return { client, job, views, refuse, change };
 }
 
-test('a target of another type is filled and reported', async () => {
+test('writes to a target of a different type, and reports it', async () => {
   const { client, job } = clusterOf({ a: 'kubernetes.io/tls', b: 'Opaque' });
   const sync = createSecretSync(client, WATCHER, 1);
   for (const expected of [{ updated: 2 }, { unchanged: 2 }]) {
@@ -61,7 +61,7 @@ test('a target of another type is filled and reported', async () => {
   }
 });
 
-test('a target that failed is tried again by itself, later each time, and its status says when', async (t) => {
+test('retries a failed target with a growing delay, and shows the retry time in its status', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_000 });
   const { client, job, refuse, views } = clusterOf({ a: 'kubernetes.io/tls' });
   views.clear();
@@ -82,7 +82,7 @@ test('a target that failed is tried again by itself, later each time, and its st
   assert.equal((await sync.run(job)).counts.created, 1);
 });
 
-test('a contested Secret that is deleted is created again; who keeps deleting it is another contest', async () => {
+test('recreates a contested Secret that is deleted, and treats repeated deletions as a new contest', async () => {
   const { client, job, views, change } = clusterOf({ a: 'kubernetes.io/tls' });
   const sync = createSecretSync(client, WATCHER, 1);
   const outcomeAfter = async (act: () => unknown) => {
@@ -98,7 +98,7 @@ test('a contested Secret that is deleted is created again; who keeps deleting it
   assert.deepEqual(deletions, ['created', 'created', 'created', 'contested']);
 });
 
-test('a deletion and two changes are a contest', async () => {
+test('treats one deletion and two changes as a contest', async () => {
   const { client, job, views, change } = clusterOf({ a: 'kubernetes.io/tls' });
   const sync = createSecretSync(client, WATCHER, 1);
   await sync.run(job);
@@ -110,7 +110,7 @@ test('a deletion and two changes are a contest', async () => {
   assert.equal((await sync.run(job)).counts.contested, 1);
 });
 
-test('a new target keeps a certificate that the source must not replace, and a known target does not', async () => {
+test('protects the existing certificate of a new target, but not that of a known target', async () => {
   const { client, job, views } = clusterOf({ known: 'kubernetes.io/tls', late: 'kubernetes.io/tls' });
   const sync = createSecretSync(client, WATCHER, 1);
   await sync.run({ ...job, selection: { ...job.selection, targets: ['known'] } });

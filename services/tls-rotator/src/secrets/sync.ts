@@ -25,44 +25,44 @@ export type Counts = Record<(typeof COUNTED)[number], number>;
 export type Failure = { namespace: string; reason: string };
 export type SyncResult = {
   counts: Counts;
-  /** The first twenty: unconfirmed targets, then failed ones, then contested ones, then conflicts. */
+  /** The first 20 failures, in this order: unconfirmed, failed, contested, conflicting. */
   failures: readonly Failure[];
-  /** Whether a target waits for a person's confirmation. It counts as failed. */
+  /** Whether any target is waiting for an operator's confirmation. Such a target counts as failed. */
   needsConfirmation?: boolean;
-  /** When the next target that failed or is contested is tried again, milliseconds since 1970. */
+  /** The time of the next retry of a failed or contested target, in epoch milliseconds. */
   retryAtMs: number | undefined;
   written: readonly { namespace: string; outcome: 'updated' | 'created' }[];
-  /** Targets of another type than `kubernetes.io/tls`: some ingress controllers ignore them. */
+  /** Targets whose type is not `kubernetes.io/tls`, which some ingress controllers ignore. */
   otherType: readonly { namespace: string; type: string }[];
 };
 
 export type SyncJob = {
-  /** UID of the IngressTLS. */
+  /** The UID of the IngressTLS. */
   owner: string;
   secretName: string;
   createIfMissing: boolean;
   data: TargetData;
   selection: Selection;
-  /** The older IngressTLS that manages this target, if there is one. Then the target is left alone. */
+  /** Returns the older IngressTLS that manages this target, if any. Such a target is left alone. */
   rivalIn: (namespace: string) => string | undefined;
-  /** Why the source must not replace this certificate in a new target. */
+  /** Returns the reason, if any, that the source must not replace this certificate in a new target. */
   whyKeep?: ((present: Leaf) => string | undefined) | undefined;
-  /** The annotation `retry`. A new value ends the pauses of failed and contested targets. */
+  /** The `retry` annotation. Changing it clears the backoff of failed and contested targets. */
   retry?: string | undefined;
   targets: { get(namespace: string): TargetView | undefined; note(secret: Secret): void };
 };
 
 const SHOWN_FAILURES = 20;
 
-/** What is remembered of a target between two passes of one IngressTLS. */
+/** The state kept for one target between passes of an IngressTLS. */
 type Memory = {
-  /** Contests with other programs that change the Secret, and with those that delete it. */
+  /** Programs that change the Secret are tracked separately from those that delete it. */
   contests: { changed: Contest; deleted: Contest };
   written: string | undefined;
   failure: Attempt | undefined;
 };
 
-/** A write that failed. It is not repeated before its time, unless the source or the Secret has changed. */
+/** A failed write. It is not retried before `retryAtMs` unless the source or the Secret changes. */
 type Attempt = {
   reason: string;
   tries: number;
@@ -85,7 +85,7 @@ function createTally(job: SyncJob) {
   };
   const written: { namespace: string; outcome: 'updated' | 'created' }[] = [];
   let retryAtMs: number | undefined;
-  // A namespace that is named and not there has no Secret either.
+  // A listed namespace that does not exist counts as a missing Secret.
   counts.missing += job.selection.absent.length;
   const fail = (kind: keyof typeof failures, namespace: string, reason: string) => {
     counts[kind === 'unconfirmed' ? 'failed' : kind] += 1;
@@ -110,7 +110,7 @@ function createTally(job: SyncJob) {
     },
     contested(namespace: string, untilMs: number) {
       retryAtMs = Math.min(retryAtMs ?? untilMs, untilMs);
-      const who = job.targets.get(namespace)?.writers.join(', ') || 'somebody else';
+      const who = job.targets.get(namespace)?.writers.join(', ') || 'another writer';
       fail(
         'contested',
         namespace,
@@ -140,18 +140,18 @@ function otherTypeOf({ selection, targets, rivalIn }: SyncJob): SyncResult['othe
 }
 
 type SyncPlan = {
-  /** In the order in which they would be begun. */
+  /** The changes in the order in which they would start. */
   changes: readonly { namespace: string; does: 'update' | 'create' }[];
   counts: Counts;
   failures: readonly Failure[];
 };
 
-/** A target that has held our certificate is not new: what another program puts there is replaced. */
+/** A target that has held our certificate is not new, so whatever another program puts there is overwritten. */
 function whyKeep(job: SyncJob, mine: Memory | undefined, seen: TargetView | undefined): string | undefined {
   return mine?.written === undefined && seen?.leaf !== undefined ? job.whyKeep?.(seen.leaf) : undefined;
 }
 
-/** Whether a target of ours needs no write, or must have none now; then it is counted. */
+/** Whether a target needs no write, or must not be written right now. If so, it is added to the tally. */
 function isSettled(
   job: SyncJob,
   one: { namespace: string; wanted: string; mine: Memory | undefined; tally: Tally },
@@ -163,7 +163,7 @@ function isSettled(
   const kept = seen?.hash === wanted ? undefined : whyKeep(job, mine, seen);
   if (kept !== undefined) tally.unconfirmed(namespace, kept);
   else if (seen?.hash === wanted) tally.count('unchanged');
-  // A new source is no part of the fight.
+  // A new source is written even if the target is contested.
   else if (contest !== undefined && mine?.written === wanted && isContested(contest, Date.now()))
     tally.contested(namespace, contest.backOffUntilMs);
   else if (failure !== undefined && isTooEarly(failure, wanted, seen)) tally.failed(namespace, failure);
@@ -176,7 +176,7 @@ function isTooEarly(failure: Attempt, wanted: string, seen: TargetView | undefin
   return isSame && Date.now() < failure.retryAtMs;
 }
 
-/** @param memory of earlier passes of this process; another replica has its own */
+/** @param memory the state from this process's earlier passes, which is not shared with other replicas */
 function planSync(job: SyncJob, memory: ReadonlyMap<string, Memory> | undefined): SyncPlan {
   const wanted = dataHash(job.data);
   const tally = createTally(job);
@@ -201,7 +201,7 @@ function planSync(job: SyncJob, memory: ReadonlyMap<string, Memory> | undefined)
 }
 
 export type SyncWatcher = {
-  /** Logged as `debug`: it is as the spec asks. */
+  /** Logged at `debug` level, because the spec allows targets to be missing. */
   targetMissing(facts: { namespace: string; secretName: string }): void;
   targetWritten(facts: { namespace: string; secretName: string; outcome: 'updated' | 'created' }): void;
   targetFailed(facts: { namespace: string; secretName: string; reason: string }): void;
@@ -210,13 +210,13 @@ export type SyncWatcher = {
 
 export type SecretSync = {
   run(job: SyncJob): Promise<SyncResult>;
-  /** What `run` would do, from what is known; writes nothing. */
+  /** Predicts what `run` would do from cached state, without writing anything. */
   plan(job: SyncJob): SyncPlan;
-  /** Forgets an IngressTLS that is gone. */
+  /** Discards the state of a deleted IngressTLS. */
   forget(owner: string): void;
 };
 
-/** Brings every target of an IngressTLS to the source's fields, a few at a time. */
+/** Copies the source's fields to every target of an IngressTLS, a few at a time. */
 export function createSecretSync(client: KubeClient, watcher: SyncWatcher, writers: number): SecretSync {
   const memories = new Map<string, { retry: SyncJob['retry']; memory: Map<string, Memory> }>();
   const recall = ({ owner, retry }: SyncJob) => {
@@ -241,7 +241,7 @@ export function createSecretSync(client: KubeClient, watcher: SyncWatcher, write
       const ends = await Promise.allSettled(Array.from({ length: writers }, work));
       for (const end of ends) if (end.status === 'rejected') throw end.reason;
       const result = tally.result();
-      // It holds every target without a conflict, and as a rule nothing else.
+      // The map has an entry for every target without a conflict, so any extra entries are stale.
       if (memory.size > job.selection.targets.length - result.counts.conflict) {
         const targets = new Set(job.selection.targets);
         for (const namespace of memory.keys()) if (!targets.has(namespace)) memory.delete(namespace);
@@ -253,7 +253,7 @@ export function createSecretSync(client: KubeClient, watcher: SyncWatcher, write
 
 type One = { namespace: string; wanted: string; mine: Memory; tally: Tally };
 
-/** A target that must be written now. Any other is counted. */
+/** Returns the target if it needs a write now. Otherwise, adds it to the tally. */
 function findDue(
   job: SyncJob,
   { namespace, wanted, memory, tally }: Omit<One, 'mine'> & { memory: Map<string, Memory> },
@@ -298,8 +298,8 @@ async function writeOne(client: KubeClient, job: SyncJob, watcher: SyncWatcher, 
   watcher.targetWritten({ namespace, secretName, outcome: result.outcome });
   // The Secret had our content and the source is unchanged, so another program changed it.
   if (mine.written === wanted) {
-    // A deletion counts as a change too. But a program that only changes a Secret does not keep it from being created
-    // again.
+    // A deletion also counts as a change. However, a contest over changes does not stop us from recreating a deleted
+    // Secret.
     for (const kind of seen === undefined ? (['deleted', 'changed'] as const) : (['changed'] as const)) {
       if (isContested(mine.contests[kind], Date.now())) continue;
       const contest = noteFight(mine.contests[kind], Date.now());

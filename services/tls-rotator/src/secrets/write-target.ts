@@ -11,18 +11,18 @@ import {
 import { hashOf } from '../rules/certificates.ts';
 import { type Leaf, readLeaf } from '../rules/replacement.ts';
 
-/** What is remembered of a Secret: hashes instead of keys, so that no private key stays in memory. */
+/** The cached view of a Secret. It holds a hash instead of the data, so that no private key stays in memory. */
 export type TargetView = {
   uid: string;
   resourceVersion: string;
-  /** The hash of `tls.crt` and `tls.key` as they stand in the object. */
+  /** The hash of the Secret's base64 `tls.crt` and `tls.key`. */
   hash: string;
-  /** Undefined: `tls.crt` holds no certificate. */
+  /** Undefined if `tls.crt` does not contain a certificate. */
   leaf?: Leaf | undefined;
   immutable: boolean;
-  /** Such as `kubernetes.io/tls`; it can never change. */
+  /** The Secret's type, such as `kubernetes.io/tls`, which can never change. */
   type: string;
-  /** UID of the IngressTLS it was made for; undefined: somebody else made it. */
+  /** The UID of the IngressTLS that created the Secret, or undefined if something else created it. */
   createdFor: string | undefined;
   /** The other field managers of `tls.crt` and `tls.key`. */
   writers: readonly string[];
@@ -30,10 +30,10 @@ export type TargetView = {
 
 export const TLS_TYPE = 'kubernetes.io/tls';
 
-/** The two fields of a target, base64, as the source has them. */
+/** The two base64-encoded fields that are copied from the source to a target. */
 export type TargetData = { 'tls.crt': string; 'tls.key': string };
 
-/** Thousands of targets hold the same certificate, so it is read once. */
+/** Caches the last parsed certificate, because thousands of targets hold the same one. */
 let last: { crt: string; leaf: Leaf | undefined } = { crt: '', leaf: undefined };
 
 function leafOf(crt: string): Leaf | undefined {
@@ -58,12 +58,11 @@ export function viewOf(secret: Secret): TargetView {
   };
 }
 
-/** The failure of an immutable target, with the command that ends it. */
+/** Explains that a target is immutable, and gives the command that fixes it. */
 export function immutableReason(namespace: string, secretName: string): string {
   return `the Secret is immutable: delete it (kubectl -n ${namespace} delete secret ${secretName}), then create it again or set createIfMissing`;
 }
 
-/** Equal for equal fields. */
 export function dataHash(data: TargetData): string {
   return hashOf(`${data['tls.crt']}\n${data['tls.key']}`);
 }
@@ -72,12 +71,12 @@ type WriteJob = {
   namespace: string;
   secretName: string;
   data: TargetData;
-  /** What was seen last; undefined: nothing is there. */
+  /** The last known state of the Secret, or undefined if it does not exist. */
   seen: TargetView | undefined;
   createIfMissing: boolean;
-  /** UID of the IngressTLS. */
+  /** The UID of the IngressTLS. */
   owner: string;
-  /** Why the Secret that is there must stay. */
+  /** Returns the reason, if any, that the existing Secret must not be overwritten. */
   whyKeep?(seen: TargetView | undefined): string | undefined;
 };
 
@@ -86,13 +85,13 @@ export type WriteResult =
   | { outcome: 'updated' | 'created'; secret: Secret }
   | { outcome: 'failed'; reason: string };
 
-/** A write that finds another version is tried again with what is there then. */
+/** A write that hits a version conflict is retried against the latest version. */
 const TRIES = 4;
 
 /**
- * Brings one Secret to the source's fields. In an existing Secret, only `tls.crt` and `tls.key` change, and only if it
- * is unchanged since it was read. A fault of that one Secret is never thrown.
- * @throws ColonnadeError `unavailable`, `rate_limited`, `unauthorized`: a fault of the API server
+ * Copies the source's fields to one Secret. In an existing Secret, only `tls.crt` and `tls.key` are written, and only
+ * if the Secret has not changed since it was read. Problems specific to this Secret are returned, not thrown.
+ * @throws ColonnadeError `unavailable`, `rate_limited` or `unauthorized` for problems with the API server
  */
 export async function writeTarget(client: KubeClient, job: WriteJob): Promise<WriteResult> {
   const wanted = dataHash(job.data);
@@ -107,14 +106,14 @@ export async function writeTarget(client: KubeClient, job: WriteJob): Promise<Wr
       return seen === undefined ? await create(client, job) : await patch(client, job, seen);
     } catch (thrown) {
       const error = toColonnadeError(thrown);
-      // An admission webhook that is down may guard this namespace only. The others must not wait for it.
+      // A failing admission webhook may cover only this namespace, so it must not hold up the others.
       if (error.message.includes('failed calling webhook'))
         return { outcome: 'failed', reason: error.message };
       if (error.retryable || error.code === 'unauthorized' || error.code === 'internal') throw error;
       if ((error.code !== 'conflict' && error.code !== 'not_found') || tries === TRIES)
         return { outcome: 'failed', reason: error.message };
       if (error.code === 'not_found' && seen === undefined)
-        return { outcome: 'failed', reason: 'the namespace is gone' };
+        return { outcome: 'failed', reason: 'the namespace no longer exists' };
     }
     seen = await look(client, job);
   }
@@ -152,9 +151,9 @@ async function look(
 }
 
 /**
- * Deletes a Secret that was made for this IngressTLS, if it is still the one that was seen. One that others made, or
- * that was made anew meanwhile, is not touched.
- * @returns whether it went
+ * Deletes a Secret that was created for this IngressTLS, provided that it has not changed since it was last seen.
+ * Secrets that were created or recreated by others are left alone.
+ * @returns whether the Secret was deleted
  */
 export async function deleteOurs(
   client: KubeClient,

@@ -7,7 +7,7 @@ import { namesHost, readLeaf } from '../rules/replacement.ts';
 import type { Spec } from '../spec.ts';
 import type { Served, ServedHost } from '../status.ts';
 
-/** Which hosts to check: those whose Ingress uses a Secret in `namespaces`, or the source itself. */
+/** Selects the hosts whose Ingress uses the source Secret or a target Secret in `namespaces`. */
 export type HostCheck = { spec: Spec; namespaces: readonly string[]; expected: string };
 
 type Ingress = KubeObject & {
@@ -39,7 +39,10 @@ export async function checkHosts(client: KubeClient, check: HostCheck, stop: Abo
     for await (const host of listHosts(client, check, stop)) wanted.push(host);
   } catch (thrown) {
     const { code, message } = toColonnadeError(thrown);
-    error = code === 'forbidden' ? 'Ingresses may not be listed: kubectl apply -f rbac.yaml' : message;
+    error =
+      code === 'forbidden'
+        ? 'tls-rotator is not allowed to list Ingresses; run: kubectl apply -f rbac.yaml'
+        : message;
   }
   if (wanted.length > MAX_CHECKED) error = `only ${MAX_CHECKED} of ${wanted.length} hosts are checked`;
   const hosts = wanted.slice(0, MAX_CHECKED);
@@ -89,7 +92,7 @@ async function* listHosts(
   } while (next !== '');
 }
 
-/** The address comes from the ingress controller, never from the DNS of a host: any tenant can write any host. */
+/** Addresses come from the ingress controller and never from DNS, because any tenant can put any host in an Ingress. */
 function hostsOf(
   { metadata, spec, status }: Ingress,
   secrets: ReadonlySet<string>,

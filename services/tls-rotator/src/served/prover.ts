@@ -5,9 +5,11 @@ import type { IngressTls } from '../spec.ts';
 import type { Served } from '../status.ts';
 import { checkHosts, type HostCheck } from './hosts.ts';
 
-/** Checks ingress hosts in the background, so that a silent host delays no Secret. */
+/** Checks ingress hosts in the background, so that an unresponsive host never delays a Secret. */
 export type Prover = Disposable & {
-  /** The last result for this source and spec, and the milliseconds until the next check. Starts a check that is due. */
+  /**
+   * Returns the last result for this source and spec, and the delay until the next check. Starts a check if one is due.
+   */
   latest(ingress: IngressTls, check: HostCheck): { served: Served | undefined; againMs: number };
   forget(uid: string): void;
 };
@@ -15,8 +17,8 @@ export type Prover = Disposable & {
 type Memory = { sign: string; served?: Served; dueAtMs: number; tries: number; stop: AbortController };
 
 /**
- * @param everyMs pause between checks; shorter at first while a host does not serve the source
- * @param onResult gets the name of the IngressTLS when a check has ended
+ * @param everyMs the interval between checks. It starts out shorter while a host is not serving the source.
+ * @param onResult called with the IngressTLS's name when a check finishes
  */
 export function createProver(client: KubeClient, everyMs: number, onResult: (name: string) => void): Prover {
   const memories = new Map<string, Memory>();

@@ -1,17 +1,17 @@
 import type { Status, Verdict } from '../status.ts';
 
-/** The condition `Served`. A host that cannot be reached proves nothing, so it makes the condition `Unknown`. */
+/** Computes the `Served` condition. An unreachable host proves nothing, so it makes the condition `Unknown`. */
 export function servedVerdict({ served, source }: Status): Verdict {
   if (served === undefined || served.expected !== source?.fingerprint)
     return { status: 'Unknown', reason: 'NotChecked' };
   const [first] = served.hosts;
   const where = [first?.host, first?.address].filter(Boolean).join(' at ');
   if (served.other > 0 && first?.fingerprint === served.expected) {
-    const message = `${where} serves the certificate of the source, which does not name that host`;
+    const message = `${where} serves the source's certificate, which does not name that host`;
     return { status: 'False', reason: 'HostNotNamed', message };
   }
   if (served.other > 0) {
-    const message = `${where} serves the certificate ${first?.fingerprint}, not that of the source`;
+    const message = `${where} serves the certificate ${first?.fingerprint} instead of the source's`;
     return { status: 'False', reason: 'OtherCertificate', message };
   }
   if (served.unreachable > 0)
@@ -22,7 +22,10 @@ export function servedVerdict({ served, source }: Status): Verdict {
     : { status: 'True', reason: 'Served' };
 }
 
-/** `Degraded`, once a host has served another certificate for longer than an ingress controller needs to reload. */
+/**
+ * Reports `Degraded` once a host has served the wrong certificate for longer than an ingress controller needs to
+ * reload.
+ */
 export function overdueVerdict(before: Status, served: Verdict, graceSeconds: number): Verdict | undefined {
   const old = before.conditions?.find(({ type }) => type === 'Served');
   const sinceMs = old?.status === 'False' ? Date.parse(old.lastTransitionTime) : Date.now();

@@ -6,7 +6,7 @@ import ssh2 from 'ssh2';
 import { connectSsh } from './connect.ts';
 import { parseKnownHosts } from './known-hosts.ts';
 
-test('a node without a common key exchange is refused with the setting that mends it', async (t) => {
+test('rejects a node with no common key exchange, and names the setting that fixes it', async (t) => {
   const key = ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 });
   const server = new ssh2.Server(
     { hostKeys: [key.private], algorithms: { kex: ['diffie-hellman-group1-sha1'] } },
@@ -25,7 +25,7 @@ test('a node without a common key exchange is refused with the setting that mend
   );
 });
 
-test('a command on a connection that is closing fails once, and leaves nothing that could end the process', async (t) => {
+test('a command on a closing connection fails once, and cannot crash the process later', async (t) => {
   const key = ssh2.utils.generateKeyPairSync('ecdsa', { bits: 256 });
   const server = new ssh2.Server({ hostKeys: [key.private] }, (client) =>
     client.on('error', () => {}).on('authentication', (attempt) => attempt.accept()),

@@ -13,7 +13,7 @@ import { connectOpenSsh } from './openssh.ts';
 /** SSH_OPEN_ADMINISTRATIVELY_PROHIBITED of RFC 4254. */
 const PROHIBITED = 1;
 const CONNECT_MS = 15_000;
-/** For each type of key the ways to sign with it; SHA-1 is none. */
+/** The signature algorithms for each key type. SHA-1 is deliberately excluded. */
 const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = {
   'ssh-ed25519': ['ssh-ed25519'],
   'ecdsa-sha2-nistp256': ['ecdsa-sha2-nistp256'],
@@ -23,10 +23,10 @@ const ALGORITHMS: Readonly<Record<string, readonly ServerHostKeyAlgorithm[]>> = 
 };
 
 /**
- * Connects only to a host whose key is pinned. A host that is known only by the authority of its certificate is reached
- * through OpenSSH.
- * @throws ColonnadeError `forbidden`: no pinned key, or another one; `unauthorized`: the node refuses our key;
- * `unprocessable`: the key cannot be read; `unavailable`
+ * Connects only to a host whose key is pinned. A host that is trusted only through a certificate authority is reached
+ * with OpenSSH.
+ * @throws ColonnadeError `forbidden` if the host key is not pinned or does not match, `unauthorized` if the node
+ * rejects our key, `unprocessable` if our key cannot be read, or `unavailable`
  */
 export async function connectSsh(target: SshTarget): Promise<Ssh> {
   const { host, port, user, knownHosts } = target;
@@ -69,7 +69,7 @@ export async function connectSsh(target: SshTarget): Promise<Ssh> {
     throw new ColonnadeError('unprocessable', 'the SSH key cannot be read', { cause });
   }
   await promise;
-  // A later error closes the connection, which its users notice.
+  // A later error closes the connection, which callers will notice.
   client.on('error', () => {});
   let isProhibited = false;
   return {
@@ -92,7 +92,7 @@ function unpinned({ host, port }: SshTarget): ColonnadeError {
   const option = port === 22 ? '' : `-p ${port} `;
   return new ColonnadeError(
     'forbidden',
-    `no host key of ${host} is pinned. Make a line with: ssh-keyscan ${option}${host} (then compare it with ssh-keygen -lf on the node)`,
+    `no host key of ${host} is pinned. Get the key with: ssh-keyscan ${option}${host} (then compare it with ssh-keygen -lf on the node)`,
   );
 }
 
@@ -105,11 +105,12 @@ function sshError(cause: Error & { level?: string }, where: string, user: string
   if (cause.level === 'client-authentication')
     return new ColonnadeError('unauthorized', `${where} does not accept the key for ${user}`, { cause });
   if (/no matching key exchange/iu.test(cause.message)) {
-    const fix = 'add curve25519-sha256 to KexAlgorithms of its sshd; tls-rotator has no post-quantum one';
+    const fix =
+      'add curve25519-sha256 to KexAlgorithms in its sshd_config, because tls-rotator has no post-quantum key exchange';
     return new ColonnadeError('unavailable', `${where} offers no usable key exchange: ${fix}`, { cause });
   }
   if (/no matching.*host key/iu.test(cause.message))
-    return new ColonnadeError('forbidden', `${where} has no key of the types that are pinned`, { cause });
+    return new ColonnadeError('forbidden', `${where} has no key of any pinned type`, { cause });
   return new ColonnadeError('unavailable', `${where} cannot be reached by SSH: ${cause.message}`, { cause });
 }
 
@@ -117,7 +118,7 @@ type Job = { command: string; input: string; timeoutMs: number; where: string };
 
 function runCommand(client: Client, { command, input, timeoutMs, where }: Job): Promise<SshResult> {
   const { promise, resolve, reject } = Promise.withResolvers<SshResult>();
-  const broken = () => reject(new ColonnadeError('unavailable', `${where}: the connection broke off`));
+  const broken = () => reject(new ColonnadeError('unavailable', `${where}: the connection was lost`));
   const timer = setTimeout(() => {
     reject(new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`));
     client.destroy();
@@ -128,14 +129,14 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
     const stderr = collect();
     channel.on('data', stdout.keep);
     channel.stderr.on('data', stderr.keep);
-    // Without a code it was cut off or ended by a signal: nobody knows what was done.
+    // With no exit code, the command was cut off or killed, so its outcome is unknown.
     channel.on('close', (code?: number | null) =>
       typeof code === 'number' ? resolve({ code, stdout: stdout.text(), stderr: stderr.text() }) : broken(),
     );
     channel.on('error', broken);
     channel.end(input);
   };
-  openChannel((opened) => client.exec(command, opened), `${where}: no command can be started`, start, reject);
+  openChannel((opened) => client.exec(command, opened), `${where}: could not start a command`, start, reject);
   return promise.finally(() => {
     clearTimeout(timer);
     client.removeListener('close', broken);
@@ -145,7 +146,7 @@ function runCommand(client: Client, { command, input, timeoutMs, where }: Job): 
 function forward(client: Client, port: number, where: string): Promise<ClientChannel> {
   const ask = (opened: ClientCallback) => client.forwardOut('127.0.0.1', 0, '127.0.0.1', port, opened);
   return new Promise((resolve, reject) =>
-    openChannel(ask, `${where}: nothing listens on port ${port}`, resolve, reject),
+    openChannel(ask, `${where}: nothing is listening on port ${port}`, resolve, reject),
   );
 }
 

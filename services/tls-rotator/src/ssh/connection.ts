@@ -12,11 +12,14 @@ export type SshTarget = {
 };
 export type SshResult = { code: number; stdout: string; stderr: string };
 
-/** One connection to one node. */
+/** An SSH connection to one node. */
 export type Ssh = AsyncDisposable & {
-  /** @throws ColonnadeError `unavailable`: broken off, or too slow */
+  /** @throws ColonnadeError `unavailable` if the connection drops or the command times out */
   run(command: string, input: string, timeoutMs: number): Promise<SshResult>;
-  /** A stream to a port of the node itself. @throws ColonnadeError `unavailable` */
+  /**
+   * Opens a stream to a local port on the node.
+   * @throws ColonnadeError `unavailable`
+   */
   forward(port: number): Promise<Duplex>;
   /** Whether sshd has refused a `forward` because of its configuration. */
   refusesForwarding(): boolean;
@@ -25,7 +28,9 @@ export type Ssh = AsyncDisposable & {
 
 const MAX_OUTPUT = 1024 * 1024;
 
-/** Collects a program's output, up to a limit. A character may come in two parts, so it is decoded at the end. */
+/**
+ * Collects a program's output up to a limit. It is decoded at the end, because a character may be split across chunks.
+ */
 export function collect() {
   const parts: Buffer[] = [];
   let bytes = 0;
@@ -39,9 +44,9 @@ export function collect() {
 }
 
 /**
- * The text of a private key in a form that the SSH library reads: it takes OpenSSH's and the older PEM forms as they
- * are, PKCS#8 has to be written anew.
- * @throws ColonnadeError `unprocessable`: unreadable, encrypted, or of a kind that SSH does not use
+ * Returns a private key in a format that the SSH library can read. OpenSSH and legacy PEM keys pass through unchanged,
+ * and PKCS#8 keys are converted.
+ * @throws ColonnadeError `unprocessable` if the key is unreadable, encrypted, or of a type that SSH does not support
  */
 export function readSshKey(text: string): string {
   if (!/-----BEGIN PRIVATE KEY-----/u.test(text)) return text;
@@ -56,11 +61,11 @@ export function readSshKey(text: string): string {
   if (key.asymmetricKeyType === 'ed25519') return writeOpenSsh(key);
   throw new ColonnadeError(
     'unprocessable',
-    `an SSH key cannot be of the kind ${key.asymmetricKeyType ?? 'unknown'}`,
+    `the SSH key has an unsupported type: ${key.asymmetricKeyType ?? 'unknown'}`,
   );
 }
 
-/** PROTOCOL.key of OpenSSH; Ed25519 has no other form that SSH programs read. */
+/** Writes the format from OpenSSH's PROTOCOL.key, the only one in which SSH programs read Ed25519 keys. */
 function writeOpenSsh(key: KeyObject): string {
   const { x = '', d = '' } = key.export({ format: 'jwk' });
   const [open, secret] = [Buffer.from(x, 'base64url'), Buffer.from(d, 'base64url')];
@@ -76,7 +81,7 @@ function writeOpenSsh(key: KeyObject): string {
   return `-----BEGIN OPENSSH PRIVATE KEY-----\n${lines.join('\n')}\n-----END OPENSSH PRIVATE KEY-----\n`;
 }
 
-/** Each with its length before it. */
+/** Concatenates the parts, prefixing each with its length. */
 function fields(...parts: readonly (string | Buffer)[]): Buffer {
   const written = parts.map(Buffer.from).flatMap((bytes) => {
     const length = Buffer.alloc(4);

@@ -90,7 +90,7 @@ describe('known_hosts', () => {
     assert.ok(found > 30);
   });
 
-  test('of several lines: any pinned key will do, any other has changed, whatever its type', () => {
+  test('accepts any pinned key, and treats any other key as changed regardless of its type', () => {
     const text = `node ${keys.a}\nnode ${keys.r}\n`;
     assert.equal(check(text, 'node', 'a'), 'ok');
     assert.equal(check(text, 'node', 'r'), 'ok');
@@ -100,7 +100,7 @@ describe('known_hosts', () => {
     assert.deepEqual(pinnedTypes(parseKnownHosts(text), 'node', 22), ['ssh-ed25519', 'ssh-rsa']);
   });
 
-  test('a revoked key is refused wherever it stands, and no other', () => {
+  test('rejects a revoked key wherever it is listed, without affecting other keys', () => {
     for (const text of [
       `node ${keys.a}\n@revoked * ${keys.a}\n`,
       `@revoked node ${keys.a}\nnode ${keys.a}\n`,
@@ -112,20 +112,20 @@ describe('known_hosts', () => {
     assert.equal(check(`@revoked node ${keys.a}\n[node]:22 ${keys.a}\n`, 'node', 'a', 2222), 'revoked');
   });
 
-  test("the key of a certificate authority is not a host's own", () => {
+  test("does not accept a certificate authority's key as a host key", () => {
     const text = `@cert-authority * ${keys.a}\n`;
     assert.equal(check(text, 'node', 'a'), 'new');
     assert.deepEqual(pinnedTypes(parseKnownHosts(text), 'node', 22), []);
   });
 
-  test('for another port a line without it will do, unless one with it knows better', () => {
+  test('falls back to a line without a port, unless a line with that port matches', () => {
     assert.equal(check(`node ${keys.a}\n`, 'node', 'a', 2222), 'ok');
     assert.equal(check(`[node]:2222 ${keys.b}\nnode ${keys.a}\n`, 'node', 'a', 2222), 'changed');
     assert.equal(check(`[node]:2222 ${keys.a}\n`, 'node', 'a', 22), 'new');
     assert.equal(check(`[node]:2222 ${keys.a}\n`, 'node', 'a', 2222), 'ok');
   });
 
-  test('lines that OpenSSH passes over pin nothing', () => {
+  test('ignores lines that OpenSSH skips', () => {
     const [type, encoded] = (keys.a ?? '').split(' ');
     const bad = [
       '',

@@ -2,12 +2,12 @@ import { createHmac } from 'node:crypto';
 import { isIP, SocketAddress } from 'node:net';
 import ssh2 from 'ssh2';
 
-/** A line of a known_hosts file that pins something (sshd(8), SSH_KNOWN_HOSTS FILE FORMAT). */
+/** One entry in a known_hosts file. See SSH_KNOWN_HOSTS FILE FORMAT in sshd(8). */
 export type KnownHost = {
   marker: 'none' | 'revoked' | 'cert-authority';
   /** The first field: patterns separated by commas, or one hashed name. */
   hosts: string;
-  /** Such as `ssh-ed25519`. */
+  /** The key type, such as `ssh-ed25519`. */
   type: string;
   /** The key in SSH's wire format. */
   key: Buffer;
@@ -15,7 +15,7 @@ export type KnownHost = {
 
 type HostKeyVerdict =
   | { ok: true }
-  /** `changed`: only other keys are pinned, of whatever type; `new`: none is. */
+  /** `changed` means that only other keys, of any type, are pinned. `new` means that none is. */
   | { ok: false; why: 'revoked' | 'changed' | 'new' };
 
 const DEFAULT_PORT = 22;
@@ -24,7 +24,7 @@ const MARKERS: Readonly<Record<string, KnownHost['marker']>> = {
   '@cert-authority': 'cert-authority',
 };
 
-/** The lines that OpenSSH would use; it passes over those it cannot read, and so do we. */
+/** Parses the lines that OpenSSH would use, and skips unreadable ones as it does. */
 export function parseKnownHosts(text: string): KnownHost[] {
   return text.split(/\r?\n/u).flatMap((line) => parseLine(line.replace(/^[ \t]+/u, '')) ?? []);
 }
@@ -42,12 +42,12 @@ function parseLine(line: string): KnownHost | undefined {
   if (!hosts || !type || !encoded || !/^[A-Za-z0-9+/]+={0,2}$/u.test(encoded)) return undefined;
   const key = Buffer.from(encoded, 'base64');
   if (encoded.length % 4 !== 0 || typeOfKey(key) !== type) return undefined;
-  // A key that is cut off pins nothing, so that a line without a port can still count.
+  // Ignore a truncated key, so that a line without a port can still match.
   if (ssh2.utils.parseKey(`${type} ${encoded}`) instanceof Error) return undefined;
   return { marker, hosts, type, key };
 }
 
-/** The lines in their own form again; comments are gone. */
+/** Formats the entries as a known_hosts file, without comments. */
 export function writeKnownHosts(known: readonly KnownHost[]): string {
   return known
     .map(({ marker, hosts, type, key }) =>
@@ -57,7 +57,7 @@ export function writeKnownHosts(known: readonly KnownHost[]): string {
     .join('');
 }
 
-/** The type a key names in its own first field. */
+/** Reads the key type from the first field of a wire-format key. */
 function typeOfKey(key: Buffer): string | undefined {
   if (key.length < 4) return undefined;
   const length = key.readUInt32BE(0);
@@ -65,15 +65,15 @@ function typeOfKey(key: Buffer): string | undefined {
 }
 
 /**
- * The name under which OpenSSH looks a host up: `host`, or `[host]:port` for a port other than 22. Each address has one
- * spelling: `127.1` is `127.0.0.1`.
+ * Returns the name that OpenSSH looks up: `host`, or `[host]:port` for a port other than 22. Addresses are normalized,
+ * so `127.1` becomes `127.0.0.1`.
  */
 export function lookupName(host: string, port: number): string {
   const name = spellAddress(host) ?? host.toLowerCase();
   return port === DEFAULT_PORT ? name : `[${name}]:${port}`;
 }
 
-/** @returns undefined for what is no address */
+/** Normalizes an IP address. Returns undefined for anything else. */
 function spellAddress(host: string): string | undefined {
   if (isIP(host) === 6) return new SocketAddress({ address: host, family: 'ipv6' }).address;
   // URLs allow the same short, octal and hexadecimal forms as inet_aton.
@@ -81,14 +81,14 @@ function spellAddress(host: string): string | undefined {
   return url !== null && isIP(url.hostname) === 4 ? url.hostname : undefined;
 }
 
-/** Whether the first field of a line names the host, given as `lookupName` writes it. */
+/** Whether a line's first field matches a name in the format of `lookupName`. */
 export function hostMatches(hosts: string, name: string): boolean {
   if (hosts.startsWith('|')) return matchesHashed(hosts, name);
   let found = false;
   for (const pattern of hosts.split(',')) {
     const negated = pattern.startsWith('!');
     if (!matchesPattern((negated ? pattern.slice(1) : pattern).toLowerCase(), name)) continue;
-    // One negated pattern that matches undoes every other of the line.
+    // A matching negated pattern overrides every other pattern on the line.
     if (negated) return false;
     found = true;
   }
@@ -103,7 +103,7 @@ function matchesHashed(hosts: string, name: string): boolean {
   return expected === hash;
 }
 
-/** `*` and `?`, nothing else; iterative, so that no pattern takes long. */
+/** Supports only `*` and `?`. It is iterative, so that no pattern can take exponential time. */
 function matchesPattern(pattern: string, text: string): boolean {
   let [p, t, star, mark] = [0, 0, -1, 0];
   while (t < text.length) {
@@ -127,9 +127,9 @@ function matchesPattern(pattern: string, text: string): boolean {
 }
 
 /**
- * Whether a host may show this plain key. As in OpenSSH: a revoked key is refused whatever else is pinned, the key of a
- * certificate authority is never a host's own, and for a port other than 22 a line without the port counts when no
- * line with it knows the host.
+ * Checks a host's plain key by OpenSSH's rules. A revoked key is always rejected, and a certificate authority's key
+ * never counts as a host key. For a port other than 22, lines without a port apply only if no line with that port
+ * matches the host.
  */
 export function checkHostKey(
   known: readonly KnownHost[],
@@ -150,7 +150,7 @@ function checkUnderName(known: readonly KnownHost[], name: string, key: Buffer):
   return { ok: false, why: pinned.length > 0 ? 'changed' : 'new' };
 }
 
-/** Whether a host is only known by the authority of its host certificates. */
+/** Whether a host is trusted only through a `@cert-authority` line. */
 export function hasOnlyAuthority(known: readonly KnownHost[], host: string, port: number): boolean {
   const names = [lookupName(host, port), lookupName(host, DEFAULT_PORT)];
   const lines = known.filter((line) => names.some((name) => hostMatches(line.hosts, name)));
@@ -160,8 +160,8 @@ export function hasOnlyAuthority(known: readonly KnownHost[], host: string, port
 }
 
 /**
- * The types of the keys that are pinned for a host: what to ask it for, so that a host with several keys shows one
- * that can be checked.
+ * Returns the key types pinned for a host. Requesting only these makes a host with several keys present one that we can
+ * verify.
  */
 export function pinnedTypes(known: readonly KnownHost[], host: string, port: number): string[] {
   const names = [lookupName(host, port), lookupName(host, DEFAULT_PORT)];

@@ -8,9 +8,9 @@ import { collect, readSshKey, type Ssh, type SshResult, type SshTarget } from '.
 import { writeKnownHosts } from './known-hosts.ts';
 
 const CONNECT_MS = 15_000;
-/** What `ssh` ends with for faults of its own. */
+/** The exit code that `ssh` uses for its own errors. */
 const OWN_FAULT = 255;
-/** Certificates of hosts, and nothing else: what is pinned is their authority. */
+/** Accept only host certificates, because only their authority is pinned. */
 const ALGORITHMS = [
   'ssh-ed25519',
   ...['256', '384', '521'].map((bits) => `ecdsa-sha2-nistp${bits}`),
@@ -34,12 +34,11 @@ const OPTIONS = {
 };
 
 /**
- * Connects through OpenSSH's own `ssh`, for a host of which only the authority of its certificate is pinned
- * (`@cert-authority`), which no SSH library for Node.js checks. One process holds the connection, and further ones go
- * through it. Key and pins are files only until that one is let in; nothing of the user's configuration, agent or own
- * known hosts is read.
- * @param program OpenSSH's client
- * @throws ColonnadeError as `connectSsh`; `forbidden` too where there is no OpenSSH here
+ * Connects with OpenSSH's `ssh` to a host that is trusted only through `@cert-authority`, which no SSH library for
+ * Node.js supports. A master process holds the connection, and later processes share it. The key and known_hosts stay
+ * on disk only until the master has logged in. The user's configuration, agent and known hosts are never used.
+ * @param program the OpenSSH client
+ * @throws ColonnadeError as for `connectSsh`, and `forbidden` if OpenSSH is not installed
  */
 export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promise<Ssh> {
   const { host, port } = target;
@@ -49,12 +48,12 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
   const start = (args: readonly string[]) => startSsh(program, dir, target, args);
   try {
     await writeFiles(dir, target);
-    // The process ends with us, however we end, because its input pipe closes.
+    // The master exits whenever this process does, because its input pipe closes.
     const master = start(['-M', '-i', 'key', host, 'cat']);
     const ended = new Promise((resolve) => master.once('close', resolve)).then(clean);
     await entered(master, where, target);
     await Promise.all(['key', 'known_hosts'].map((name) => rm(path.join(dir, name), { force: true })));
-    // These need the process that holds the connection, and never make a new one.
+    // These commands must use the master's connection, and never open a new one.
     const through = (args: readonly string[]) => start(['-o', 'ProxyCommand=false', ...args]);
     let isProhibited = false;
     master.stderr.on('data', (said: Buffer) => {
@@ -92,7 +91,7 @@ function startSsh(
   const all = ['-F', 'none', ...options, '-S', 'control', '-T', '-l', user, '-p', String(port), ...args];
   const env = { PATH: process.env.PATH ?? '', HOME: dir, LC_ALL: 'C' };
   const child = spawn(program, all, { cwd: dir, env });
-  // The reader notices the end of the process. A broken pipe adds nothing to that.
+  // Callers notice when the process exits, so spawn and pipe errors can be ignored.
   child.on('error', () => {});
   for (const pipe of [child.stdin, child.stdout, child.stderr]) pipe.on('error', () => {});
   return child;
@@ -105,7 +104,7 @@ async function writeFiles(dir: string, { privateKey, knownHosts }: SshTarget): P
     await writeFile(path.join(dir, name), text, { mode: 0o600, flag: 'wx' });
 }
 
-/** Waits until the node has let us in: what we send comes back. */
+/** Waits until the login succeeds, which is when the node echoes our input. */
 async function entered(
   master: ChildProcessWithoutNullStreams,
   where: string,
@@ -118,7 +117,7 @@ async function entered(
   master.on('close', () => reject(refusal(said.text(), where, user)));
   master.on('error', (cause) => reject(missing(host, cause)));
   const timer = setTimeout(() => {
-    reject(new ColonnadeError('unavailable', `${where} cannot be reached by SSH: no answer in time`));
+    reject(new ColonnadeError('unavailable', `${where} cannot be reached by SSH: the connection timed out`));
   }, CONNECT_MS);
   master.stdin.write('entered\n');
   try {
@@ -132,13 +131,13 @@ async function entered(
 }
 
 function missing(host: string, cause: unknown): ColonnadeError {
-  const message = `only the authority of the host certificate of ${host} is pinned (@cert-authority). That needs OpenSSH, but there is no program ssh here. Install it, or pin the plain key of the node too`;
+  const message = `${host} is pinned only through the authority of its host certificate (@cert-authority). That needs OpenSSH, but ssh was not found. Install it, or pin the node's plain key too`;
   return new ColonnadeError('forbidden', message, { cause });
 }
 
-/** `ssh` tells why only in words; what is not known here is told as it is. */
+/** Classifies a failure by `ssh`'s error text, which is all that it provides. Unrecognized text is passed through. */
 function refusal(said: string, where: string, user: string): ColonnadeError {
-  // Its warnings come in frames.
+  // Skip the banners of `@` signs that surround warnings.
   const lines = said.split(/\r?\n/u).filter((line) => line.trim() !== '' && !line.startsWith('@'));
   const first = (lines[0] ?? 'ssh gave no reason').slice(0, 300);
   if (/^Load key/mu.test(said)) return new ColonnadeError('unprocessable', 'the SSH key cannot be read');
@@ -147,7 +146,7 @@ function refusal(said: string, where: string, user: string): ColonnadeError {
   if (/host key|certificate/iu.test(said))
     return new ColonnadeError('forbidden', `the host certificate of ${where} is refused: ${first}`);
   if (/No user exists/u.test(said))
-    return new ColonnadeError('forbidden', `ssh does not run here: ${first} (in /etc/passwd)`);
+    return new ColonnadeError('forbidden', `ssh cannot run here: ${first} (in /etc/passwd)`);
   return new ColonnadeError('unavailable', `${where} cannot be reached by SSH: ${first}`);
 }
 
@@ -173,8 +172,8 @@ async function runChild(
   clearTimeout(timer);
   if (isLate)
     throw new ColonnadeError('unavailable', `${where}: the command did not finish within ${timeoutMs} ms`);
-  // Without an exit code, the outcome is unknown. A negative code means that it did not even start.
+  // Without an exit code, the outcome is unknown. A negative code means that `ssh` never started.
   if (code === null || code < 0 || code === OWN_FAULT)
-    throw new ColonnadeError('unavailable', `${where}: the connection broke off`);
+    throw new ColonnadeError('unavailable', `${where}: the connection was lost`);
   return { code, stdout: stdout.text(), stderr: stderr.text() };
 }
