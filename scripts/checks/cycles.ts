@@ -1,9 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** The folders whose files must not import each other in a circle, not even for types. */
-const ACYCLIC =
-  /^(?:packages\/contracts\/src|packages\/estate-store\/src\/mutations|services\/pillar-api\/src\/(?:change|effects))\/.*(?<!\.test)\.ts$/u;
+/** The source files of a package or service must not import each other in a circle, not even for types. */
+const ACYCLIC = /^(?:packages|services)\/[^/]+\/src\/.*(?<!\.test)\.ts$/u;
 const RELATIVE_IMPORT = /(?:\bfrom |\bimport\(?\s*)'(\.[^'\n]+)'/gu;
 
 /** Import cycles, one per line. */

@@ -15,6 +15,6 @@ export function checksPage(): string {
     table(['change', 'broken reference', 'broken schema', 'unsigned certificate', 'protections apply'], rows),
     'Some faults are allowed so that work can proceed in steps: a script can add a minion first and its pillars second, and an export imports again even if the estate had faults. `colonnade health` finds the broken references and missing certificates, and `colonnade plan --check` finds the broken schemas.',
     '`--force` allows broken references and unsigned certificates. It needs `pillar:write` for all names of the scope, because a failed merge takes away the whole pillar of a minion. `--emergency` also allows broken schemas. Neither lets a fault through `apply`. A proposal is checked like the change that it holds, both when it is proposed and when it is applied.',
-    "Whatever the command, a user's change must have valid merge options and valid policies, and [needs a right to give a secret a new place](../pillars/values.md#who-may-write-what).",
+    "Whatever the command, a user's change must have valid merge options and valid policies, can't raise a minion above [100 recipes](limits.md) with `per: minion`, and [needs a right to give a secret a new place](../pillars/values.md#who-may-write-what).",
   );
 }

@@ -1,9 +1,8 @@
 import type { TgtType } from '@colonnade/contracts';
-import type { ImportChange } from './mutations/import.ts';
-import type { WriteHead } from './mutations/transaction.ts';
+import type { ImportBatch, ImportChange } from './mutations/import.ts';
 import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
-import type { Clock, OutboxDraft } from './records/traces.ts';
+import type { Clock } from './records/traces.ts';
 
 /** The part of the port that is about many records at once: imports, exports, search. */
 
@@ -17,14 +16,10 @@ export interface ImportWrites {
   /**
    * Makes all staged changes in one transaction, with one tick: first everything but pillars, in its order, then
    * the pillars. What was staged is gone after it.
-   * @param batch `changes`: how many were staged, so that nothing is applied in part
    * @throws ColonnadeError `precondition_failed` when anything is not as expected any more; what the mutations say of
    *   targets; `conflict` when not all of it is staged. Nothing is changed then
    */
-  applyImport(
-    id: string,
-    batch: WriteHead & { changes: number; events: readonly OutboxDraft[] },
-  ): Promise<{ clock: Clock }>;
+  applyImport(id: string, batch: ImportBatch): Promise<{ clock: Clock }>;
   /** Forgets what is staged under this id, also when there is nothing. */
   dropImport(id: string): Promise<void>;
   /** Forgets imports to which nothing was added for so long. @returns how many */

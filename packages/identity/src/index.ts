@@ -6,6 +6,7 @@ export { type Held, readGroupRoles, rolesOfClaims } from './oidc-roles.ts';
 export { userNameIn, userNameOf } from './oidc-user.ts';
 export { checkPlatformTrust, createPlatformVerifier } from './platform.ts';
 export {
+  CI_PREFIX,
   createSignInCheck,
   isBootstrapRetired,
   notSetUp,

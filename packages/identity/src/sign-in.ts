@@ -36,7 +36,8 @@ export type SignedIn = Held & {
  */
 export type SignInCheck = (proof: string, rule: string | null, nowMs: number) => Promise<SignedIn>;
 
-const CI_PREFIX = 'ci/';
+/** A CI job's user is this prefix and the name of its rule. */
+export const CI_PREFIX = 'ci/';
 /** The user of a sign-in with the root key. */
 export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
 const ROOT_KEY_LIFE_S = 3600;

@@ -8,7 +8,14 @@ import {
   subjectOf,
   subjectOfEvent,
 } from '@colonnade/contracts';
-import { canonicalText, jsonOfParts, orderedText, partsOfJson, type Value } from '@colonnade/value';
+import {
+  canonicalText,
+  compareCodePoints,
+  jsonOfParts,
+  orderedText,
+  partsOfJson,
+  type Value,
+} from '@colonnade/value';
 import type { z } from 'zod';
 import type { HookEventName } from './run/hook-events.ts';
 
@@ -101,7 +108,7 @@ function sortKeys(json: string): string {
   if (!/^[[{]/u.test(json)) return json;
   const parts = Array.from(partsOfJson(json), ([name, part]) => [name, sortKeys(part)] as const);
   if (json.startsWith('[')) return `[${parts.map(([, part]) => part).join(',')}]`;
-  return jsonOfParts(parts.sort(([a], [b]) => Buffer.compare(Buffer.from(a), Buffer.from(b))));
+  return jsonOfParts(parts.sort(([a], [b]) => compareCodePoints(a, b)));
 }
 
 /** Colonnade's own events, by the first word of their type. */

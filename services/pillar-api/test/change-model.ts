@@ -1,4 +1,4 @@
-// An independent model of where secrets go and whose merge fails. It shares no code with pillar-api or the merge.
+// An independent model of what minions get, where secrets go and whose merge fails. It shares no code with pillar-api or the merge.
 import assert from 'node:assert/strict';
 
 export type Pillar = {
@@ -11,7 +11,7 @@ export type Pillar = {
   value: unknown;
   outline?: unknown;
 };
-export type Minion = { master: string; id: string; collections: string[] };
+export type Minion = { master: string; id: string; collections: string[]; clock: number };
 
 /** No two pillars have the same name, so a minion's merge is all pillars of its collections. */
 export type State = { pillars: Pillar[]; minions: Minion[] };
@@ -35,25 +35,93 @@ function placeOf({ pillar, path }: Leaf): string {
   return `${pillar.name}${path} in ${pillar.tgt_id}`;
 }
 
-/** The secrets that a leaf delivers from among these pillars. `missing` marks a broken reference. */
-function resolve(leaf: Leaf, pillars: readonly Pillar[]): (Leaf | 'missing')[] {
+const SECRET = '\0secret ';
+/** Stands for the value of a broken reference. */
+const MISSING = '\0missing';
+
+/** The pillar that a reference names, with the path inside it. Undefined: there is no such value. */
+function targetOf(reference: string, pillars: readonly Pillar[]) {
+  const [name, key] = reference.split(':');
+  const pillar = pillars.find((one) => one.name === name);
+  const exists = key === undefined || Object.hasOwn(Object(pillar?.outline ?? pillar?.value), key);
+  return pillar !== undefined && exists ? { pillar, key } : undefined;
+}
+
+/** The secrets that a leaf delivers from among these pillars. */
+function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[] = []): Leaf[] {
   if (leaf.tag === '!sealed') return [leaf];
-  const [name, key] = leaf.content.split(':');
-  const target = pillars.find((one) => one.name === name);
-  const shown = target?.outline ?? target?.value;
-  if (target === undefined || (key !== undefined && !Object.hasOwn(Object(shown), key))) return ['missing'];
-  const below = leavesOf(target).filter(({ path }) => key === undefined || path === `:${key}`);
-  return below.flatMap((one) => resolve(one, pillars));
+  const target = trail.includes(leaf.content) ? undefined : targetOf(leaf.content, pillars);
+  return (target === undefined ? [] : leavesOf(target.pillar))
+    .filter(({ path }) => target?.key === undefined || path === `:${target.key}`)
+    .flatMap((one) => resolve(one, pillars, [...trail, leaf.content]));
+}
+
+/** What a minion gets. A secret appears as its mark. */
+function merge({ pillars }: State, minion: Minion | undefined): Record<string, unknown> {
+  const own = pillars.filter(({ tgt_id }) => minion?.collections.includes(tgt_id));
+  const contentOf = ({ outline, is_secret, pid, value }: Pillar) =>
+    outline ?? (is_secret ? SECRET + pid : value);
+  const fill = (value: unknown, trail: readonly string[]): unknown => {
+    if (typeof value !== 'object' || value === null) return value;
+    if (Array.isArray(value)) return value.map((item) => fill(item, trail));
+    if ('!sealed' in value) return SECRET + value['!sealed'];
+    if (!('!secret-ref' in value))
+      return Object.fromEntries(Object.entries(value).map(([key, member]) => [key, fill(member, trail)]));
+    const reference = String(value['!secret-ref']);
+    const target = trail.includes(reference) ? undefined : targetOf(reference, own);
+    if (target === undefined) return MISSING;
+    const content = contentOf(target.pillar);
+    const found = fill(target.key === undefined ? content : Object(content)[target.key], [
+      ...trail,
+      reference,
+    ]);
+    return isBroken(found) ? MISSING : found;
+  };
+  return Object.fromEntries(own.map((pillar) => [pillar.name, fill(contentOf(pillar), [])]));
+}
+
+function isBroken(value: unknown): boolean {
+  return typeof value === 'object' && value !== null
+    ? Object.values(value).some(isBroken)
+    : value === MISSING;
+}
+
+export const keyOf = ({ master, id }: Minion) => `${master}/${id}`;
+
+/** The merges of each minion that exists after a change. A moved minion counts as a new one. */
+function mergeAll(before: State, after: State) {
+  return after.minions.map((minion) => {
+    const key = keyOf(minion);
+    const former = before.minions.find((one) => keyOf(one) === key);
+    return { key, had: merge(before, former), has: merge(after, minion) };
+  });
 }
 
 /** The minions that had a pillar before, and get an error now. */
 export function newlyFailing(before: State, after: State): string[] {
-  const failing = ({ minions, pillars }: State) =>
-    minions.flatMap(({ id, collections }) => {
-      const merged = pillars.filter(({ tgt_id }) => collections.includes(tgt_id));
-      return merged.flatMap(leavesOf).some((leaf) => resolve(leaf, merged).includes('missing')) ? id : [];
-    });
-  return failing(after).filter((id) => !failing(before).includes(id));
+  return mergeAll(before, after).flatMap(({ key, had, has }) => (isBroken(has) && !isBroken(had) ? key : []));
+}
+
+/** By minion, each path whose value changes, with its new value. Minions whose merge fails on either side are left out. */
+export function differenceOf(
+  before: State,
+  after: State,
+  mask: string,
+): Map<string, Record<string, unknown>> {
+  const masked = (value: unknown) =>
+    value &&
+    JSON.parse(
+      JSON.stringify(value, (_, one) => (typeof one === 'string' && one.startsWith(SECRET) ? mask : one)),
+    );
+  const kindOf = (value: unknown) => (Array.isArray(value) ? 'list' : typeof value);
+  const diff = (had: unknown, has: unknown, path: readonly string[]): [string, unknown][] => {
+    if (typeof has !== 'object' || kindOf(had) !== kindOf(has))
+      return had === has ? [] : [[path.join(':'), masked(has)]];
+    const keys = Object.keys({ ...(had as object), ...has });
+    return keys.flatMap((key) => diff(Object(had)[key], Object(has)[key], [...path, key]));
+  };
+  const whole = mergeAll(before, after).filter(({ had, has }) => !isBroken([had, has]));
+  return new Map(whole.map(({ key, had, has }) => [key, Object.fromEntries(diff(had, has, []))]));
 }
 
 /** Gives a function that fails if a step gave a secret a new place or a new reader without the right. */
@@ -70,8 +138,7 @@ export function createSecretWatch(): (before: State, after: State, rights: Right
       if (known === undefined) continue;
       if (known.some((one) => one.content === leaf.content && placeOf(one) === placeOf(leaf))) continue;
       for (const source of leaf.tag === '!sealed' ? known : resolve(leaf, after.pillars))
-        if (source !== 'missing')
-          assert.ok(mayReveal(source.pillar.name), `${placeOf(source)} has leaked to ${placeOf(leaf)}`);
+        assert.ok(mayReveal(source.pillar.name), `${placeOf(source)} has leaked to ${placeOf(leaf)}`);
     }
     for (const { master, id, collections } of after.minions) {
       const was = before.minions.find((one) => one.master === master && one.id === id)?.collections ?? [];

@@ -1,19 +1,28 @@
 // Random roles make random changes through random doors. change-model.ts judges each step.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
+import {
+  BULK_MEDIA_TYPES,
+  type Effects,
+  ESTATE_SOURCE,
+  EVENTS_STREAM,
+  SECRET_MASK,
+} from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
 import { generatedCases } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
+import { waitFor } from '../../../test/support/wait-for.ts';
 import {
   createSecretWatch,
+  differenceOf,
+  keyOf,
   type Minion,
   newlyFailing,
   type Pillar,
   type Rights,
   type State,
 } from './change-model.ts';
-import { type ApiWorld, plain, sendPlain } from './support.ts';
+import { type ApiWorld, plain, readStream, sendPlain } from './support.ts';
 
 const RIGHTS = {
   admin: { mayReveal: () => true, mayJoin: true },
@@ -23,6 +32,7 @@ const RIGHTS = {
 } satisfies Record<string, Rights>;
 type Role = keyof typeof RIGHTS;
 
+const REASON = { 'colonnade-reason': 'Testing' };
 const SECRET = { '!secret': 'hunter2' };
 const FIRST = {
   main: { value: 'hunter2', is_secret: true },
@@ -53,23 +63,32 @@ const KINDS = [
   'restoreScope',
   'join',
   'moveMinion',
+  'renameMinion',
+  'deleteOwner',
 ] as const;
 
-/** `pick` chooses among the values, versions or places that the kind offers. */
+/**
+ * `pick` chooses among the values, versions or places that the kind offers. `deleteOwner` is a deletion that only the
+ * store refuses, because the minion has a pillar of its own.
+ */
 type Step = {
   role: Role;
   kind: (typeof KINDS)[number];
   name: Name;
   pick: number;
-  way: 'route' | 'force' | 'import';
+  way: 'route' | 'force' | 'import' | 'proposal';
 };
+
+/** What a preview has said. A change that would write nothing has no effects. */
+type Foreseen = { isAccepted: boolean; effects?: Effects | undefined };
+type Taken = { isAccepted: boolean; mayBreak: boolean; foreseen: Foreseen };
 
 const anyStep: fc.Arbitrary<Step> = fc.record({
   role: fc.constantFrom<Role>('admin', 'editor', 'editor', 'narrow', 'ofMinions'),
   kind: fc.constantFrom(...KINDS),
   name: fc.constantFrom(...(Object.keys(FIRST) as Name[])),
   pick: fc.nat(59),
-  way: fc.constantFrom('route', 'route', 'force', 'import'),
+  way: fc.constantFrom('route', 'proposal', 'force', 'import'),
 });
 
 const step = (role: Role, kind: Step['kind'], name: Name, pick = 0): Step => ({
@@ -88,8 +107,22 @@ const BANNERS = [
   ...[step('admin', 'rename', 'issue'), step('editor', 'restoreScope', 'issue', 1)],
 ];
 
-/** @param masters two that exist */
-export async function checkRandomChanges(world: ApiWorld, masters: readonly [string, string]): Promise<void> {
+/** Every run also takes each kind of change through a proposal, and tries what could run hooks in vain. */
+const DOORS = [
+  ...KINDS.map((kind): Step => ({ ...step('admin', kind, 'app_motd', 2), way: 'proposal' })),
+  step('ofMinions', 'renameMinion', 'main'),
+  step('admin', 'deleteOwner', 'main'),
+];
+
+/**
+ * @param masters two that exist
+ * @param hookRuns grows with each run of the deletion hooks
+ */
+export async function checkRandomChanges(
+  world: ApiWorld,
+  masters: readonly [string, string],
+  hookRuns: readonly unknown[],
+): Promise<void> {
   const clients: Record<Role, ApiClient> = {
     admin: world.admin,
     editor: await world.as(['editor']),
@@ -102,28 +135,69 @@ export async function checkRandomChanges(world: ApiWorld, masters: readonly [str
     const scene = await openScene(world.admin, masters);
     const watchSecrets = createSecretWatch();
     let before = await scene.read();
+    const first = scene.clock();
+    const expected: string[] = [];
     for (const one of steps) {
+      const hooksBefore = hookRuns.length;
       const { isAccepted, mayBreak, foreseen } = await scene.take(one, clients[one.role]);
       const after = await scene.read();
-      const failing = newlyFailing(before, after);
       if (!isAccepted) assert.deepEqual(after, before, 'a refused change has left a trace');
+      const isDeletion = isAccepted && one.kind === 'renameMinion';
+      assert.equal(hookRuns.length - hooksBefore, Number(isDeletion), 'the hooks run once for each deletion');
       watchSecrets(before, after, RIGHTS[one.role]);
-      if (!mayBreak) assert.deepEqual(failing, [], 'a door that refuses has broken a merge');
-      if (foreseen !== undefined) {
-        assert.equal(foreseen.isAccepted, isAccepted, 'the preview and the write disagree');
-        for (const id of failing) assert.ok(foreseen.broken.includes(id), `the preview has missed ${id}`);
-      }
+      if (!mayBreak)
+        assert.deepEqual(newlyFailing(before, after), [], 'a door that refuses has broken a merge');
+      assert.equal(foreseen.isAccepted, isAccepted, 'the preview and the write disagree');
+      if (isAccepted) assertEffects(before, after, foreseen.effects);
+      const isImport = one.way === 'import' && (one.kind === 'write' || one.kind === 'copy');
+      for (const subject of changedIn(before, after))
+        expected.push(`${scene.clock()} ${isImport ? 'estate' : subject}`);
       before = after;
     }
+    assert.deepEqual(await readEvents(world, first, await scene.end()), new Set(expected));
   };
   await fc.assert(fc.asyncProperty(fc.array(anyStep, { minLength: 20, maxLength: 30 }), run), {
-    examples: [[BANNERS]],
-    numRuns: 1 + generatedCases(40),
+    examples: [[[...BANNERS, ...DOORS]]],
+    numRuns: 1 + generatedCases(20),
     endOnFailure: true,
   });
 }
 
-/** Two new collections with two minions and the first pillars. */
+/** Fails unless the effects are the model's difference. */
+function assertEffects(before: State, after: State, effects: Effects | undefined): void {
+  const broken = effects?.broken.flatMap(({ minions }) => minions) ?? [];
+  for (const key of newlyFailing(before, after))
+    assert.ok(broken.includes(key), `the preview has missed ${key}`);
+  for (const [key, difference] of differenceOf(before, after, SECRET_MASK)) {
+    assert.ok(!broken.includes(key), `the preview says that ${key} breaks`);
+    const rows = effects?.changes.filter(({ minions }) => minions.includes(key)) ?? [];
+    assert.deepEqual(Object.fromEntries(rows.map((row) => [row.path, row.after])), difference);
+  }
+}
+
+/** What events must announce: the pid of each changed pillar, and `minion` if any minion has changed. */
+function changedIn(before: State, after: State): string[] {
+  const versionsOf = ({ pillars, minions }: State) =>
+    new Set([
+      ...pillars.map(({ pid, clock }) => `${pid} ${clock}`),
+      ...minions.map((minion) => `minion ${keyOf(minion)} ${minion.clock}`),
+    ]);
+  return [...versionsOf(before).symmetricDifference(versionsOf(after))].map((one) => one.replace(/ .*/u, ''));
+}
+
+/** The estate's events between two clocks, as their clock and subject. The events of proposals are left out. */
+function readEvents({ bus }: ApiWorld, first: number, end: number): Promise<Set<string>> {
+  return waitFor('the last event', async () => {
+    const events = (await readStream(bus, EVENTS_STREAM))
+      .map(({ data }) => JSON.parse(String(data)))
+      .filter(({ source, clock }) => source === ESTATE_SOURCE && Number(clock) > first);
+    if (!events.some(({ clock }) => Number(clock) === end)) return undefined;
+    const own = events.filter(({ clock, type }) => Number(clock) < end && !type.includes('.proposal.'));
+    return new Set(own.map(({ clock, type, data }) => `${clock} ${data.pid ?? type.split('.')[1]}`));
+  });
+}
+
+/** Two new collections with two minions and the first pillars, and a third minion with a pillar of its own. */
 async function openScene(admin: ApiClient, masters: readonly [string, string]) {
   const ask = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
     const answer = await sendPlain(admin, method, url, body, headers);
@@ -141,6 +215,16 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
       { collections: ids.slice(0, i + 1) },
       { 'if-none-match': '*' },
     );
+  const owner = `${randomUUID().slice(0, 8)}-owner`;
+  const ownerUrl = `/masters/${masters[0]}/minions/${owner}`;
+  await ask('PUT', ownerUrl, { collections: [] }, { 'if-none-match': '*' });
+  await ask('POST', '/pillars', {
+    tgt_type: 'minion',
+    master: masters[0],
+    minion_id: owner,
+    name: 'own',
+    value: 1,
+  });
   const versions = new Map<string, Pillar[]>();
   for (const [name, content] of Object.entries(FIRST))
     versions.set(name, [
@@ -162,33 +246,69 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
     return state;
   }
 
-  async function take({ kind, name, pick, way }: Step, client: ApiClient) {
+  /** The preview of a restore tells the current clock. */
+  const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true };
+  const readClock = async () => Number((await ask('POST', '/scopes/restore', anyRestore)).clock);
+  let clock = await readClock();
+  /** Makes a last write, and gives its clock. */
+  const end = async () => Number((await ask('POST', '/collections', { name: `${prefix}-end` })).clock);
+
+  /** A refusal must not move the clock, which every stored record and every event does. */
+  async function withoutTrace<T extends { isAccepted: boolean }>(attempt: () => Promise<T>): Promise<T> {
+    const result = await attempt();
+    const earlier = clock;
+    clock = await readClock();
+    if (!result.isAccepted) assert.equal(clock, earlier, 'a refused change has moved the clock');
+    return result;
+  }
+
+  async function take({ kind, name, pick, way }: Step, client: ApiClient): Promise<Taken> {
     const choose = <T>(options: readonly T[]) => options[pick % options.length] as T;
     const known = versions.get(name) ?? [];
     const last = known.at(-1) as Pillar;
     const url = `/pillars/${last.pid}`;
     const minion = choose(state.minions);
     const minionUrl = `/masters/${minion.master}/minions/${minion.id}`;
-    const isForced = way === 'force' && kind !== 'join' && kind !== 'moveMinion';
+    const isOfMinion = KINDS.indexOf(kind) >= KINDS.indexOf('join');
+    const isForced = way === 'force' && !isOfMinion;
+    const attempt = (method: string, to: string, body?: object, headers?: Record<string, string>) =>
+      withoutTrace(async () => {
+        const answer = await sendPlain(client, method, to, body, { ...REASON, ...headers });
+        assert.ok(answer.status < 500, JSON.stringify(plain(answer)));
+        return { isAccepted: answer.status < 300, id: answer.status === 202 && plain(answer).id };
+      });
+    /** A proposal serves as the preview. Then it is either applied, or closed in favor of a direct write. */
     const send = async (
       method: string,
       to: string,
       body?: object,
       headers: Record<string, string> = { 'if-match': '*' },
-    ) => {
-      const answer = await sendPlain(client, method, isForced ? `${to}?force=true` : to, body, headers);
-      assert.ok(answer.status < 500, JSON.stringify(plain(answer)));
-      return { isAccepted: answer.status < 300, mayBreak: isForced || kind === 'join', foreseen: undefined };
+    ): Promise<Taken> => {
+      const query = isForced ? '?force=true' : '';
+      const { id, ...foreseen } = await attempt(
+        method,
+        `${to}${query ? `${query}&` : '?'}propose=true`,
+        body,
+        headers,
+      );
+      const effects = id ? ((await ask('GET', `/proposals/${id}/effects`)).effects as Effects) : undefined;
+      const isApplied = id && way === 'proposal';
+      if (id && !isApplied)
+        clock = Number((await ask('POST', `/proposals/${id}/close`, undefined, REASON)).clock);
+      const { isAccepted } = isApplied
+        ? await attempt('POST', `/proposals/${id}/apply`)
+        : await attempt(method, to + query, body, headers);
+      return { isAccepted, mayBreak: isForced || isOfMinion, foreseen: { ...foreseen, effects } };
     };
-    const write = (outline: unknown) =>
-      way === 'import'
-        ? importRecord(
-            client,
-            { kind: 'pillar', ...inCollection(last.tgt_id), name: last.name, outline },
-            state,
-            last,
-          )
-        : send('PUT', `${url}/outline`, { outline });
+    const write = async (outline: unknown): Promise<Taken> => {
+      // An import would create a second pillar with the name of a deleted one.
+      if (way !== 'import' || !state.pillars.some(({ pid }) => pid === last.pid))
+        return await send('PUT', `${url}/outline`, { outline });
+      const record = { kind: 'pillar', ...inCollection(last.tgt_id), name: last.name, outline };
+      const foreseen = await importRecord(client, record, '&dry_run=true&effects=true');
+      const { isAccepted } = await withoutTrace(() => importRecord(client, record));
+      return { isAccepted, mayBreak: true, foreseen };
+    };
     switch (kind) {
       case 'write':
         return await write(name === 'app_db' ? { own: choose(TEXTS.slice(0, 3)) } : { text: choose(TEXTS) });
@@ -228,35 +348,26 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
         return await send('POST', `${minionUrl}/move`, {
           master: masters.find((one) => one !== minion.master),
         });
+      case 'renameMinion':
+        return await send('POST', `${minionUrl}/move`, { id: `${minion.id}x` });
+      case 'deleteOwner':
+        return await send('DELETE', ownerUrl);
     }
   }
-  return { read, take };
+  return { read, clock: () => clock, take, end };
 }
 
-/** Previews a record, and then imports it. */
-async function importRecord(client: ApiClient, record: object, { pillars }: State, last: Pillar) {
-  // An import would create a second pillar with the name of a deleted one.
-  if (!pillars.some(({ pid }) => pid === last.pid))
-    return { isAccepted: false, mayBreak: false, foreseen: undefined };
-  type Report = { acceptable: boolean; effects?: { broken: { minions: string[] }[] } };
-  const send = (query: string) =>
-    client
-      .stream('POST', `/import?replace_secrets=true${query}`, {
-        body: new Blob([`${JSON.stringify(record)}\n`]).stream(),
-        headers: { 'content-type': BULK_MEDIA_TYPES.json },
-      })
-      .then(
-        (answer) => answer.json() as Promise<Report>,
-        (error): Report => {
-          assert.ok(!error.retryable && error.code !== 'internal', error);
-          return { acceptable: false };
-        },
-      );
-  const { acceptable, effects } = await send('&dry_run=true&effects=true');
-  const broken = (effects?.broken ?? []).flatMap(({ minions }) => minions.map((key) => key.split('/')[1]));
-  return {
-    isAccepted: (await send('')).acceptable,
-    mayBreak: true,
-    foreseen: { isAccepted: acceptable, broken },
-  };
+async function importRecord(client: ApiClient, record: object, query = ''): Promise<Foreseen> {
+  const body = new Blob([`${JSON.stringify(record)}\n`]).stream();
+  const headers = { 'content-type': BULK_MEDIA_TYPES.json };
+  return await client.stream('POST', `/import?replace_secrets=true${query}`, { body, headers }).then(
+    async (answer) => {
+      const { acceptable, effects } = (await answer.json()) as { acceptable: boolean; effects?: Effects };
+      return { isAccepted: acceptable, effects };
+    },
+    (error) => {
+      assert.ok(!error.retryable && error.code !== 'internal', error);
+      return { isAccepted: false };
+    },
+  );
 }

@@ -1,8 +1,9 @@
 // The same rule must hold whichever entry point a change comes through.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM } from '@colonnade/contracts';
-import { type ApiAnswer, type ApiClient, createApiClient } from '@colonnade/embedded';
+import { route } from '@colonnade/bus';
+import { BULK_MEDIA_TYPES, type ColonnadeError, EVENTS_STREAM, hooksRun } from '@colonnade/contracts';
+import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
 import { openSqliteStore } from '@colonnade/estate-store';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { DOORS } from '../src/change/doors.ts';
@@ -14,8 +15,11 @@ type Row = Record<string, unknown>;
 
 let world: ApiWorld;
 let editor: ApiClient;
+/** The subject of each run of the deletion hooks. The test answers in place of hook-runner. */
+const hookRuns: string[] = [];
 before(async () => {
-  world = await startWorld();
+  world = await startWorld({ env: { DELETION_HOOKS: 'required', DENIALS_PER_MINUTE: '10000' } });
+  await serveHooks();
   editor = await world.as(['editor']);
   for (const id of ['east', 'west']) ok(await send('POST', '/masters', { id }));
   ok(await send('PUT', '/review', { enabled: true }));
@@ -23,6 +27,17 @@ before(async () => {
   await world.tokenOf(['admin'], 'lead');
 });
 after(() => world[Symbol.asyncDispose]());
+
+async function serveHooks(): Promise<void> {
+  const run = route(hooksRun, async ({ subject }) => {
+    hookRuns.push(subject);
+    return { status: 'ok' as const, results: [], not_run: [] };
+  });
+  await (await world.bus.as('hook-runner')).serve(
+    { name: 'hook-runner', version: '0.0.0', description: 'test' },
+    [run],
+  );
+}
 
 const REASON = { 'colonnade-reason': 'Testing' };
 const NEW = { 'if-none-match': '*' };
@@ -85,6 +100,17 @@ function eventsOf(id: string, type: string, count: number): Promise<Row[]> {
   });
 }
 
+/** The types of one commit's events, in their order, once there are that many. */
+function typesAt(clock: unknown, count: number): Promise<string[]> {
+  return waitFor(`the events of the clock ${clock}`, async () => {
+    const all = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
+    const found = all.filter((one) => one.clock === String(clock));
+    return found.length >= count
+      ? found.map(({ type }) => type.split('.').slice(1, -1).join('.'))
+      : undefined;
+  });
+}
+
 /** Gives a function that plans or applies the files of a new repository, which owns one collection. */
 async function addRepository(id: string) {
   const { clock: seen } = ok(await send('POST', '/repositories', { id, owns: [{ kind: 'collection', id }] }));
@@ -94,8 +120,8 @@ async function addRepository(id: string) {
   };
 }
 
-test('random changes by random roles leak no secret and break no merge', () =>
-  checkRandomChanges(world, ['east', 'west']));
+test('random changes by random roles do what the model says, and leave no trace when refused', () =>
+  checkRandomChanges(world, ['east', 'west'], hookRuns));
 
 describe('an editor cannot give a secret a new place', () => {
   before(async () => {
@@ -254,10 +280,28 @@ describe('narrow roles', () => {
     assert.match(String(plain(await create('c', 99)).detail), /east\/many-1 would have 101 recipes/u);
   });
 
-  test('an import takes more recipes, because an export from an earlier release may have them', async () => {
-    await addCollection('earlier');
-    const record = { kind: 'pillar', ...inCollection('earlier'), name: 'keys', outline: recipes(101) };
+  test('memberships, rules and imports cannot give a minion more than 100 recipes either', async () => {
+    await addCollection('more');
+    // An export from an earlier release may have such a pillar, and no minion gets it yet.
+    const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: recipes(101) };
     assert.equal((await sendLines('/import', [record])).detail, undefined);
+    const joined = { collections: ['many', 'more'] };
+    const answers = [
+      plain(await send('PUT', urlOf('many-1'), joined)),
+      plain(await send('PUT', '/collections/more/rule', byId('many-1'))),
+      plain(await send('PATCH', '/collections/many', { parent_id: 'more' })),
+      await sendLines('/import', [{ kind: 'minion', master: 'east', id: 'many-1', ...joined }]),
+      await sendLines('/import', [{ ...record, ...inCollection('many') }]),
+    ];
+    for (const { detail } of answers) assert.match(String(detail), /east\/many-1 would have 103 recipes/u);
+  });
+
+  test('setting a rule needs the right to write all minions, and a restore the right on its names', async () => {
+    const ofDb = await world.scoped([{ role: 'editor', collections: ['db'] }]);
+    assertDenied(await send('PUT', '/collections/db/rule', byId('many-1'), ofDb), /minion:write/u);
+    const control = await addPillar('db', 'master_tops', { value: {} });
+    ok(await send('DELETE', `/pillars/${control.pid}`));
+    assertDenied(await undo(control, editor, NEW), /pillar:salt-control/u);
   });
 
   test('values whose recipe is gone stay, an admin can delete them, and they do not block a rename', async () => {
@@ -279,7 +323,14 @@ describe('narrow roles', () => {
       { limitMs: 120_000 },
     );
     assertProblem(await send('DELETE', `/pillars/${live.pid}`), 409, 'conflict');
-    ok(await send('POST', `${urlOf('db-1')}/move`, { id: 'db-9' }));
+    const { clock } = ok(await send('POST', `${urlOf('db-1')}/move`, { id: 'db-9' }));
+    const types = [
+      'minion.deleted',
+      'minion.registered',
+      ...orphans.map(() => 'pillar.deleted'),
+      'pillar.moved',
+    ];
+    assert.deepEqual(await typesAt(clock, types.length), types);
     assert.deepEqual(
       (await generatedOf('db-9')).map(({ pid }) => pid),
       [live.pid],
@@ -355,6 +406,29 @@ describe('records are checked at every door', () => {
       422,
       'unprocessable',
     );
+  });
+
+  test('a proposed directive must still fit its technique when it is applied', async () => {
+    const techniqueWith = (type: string) => ({
+      instances: 'one',
+      path: 'ntp/1',
+      files: { 'init.sls': '0'.repeat(64) },
+      parameters: { type: 'object', properties: { port: { type } } },
+    });
+    const root = { tgt_type: 'root' };
+    const { pid } = ok(
+      await send('POST', '/pillars', { ...root, name: 'technique/ntp/1', value: techniqueWith('integer') }),
+    );
+    const directive = {
+      ...root,
+      name: 'directive/ntp',
+      value: { technique: 'ntp/1', parameters: { port: 123 } },
+    };
+    const { id } = ok(await send('POST', '/pillars?propose=true', directive, world.admin, {}));
+    ok(await send('PUT', `/pillars/${pid}`, { value: techniqueWith('string') }));
+    const applied = await send('POST', `/proposals/${id}/apply`, undefined, world.admin, {});
+    assertProblem(applied, 422, 'unprocessable');
+    assert.match(String(plain(applied).detail), /directive\/ntp is invalid.*must be string/u);
   });
 
   test("invalid merge options cannot replace a template's default", async () => {
@@ -460,14 +534,12 @@ describe('under a protection', () => {
     await addCollection('prod');
     await addMinion('prod-1', ['prod']);
     await protect('prod');
-    // No hook-runner runs, so a request that asks the hooks fails with 503.
-    const asking = createApiClient(
-      (await world.startApi({ DELETION_HOOKS: 'required' })).url,
-      world.adminToken,
-    );
-    assertProblem(await send('DELETE', urlOf('prod-1'), undefined, asking), 409, 'conflict');
-    assertProblem(await send('POST', `${urlOf('prod-1')}/move`, { id: 'prod-2' }, asking), 409, 'conflict');
-    assert.equal((await send('DELETE', `${urlOf('prod-1')}?propose=true`, undefined, asking)).status, 202);
-    assert.equal((await send('DELETE', `${urlOf('prod-1')}?emergency=true`, undefined, asking)).status, 503);
+    hookRuns.length = 0;
+    assertProblem(await send('DELETE', urlOf('prod-1')), 409, 'conflict');
+    assertProblem(await send('POST', `${urlOf('prod-1')}/move`, { id: 'prod-2' }), 409, 'conflict');
+    assert.equal((await send('DELETE', `${urlOf('prod-1')}?propose=true`)).status, 202);
+    assert.equal(hookRuns.length, 0);
+    ok(await send('DELETE', `${urlOf('prod-1')}?emergency=true`));
+    assert.deepEqual(hookRuns, [urlOf('prod-1')]);
   });
 });

@@ -1,12 +1,14 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 import type { Await } from '../records/rows.ts';
-import type { Clock } from '../records/traces.ts';
+import { packText } from '../records/text.ts';
+import type { Clock, OutboxDraft } from '../records/traces.ts';
 import { refuseClosed } from '../rules/key-use.ts';
+import { packEvents } from './batch.ts';
 import { keepReason } from './former.ts';
 import { makeGuardedTick } from './guard.ts';
 import { applyMutation, type Mutation, type PackedMutation, packMutation } from './mutations.ts';
-import type { BatchHead, Transaction } from './transaction.ts';
+import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
 type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
@@ -58,11 +60,24 @@ export function packChanges(
   return changes.map((change) => packMutation(change, packValue) as PackedChange);
 }
 
+export type ImportBatch = WriteHead & {
+  /** How many changes were staged, so that nothing is applied in part. */
+  changes: number;
+  /** Changes without a pillar value that follow the staged ones. Unlike those, they can differ in the next try. */
+  last?: readonly ImportChange[];
+  events: readonly OutboxDraft[];
+};
+
+export function packImport({ events, last = [], ...rest }: ImportBatch) {
+  const packed = last.map((change) => packMutation(change, packText) as PackedChange);
+  return { ...rest, events: packEvents(events), last: packed };
+}
+
 /** Applies the import. New and changed pillars come last, after their targets. */
 export async function applyImport(
   transaction: Transaction,
   staged: Staged,
-  batch: BatchHead & { changes: number },
+  batch: BatchHead & { changes: number; last: readonly PackedChange[] },
 ): Promise<Clock> {
   if ((await staged.count()) !== batch.changes)
     throw new ColonnadeError('conflict', 'the import was only partly staged; nothing was imported');
@@ -70,12 +85,15 @@ export async function applyImport(
   const kid = closed.length === 0 ? undefined : await staged.findKid(closed);
   if (kid !== undefined) refuseClosed([kid], closed);
   return await makeGuardedTick(transaction, batch, async (tx) => {
+    const applyAll = async (changes: readonly PackedMutation[]) => {
+      const minions = changes.filter(isPlainMinionChange);
+      if (staged.putMinions && minions.length === changes.length) await staged.putMinions(tx, minions);
+      else for (const change of changes) await applyMutation(tx, change);
+    };
     try {
-      for await (const changes of staged.readOthers()) {
-        const minions = changes.filter(isPlainMinionChange);
-        if (staged.putMinions && minions.length === changes.length) await staged.putMinions(tx, minions);
-        else for (const change of changes) await applyMutation(tx, change);
-      }
+      for await (const changes of staged.readOthers()) await applyAll(changes);
+      for (let at = 0; at < batch.last.length; at += LIMITS.importStageRows)
+        await applyAll(batch.last.slice(at, at + LIMITS.importStageRows));
       await staged.movePillars(tx);
     } catch (thrown) {
       throw asImportError(thrown);

@@ -8,23 +8,6 @@ export type Remembered = {
   schemas: SchemaRecord;
 };
 
-/** A record that was changed or deleted. */
-export type FormerRow = {
-  /** `formerPrefix` and `tickKey`, so that the rows of a record stand together, the oldest first. */
-  id: string;
-  /** The record as JSON. It held from its own tick on. */
-  was: string;
-  isDeleted: boolean;
-  endedBy: string;
-  /** Milliseconds since the epoch. */
-  endedAtMs: number;
-  /** The first tick at which it did not hold any more. */
-  tick: number;
-};
-
-/** Why a tick was made. `id` is its `tickKey`. */
-export type NoteRow = { id: string; reason: string; tick: number };
-
 /** A record as it was or is. */
 export type State<R> = {
   record: R;

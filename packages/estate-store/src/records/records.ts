@@ -6,9 +6,8 @@ import type {
   SignInIdentity,
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
-import type { FormerRow, NoteRow } from './former.ts';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
-import type { KeptAnswer, Lease, OutboxRow } from './traces.ts';
+import type { FormerRow, KeptAnswer, Lease, NoteRow, OutboxRow } from './traces.ts';
 
 /**
  * The one description of what an estate keeps: first the records, then how each of their fields is kept. Columns, documents,

@@ -38,3 +38,20 @@ export type AnswerDraft = {
 export type KeptAnswer = AnswerDraft & { tick: number };
 
 export type Lease = { name: string; holder: string; fence: number; expiresAtMs: number };
+
+/** A record that was changed or deleted. */
+export type FormerRow = {
+  /** `formerPrefix` and `tickKey`, so that the rows of a record stand together, the oldest first. */
+  id: string;
+  /** The record as JSON. It held from its own tick on. */
+  was: string;
+  isDeleted: boolean;
+  endedBy: string;
+  /** Milliseconds since the epoch. */
+  endedAtMs: number;
+  /** The first tick at which it did not hold any more. */
+  tick: number;
+};
+
+/** Why a tick was made. `id` is its `tickKey`. */
+export type NoteRow = { id: string; reason: string; tick: number };

@@ -28,7 +28,7 @@ export type Jobs = {
   noteTokenUse: { ask: { id: string; atMs: number }; answer: undefined };
   stageImport: { ask: { id: string; changes: readonly PackedChange[] }; answer: undefined };
   applyImport: {
-    ask: { id: string; changes: number } & BatchHead;
+    ask: { id: string; changes: number; last: readonly PackedChange[] } & BatchHead;
     answer: Clock;
   };
   dropImports: { ask: { id: string } | { idleSinceMs: number }; answer: { imports: number; more: boolean } };

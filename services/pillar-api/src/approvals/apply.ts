@@ -1,7 +1,7 @@
 import { AUDIT_APPROVERS, AUDIT_REASON, type Call, ColonnadeError, quantity } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
-import type { Actor, Content } from '../estate/change.ts';
+import type { Actor, Change, Content } from '../estate/change.ts';
 import { annotate } from '../estate/reasons.ts';
 import { type RotationParts, requireRotatable, rotateAuthority } from '../generated/rotate-authority.ts';
 import { unchangedScopes } from '../git/apply.ts';
@@ -11,20 +11,23 @@ import { endProposal, type Proposal, putProposal } from './proposal.ts';
 
 type Caller = { principal: Principal; actor: Actor; call: Call };
 
+/** A proposal's next state, and the change that stores it. `finish` follows the commit. */
+export type Transition = { proposal: Proposal; change: Change; finish?(): Promise<void> };
+
 export function isMet({ approvals, approvedBy }: Need): boolean {
   return approvedBy.length >= approvals;
 }
 
 /**
- * Writes a proposal as it was planned, and ends it in the same transaction.
- * @throws ColonnadeError `conflict` (approvals are missing) | `precondition_failed` (somebody wrote since the plan)
+ * The change that writes a proposal as it was planned, and ends it in the same transaction.
+ * @throws ColonnadeError `conflict` if approvals are missing
  */
-export async function applyProposal(
+export async function prepareApply(
   parts: RotationParts,
   proposal: Proposal,
   plan: Planned,
   caller: Caller,
-): Promise<Proposal> {
+): Promise<Transition> {
   const { estate } = parts;
   const { content, change, outcome, needs, clock } = plan;
   const lacking = needs.find((need) => !isMet(need));
@@ -54,10 +57,14 @@ export async function applyProposal(
   };
   const passes = needs.map(({ protection }) => passOf(protection));
   const actor = { ...caller.actor, ...change.actor };
-  const written = await estate.submit({ ...change, actor, proposal: { passes, ending } }, outcome);
-  for (const { id: name, step } of rotations)
-    await rotateAuthority(parts, caller.principal, { name, step }, caller.call);
-  return { ...applied, tick: written.clock.tick };
+  return {
+    proposal: applied,
+    change: { ...change, actor, proposal: { passes, ending }, previewed: outcome },
+    async finish() {
+      for (const { id: name, step } of rotations)
+        await rotateAuthority(parts, caller.principal, { name, step }, caller.call);
+    },
+  };
 }
 
 function lacksApprovals(

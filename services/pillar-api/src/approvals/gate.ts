@@ -8,6 +8,7 @@ import {
 import { type EstateStore, HeldError, type Pass, type ProtectionRecord } from '@colonnade/estate-store';
 import { type Attempt, type Gate, Waiting } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
+import { endOfTrial, orHeld } from '../estate/held.ts';
 import { annotate } from '../estate/reasons.ts';
 import { isTrustedToApply } from '../git/rights.ts';
 import { describeChanges } from './describe.ts';
@@ -91,13 +92,6 @@ export function passOf({ id, tick }: ProtectionRecord): Pass {
   return { id, tick };
 }
 
-function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
-  return write.catch((thrown: unknown) => {
-    if (thrown instanceof HeldError) return thrown;
-    throw thrown;
-  });
-}
-
 /**
  * The protections that hold a write. The store tries it and undoes it.
  * @param caller for the audit record of a write
@@ -108,9 +102,7 @@ async function findHeld(
   { commit }: Pick<Attempt<unknown>, 'commit'>,
   caller: Person,
 ): Promise<ProtectionRecord[]> {
-  const outcome = await orHeld(commit({ isTrial: true }));
-  if (!(outcome instanceof HeldError)) throw new ColonnadeError('internal', 'the store has kept a trial');
-  return await readProtections(store, outcome.protections, caller);
+  return await readProtections(store, (await endOfTrial(commit({ isTrial: true }))).protections, caller);
 }
 
 async function readProtections(

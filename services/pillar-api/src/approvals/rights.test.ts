@@ -11,8 +11,7 @@ import {
 } from '@colonnade/estate-store';
 import { tempDir } from '../../../../test/support/temp.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import type { Change } from '../estate/change.ts';
-import { applyProposal } from './apply.ts';
+import { prepareApply } from './apply.ts';
 import { checkReadable, closeExpired } from './draft.ts';
 import type { Person } from './people.ts';
 import { needOf, type Planned } from './plan.ts';
@@ -139,21 +138,16 @@ test('a proposal holds only what an approver can read', () => {
 });
 
 test('an apply stands only if no shared scope has changed since its plan', async () => {
-  const written: Mutation[] = [];
   const estate = {
     store: { listMasters: async () => [{ envs: ['live'] }], listCollections: async () => [{ id: 'web' }] },
-    async submit({ proposal }: Change) {
-      written.push(...(proposal?.ending?.mutations ?? []));
-      return { clock: { tick: 8 } };
-    },
   };
   const content = { mutations: [], events: [] };
   const plan = { clock: { tick: 7 }, content, change: {}, needs: [] } as unknown as Planned;
   const author = oldToken('author');
   const proposal = proposalOf(author, { id: 'one', reason: 'Why' });
-  await applyProposal({ estate } as never, proposal, plan, reviewerOf(author) as never);
+  const { change } = await prepareApply({ estate } as never, proposal, plan, reviewerOf(author) as never);
   assert.deepEqual(
-    written.filter(({ kind }) => kind !== 'proposal.put'),
+    change.proposal?.ending?.mutations.filter(({ kind }) => kind !== 'proposal.put'),
     ['base', 'live', 'collection:web'].map((pillarenv) => ({
       kind: 'scope.requireUnchanged',
       pillarenv,

@@ -1,6 +1,7 @@
 import {
   ColonnadeError,
   isInScope,
+  isSaltControlName,
   type Permission,
   permissionsOf,
   ROLE_PERMISSIONS,
@@ -127,4 +128,12 @@ async function readTree(store: Tree): Promise<(id: string) => readonly string[]>
     }
     return branch;
   };
+}
+
+/** Names that control Salt itself take a right of their own. @throws ColonnadeError `forbidden` */
+export function requireNamePermission(
+  { permissions }: { permissions: ReadonlySet<Permission> },
+  name: string,
+): void {
+  if (isSaltControlName(name)) requirePermission(permissions, 'pillar:salt-control');
 }

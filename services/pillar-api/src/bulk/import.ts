@@ -63,16 +63,16 @@ export async function importEstate(
   const { clock: compared } = await readChanges(store);
   const reporting = createReporting(ask.replaceSecrets);
   const staging = createStaging({ estate, kms, newCall }, principal);
-  // Pillars take the most memory, and only previews and schemas need them. Schemas need reviews.
+  // Pillars take the most memory, and only previews and schemas need all of them. Schemas need reviews.
   const keepsPillars = showsEffects || (actor.way !== 'emergency' && (await store.hasReviews()));
-  const isKept = (one: ImportChange) =>
-    mayHaveEffects(one) && (keepsPillars || !one.kind.startsWith('pillar.'));
+  const isKept = (one: ImportChange, { hasRecipes }: Planned) =>
+    mayHaveEffects(one) && (keepsPillars || hasRecipes || !one.kind.startsWith('pillar.'));
   const mutations: ImportChange[] = [];
   try {
     await forEachBatch(plan(estate, { schemas, subscriptions }, ask, reporting), maxMib, async (steps) => {
       for (const { line, planned } of steps) reporting.add(line, planned);
       for (const { planned } of steps)
-        if (planned.change && isKept(planned.change))
+        if (planned.change && isKept(planned.change, planned))
           mutations.push(withoutPlaintext(planned.change, planned));
       reporting.warn(await findTypeChanges(kms, steps, newCall()));
       if (!dryRun) await staging.add(steps);

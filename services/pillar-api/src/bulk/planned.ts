@@ -27,6 +27,8 @@ export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
 
 /** The plan for one record. `seal`: it is a secret whose value is still plain. `verify`: its value came sealed. */
 export type Planned = {
+  /** A pillar has recipes with `per: minion`, before or after the change. */
+  hasRecipes?: boolean;
   kind: Kind;
   /** The record's name in reports. */
   key: string;

@@ -54,7 +54,7 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
         if (one.kind === 'minion.ruled')
           audited.push(auditedChange({ kind: 'minion', key: keyOf(one), change: one }));
       const bulk = { stage, audited, offer: () => ({ ...offer.read(change.door), ...files }) };
-      return (await estate.submit({ ...change, events: events.drafts(), bulk }, previewed)).clock.tick;
+      return (await estate.submit({ ...change, events: events.drafts(), bulk, previewed })).clock.tick;
     },
   };
 }

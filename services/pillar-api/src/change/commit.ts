@@ -1,12 +1,18 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
-import { type Clearance, type EstateStore, HeldError, type WriteBatch } from '@colonnade/estate-store';
+import {
+  type Clearance,
+  type EstateStore,
+  HeldError,
+  type ImportChange,
+  type WriteBatch,
+} from '@colonnade/estate-store';
 import { inSpan } from '@colonnade/service-kit/spans';
 import type { Change, Outcome, Write } from '../estate/change.ts';
 import type { Written } from '../estate/estate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
 import { presentReason } from '../estate/reasons.ts';
-import { eventsOf } from './events.ts';
-import { openStage } from './stage.ts';
+import { withRuledEvents } from './events.ts';
+import { deletesCollection, openStage } from './stage.ts';
 
 /**
  * Writes an outcome in one transaction, together with `also`.
@@ -21,7 +27,7 @@ export async function commit(
 ): Promise<Written> {
   const { actor, bulk, idempotency } = change;
   const { mutations, ruled } = outcome;
-  const events = [...eventsOf(change, outcome), ...ruled.events, ...(also.events ?? [])];
+  const events = [...withRuledEvents(change, outcome), ...(also.events ?? [])];
   const head = { by: actor.name, events, clearance, basis: clearance.isTrial ? undefined : outcome.basis };
   if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
     // A trial must not be answered like an earlier request.
@@ -30,14 +36,15 @@ export async function commit(
     return await writeBatch(store, { ...head, ...kept, mutations: all });
   }
   const stage = bulk?.stage ?? openStage(store);
+  const isOwn = stage !== bulk?.stage;
   try {
-    await stage.add(stage === bulk?.stage ? also.mutations : [...also.mutations, ...mutations]);
-    await stage.finish(ruled.mutations);
-    const batch = stamped({ ...head, changes: stage.count() });
+    if (isOwn) await stage.add([...also.mutations, ...mutations]);
+    // What may differ in the next try stays out of the caller's stage.
+    const last = [isOwn ? [] : also.mutations, ruled.mutations, mutations.filter(deletesCollection)];
+    const batch = stamped({ ...head, changes: stage.count(), last: last.flat() as ImportChange[] });
     return { replayed: false, clock: (await store.applyImport(stage.id, batch)).clock, atMs: batch.atMs };
   } catch (thrown) {
-    // The gate may try the caller's stage again.
-    if (stage !== bulk?.stage) await stage.drop();
+    if (isOwn) await stage.drop();
     throw thrown;
   }
 }

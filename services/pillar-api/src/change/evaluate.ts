@@ -8,7 +8,7 @@ import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 import { compareMinions, type EffectParts } from './checks/effects.ts';
 import { findRecipeFaults } from './checks/recipes.ts';
-import { checkPillar, type RecordParts, requireMemberships } from './checks/records.ts';
+import { checkPillar, findInvalid, type RecordParts, requireMemberships } from './checks/records.ts';
 import type { SyntaxCheck } from './checks/syntax.ts';
 import { basisOf } from './claims.ts';
 import { DOORS, verdictsOf } from './doors.ts';
@@ -32,20 +32,25 @@ export async function evaluateRecords(parts: EvaluateParts, change: Change): Pro
   const isNew = bulk === undefined && proposal === undefined;
   const asked = isNew ? await completeDeletions(store, change.mutations) : change.mutations;
   const { minions, ...completed } = await completeMemberships(store, asked, change);
-  const pillars = bulk === undefined ? await comparePillars(store, asked, change.known) : [];
+  const isPlanned = bulk !== undefined && proposal === undefined;
+  const pillars = isPlanned ? [] : await comparePillars(store, asked, change.known);
+  // The planners of imports and applies check directives against the stored techniques, so their proposals do too.
+  const estate = bulk === undefined ? { findPillar: findAfter(store, pillars) } : store;
   const principal = isNew ? actor.request?.principal : undefined;
   if (principal !== undefined) {
-    const estate = { findPillar: findAfter(store, pillars) };
-    for (const minion of minions) await requireMemberships(principal, minion);
+    await requireMemberships(principal, asked, minions);
     for (const pillar of pillars) await checkPillar(parts, { door, principal, estate }, pillar);
   }
+  const faults = proposal
+    ? await findInvalid(parts, { door, caller: `user:${actor.name}`, estate }, pillars)
+    : [];
   // These two doors only write again what is already stored.
   if (door !== 'automatic' && door !== 'rotation') await parts.checkSyntax(asked);
   const derived = isNew ? deriveEvents(completed, pillars, minions) : [];
   const grains = await completeGrains(parts, completed.mutations);
   // A minion whose memberships change too has a later event, which names the new ones.
   const events = [...grains.events, ...derived];
-  return { ...completed, ...grains, events, pillars, effects: undefined, faults: [], skipped: [], held: [] };
+  return { ...completed, ...grains, events, pillars, effects: undefined, faults, skipped: [], held: [] };
 }
 
 /** Adds what the change does to minions, and its faults. @throws ColonnadeError as `findEffects` */
@@ -66,12 +71,11 @@ export async function evaluateMinions(
   const pillars = change.bulk === undefined ? outcome.pillars : undefined;
   const basis = basisOf({ ...compared, mutations, pillars, verdicts }) ?? outcome.basis;
   const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
-  // The limit on recipes cannot be forced.
-  const limit = DOORS[door].certificates;
-  if (limit === 'refuse' || certificates !== 'skip')
-    faults.push(...(await findRecipeFaults(parts, mutations, { limit, certificates })));
+  // Nothing waives the limit on recipes.
+  if (door !== 'automatic') faults.push(...(await findRecipeFaults(parts, mutations, certificates)));
   const skipped = CHECKS.filter((check) => verdicts[check] !== 'refuse');
-  return { ...outcome, effects, faults: isDenied ? faults.map(asDenied) : faults, skipped, basis };
+  const all = [...outcome.faults, ...(isDenied ? faults.map(asDenied) : faults)];
+  return { ...outcome, effects, faults: all, skipped, basis };
 }
 
 export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {

@@ -8,6 +8,17 @@ export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft
   return startsWithPillar(outcome) ? [...outcome.events, ...events] : [...events, ...outcome.events];
 }
 
+/**
+ * Adds the events of memberships by rule, which come last. Only an apply announces them earlier, before its deleted
+ * collections and its pillars. Subscribers may rely on either order.
+ */
+export function withRuledEvents({ door, proposal }: Change, { events, ruled }: Outcome): OutboxDraft[] {
+  const isApply = door === 'git' && proposal === undefined;
+  const at = events.findIndex(({ type }) => type === 'collection.deleted' || type === 'estate.imported');
+  const cut = isApply && at >= 0 ? at : events.length;
+  return [...events.slice(0, cut), ...ruled.events, ...events.slice(cut)];
+}
+
 /** The events that follow from the changed pillars and minions. */
 export function deriveEvents(
   write: Pick<Outcome, 'mutations'>,

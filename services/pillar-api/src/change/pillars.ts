@@ -1,6 +1,6 @@
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { pidOf, pillarAfter } from '../effects/mutated.ts';
-import { inPieces } from '../effects/pieces.ts';
+import { readStored } from '../effects/read-change.ts';
 import type { PillarChange } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 import { readOwnPillars } from '../generated/find.ts';
@@ -13,9 +13,10 @@ export async function completeDeletions(
   store: Store,
   mutations: readonly Mutation[],
 ): Promise<readonly Mutation[]> {
-  const at = mutations.findIndex(({ kind }) => kind === 'minion.delete');
-  const minion = mutations[at];
-  if (minion?.kind !== 'minion.delete') return mutations;
+  const minion = mutations.find((one) => one.kind === 'minion.delete');
+  if (minion === undefined) return mutations;
+  // A move announces its deleted pillars before its moved ones.
+  const at = mutations.findIndex((one) => one === minion || pidOf(one) !== undefined);
   const taken = new Set(mutations.map(pidOf));
   const left = (await readOwnPillars(store, minion)).filter((one) => isGenerated(one) && !taken.has(one.pid));
   return mutations.toSpliced(at, 0, ...left.map(deletionOf));
@@ -32,10 +33,7 @@ export async function comparePillars(
   mutations: readonly Mutation[],
   known: readonly PillarRecord[] = [],
 ): Promise<PillarChange[]> {
-  const stored = new Map(known.map((pillar) => [pillar.pid, pillar]));
-  const unread = mutations.flatMap((one) => pidOf(one) ?? []).filter((pid) => !stored.has(pid));
-  for await (const pid of inPieces(unread))
-    for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
+  const stored = await readStored(store, mutations, known);
   return mutations
     .filter((one) => one.kind === 'pillar.create' || pidOf(one) !== undefined)
     .map((one) => {

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
-import { after, test } from 'node:test';
-import { collectionTarget, joinOutline, minionTarget, rootTarget } from '@colonnade/contracts';
+import { after, mock, test } from 'node:test';
+import {
+  ColonnadeError,
+  collectionTarget,
+  joinOutline,
+  minionTarget,
+  rootTarget,
+} from '@colonnade/contracts';
 import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/estate-store';
 import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
@@ -11,13 +17,23 @@ import { createSchemas } from '../schemas/schemas.ts';
 import { createEstate } from './submit.ts';
 
 const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
-after(() => schemas[Symbol.asyncDispose]());
+const owned = new AsyncDisposableStack();
+owned.use(schemas);
+after(() => owned.disposeAsync());
+// Each store starts a thread, so the tests share one, and empty it in between.
+const real = owned.use(
+  await openSqliteStore({ path: `${owned.use(await tempDir('races')).path}/estate.sqlite` }),
+);
 
 const through = (door: Door, ...mutations: Mutation[]): Change => ({
   door,
   actor: actorNamed('ann'),
   mutations,
 });
+
+/** The pillars and schemas that a test may have stored. */
+const pids = new Set<string>();
+const schemaIds = new Set<string>();
 
 /** The scope is `base`, the collection `web`, or a minion. A value with a marker becomes an outline. */
 function create(scope: string, name: string, plain: unknown): Change {
@@ -27,6 +43,7 @@ function create(scope: string, name: string, plain: unknown): Change {
     ? joinOutline(fromPlain({ $enc: null }), { value: fromPlain(plain), hidden: false })
     : fromPlain(plain);
   const record = { pid: `${scope}/${name}`, ...target, name, value, isSecret };
+  pids.add(record.pid);
   return through('pillar', { kind: 'pillar.create', record });
 }
 
@@ -42,15 +59,12 @@ function putMinion(door: Door, id: string, collections: string[], expect?: 'abse
 
 function requireInteger(name: string, collectionId?: string): Change {
   const record = draftSchema({ collectionId, name }, { schema: fromPlain({ type: 'integer' }) });
+  schemaIds.add(record.id);
   return through('schema', { kind: 'schema.put', expect: 'absent', record });
 }
 
 /** An estate with the empty collection `web` and the minions `a` and `b`. `calls` names the store's methods as they are used. */
 async function openEstate(...changes: Change[]) {
-  const owned = new AsyncDisposableStack();
-  const real = owned.use(
-    await openSqliteStore({ path: `${owned.use(await tempDir('races')).path}/estate.sqlite` }),
-  );
   const calls: string[] = [];
   const store = new Proxy({} as EstateStore, {
     get: (_, name: keyof EstateStore) => {
@@ -86,7 +100,20 @@ async function openEstate(...changes: Change[]) {
   );
   const minions = ['a', 'b'].map((id) => putMinion('automatic', id, [], 'absent'));
   for (const change of [fleet, ...minions, ...changes]) await estate.submit(change);
-  return { ...estate, calls, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return { ...estate, calls, [Symbol.asyncDispose]: emptyStore };
+}
+
+async function emptyStore(): Promise<void> {
+  const write = (one: Mutation) => real.write({ by: 'ann', atMs: Date.now(), events: [], mutations: [one] });
+  for (const pid of pids)
+    if (await real.getVersion(pid)) await write({ kind: 'pillar.purge', pid, expectTick: undefined });
+  const page = { after: undefined, limit: 100 };
+  for (const id of schemaIds)
+    if (await real.getSchema(id)) await write({ kind: 'schema.delete', id, expect: undefined });
+  for (const { master, id } of (await real.listMinions({}, page)).rows)
+    await write({ kind: 'minion.delete', master, id, expect: undefined });
+  await write({ kind: 'collection.delete', id: 'web', expect: undefined });
+  await write({ kind: 'master.delete', id: 'm', expect: undefined });
 }
 
 const refTo = (path: string) => ({ host: { '!ref': path } });
@@ -136,8 +163,8 @@ for (const [title, { given, rivals, reason }] of Object.entries(RIVALS)) {
       await using estate = await openEstate(...given);
       const [ofFirst, ofSecond] = [await estate.preview(first), await estate.preview(second)];
       assert.deepEqual([ofFirst.faults, ofSecond.faults], [[], []]);
-      await estate.submit(first, ofFirst);
-      await assert.rejects(estate.submit(second, ofSecond), { reason });
+      await estate.submit({ ...first, previewed: ofFirst });
+      await assert.rejects(estate.submit({ ...second, previewed: ofSecond }), { reason });
     }
   });
 }
@@ -151,11 +178,82 @@ test('an import that meets a new schema is checked again without being staged ag
     const change = { ...through('import', ...mutations), bulk: { stage, audited: [] } };
     const outcome = await estate.preview(change);
     await estate.submit(requireInteger(name));
-    await estate.submit(change, outcome);
+    await estate.submit({ ...change, previewed: outcome });
     return await estate.store.getPillar(`a/${name}`);
   };
   assert.equal((await race('port', 80))?.value, 80n);
   await assert.rejects(race('workers', 'many'), { reason: 'breaks_schema' });
+});
+
+test('an import that changes a rule finds its members again when one of them has changed', async () => {
+  await using estate = await openEstate();
+  const record = { id: 'web', name: 'web', parentId: undefined, owner: 'ann' };
+  const rule = JSON.stringify({ field: 'minion_id', op: 'glob', pattern: '*' });
+  const put = {
+    kind: 'collection.put',
+    expect: (await estate.store.getCollection('web'))?.tick,
+    record,
+    rule,
+  } as const;
+  const stage = estate.openStage();
+  await stage.add([put]);
+  const change = { ...through('import', put), bulk: { stage, audited: [] } };
+  const previewed = await estate.preview(change);
+  await estate.submit(putMinion('membership', 'a', []));
+  await estate.submit(through('minion', { kind: 'minion.delete', master: 'm', id: 'b', expect: undefined }));
+  const { clock } = await estate.submit({ ...change, previewed });
+  const member = await estate.store.getMinion('m', 'a');
+  assert.deepEqual([member?.byRule, member?.tick], [['web'], clock.tick]);
+});
+
+test('an apply announces its members by rule before its deleted collections and its pillars', async (t) => {
+  await using estate = await openEstate();
+  const applyImport = t.mock.method(real, 'applyImport');
+  const rule = JSON.stringify({ field: 'minion_id', op: 'eq', value: 'a' });
+  const change = through('git', { kind: 'collection.rule', id: 'web', expect: undefined, rule });
+  const types = ['collection.updated', 'collection.deleted', 'estate.imported'] as const;
+  const events = types.map((type) => ({ type, subject: '/', data: null }));
+  await estate.submit({ ...change, events, bulk: { audited: [] } });
+  assert.deepEqual(
+    applyImport.mock.calls[0]?.arguments[1].events.map(({ type }) => type),
+    ['collection.updated', 'minion.updated', 'collection.deleted', 'estate.imported'],
+  );
+});
+
+test('a change is built again when its record has changed, but not when building it fails', async () => {
+  await using estate = await openEstate(create('base', 'count', 0));
+  const increment = async () => {
+    const { pid, tick, value } = (await estate.store.getPillar('base/count')) ?? assert.fail();
+    return through('pillar', {
+      kind: 'pillar.update',
+      pid,
+      expectTick: tick,
+      value: (value as bigint) + 1n,
+      isSecret: false,
+    });
+  };
+  await Promise.all([increment, increment, increment].map((build) => estate.submit(build)));
+  assert.equal((await estate.store.getPillar('base/count'))?.value, 3n);
+  const refuse = mock.fn(() => Promise.reject(new ColonnadeError('precondition_failed', 'read it again')));
+  await assert.rejects(estate.submit(refuse), { code: 'precondition_failed' });
+  assert.equal(refuse.mock.callCount(), 1);
+});
+
+test('a minion that already has too many recipes can be renamed', async () => {
+  const marker = (i: number) => ({
+    '!generate': { type: 'password', per: 'minion', state: { id: String(i).padStart(12, '0') } },
+  });
+  const keys = create(
+    'web',
+    'keys',
+    Object.fromEntries(Array.from({ length: 101 }, (_, i) => [`k${i}`, marker(i)])),
+  );
+  await using estate = await openEstate({ ...keys, door: 'automatic' }, putMinion('automatic', 'a', ['web']));
+  await assert.rejects(estate.submit(putMinion('membership', 'b', ['web'])), /101 recipes/u);
+  const { mutations } = putMinion('minion', 'c', ['web'], 'absent');
+  await estate.submit(
+    through('minion', ...mutations, { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
+  );
 });
 
 test('registrations, other names and other minions never make a change repeat its check', async () => {
@@ -169,7 +267,7 @@ test('registrations, other names and other minions never make a change repeat it
     const outcome = await estate.preview(change);
     for (const other of others) await estate.submit(other);
     estate.calls.length = 0;
-    await estate.submit(change, outcome);
+    await estate.submit({ ...change, previewed: outcome });
     assert.deepEqual(estate.calls, ['write']);
   }
 });
@@ -233,5 +331,5 @@ test('an inventory that repeats a grain is checked again if another has just cha
   const checked = await estate.preview(repeated);
   assert.deepEqual(refreshes(checked), UNCHANGED);
   await estate.submit(tell('a', { site: 'ams' }));
-  await assert.rejects(estate.submit({ ...repeated, proposal: {} }, checked), { reason: 'raced' });
+  await assert.rejects(estate.submit({ ...repeated, proposal: {}, previewed: checked }), { reason: 'raced' });
 });

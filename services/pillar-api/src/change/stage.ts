@@ -5,30 +5,21 @@ import type { Stage } from '../estate/change.ts';
 
 export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>): Stage {
   const id = randomUUID();
-  // A collection can go only after its members by rule have left.
-  const last: Mutation[] = [];
-  let staged = 0;
-  let isFinished = false;
-  const put = async (some: readonly Mutation[]) => {
-    for (let at = 0; at < some.length; at += LIMITS.importStageRows)
-      await store.stageImport(id, some.slice(at, at + LIMITS.importStageRows) as ImportChange[]);
-    staged += some.length;
-  };
+  let count = 0;
   return {
     id,
-    add(some) {
-      last.push(...some.filter(deletesCollection));
-      return put(some.filter((one) => !deletesCollection(one)));
+    async add(mutations) {
+      const some = mutations.filter((one) => !deletesCollection(one)) as ImportChange[];
+      for (let at = 0; at < some.length; at += LIMITS.importStageRows)
+        await store.stageImport(id, some.slice(at, at + LIMITS.importStageRows));
+      count += some.length;
     },
-    async finish(ruled) {
-      if (!isFinished) await put([...ruled, ...last.splice(0)]);
-      isFinished = true;
-    },
-    count: () => staged + last.length,
+    count: () => count,
     drop: () => store.dropImport(id).catch(() => undefined),
   };
 }
 
+/** A collection can go only after its members by rule have left, so the commit adds its deletion at the very end. */
 export function deletesCollection({ kind }: Mutation): boolean {
   return kind === 'collection.delete';
 }

@@ -1,9 +1,10 @@
 // The one way into the estate: complete, compare, check, gate, ask the hooks, commit, tell.
 import { ColonnadeError, detailsOf } from '@colonnade/contracts';
-import { type Clearance, type EstateStore, HeldError, type Mutation } from '@colonnade/estate-store';
+import type { Clearance, EstateStore, Mutation } from '@colonnade/estate-store';
 import { noteChange, notePillars } from '../estate/audit-changes.ts';
 import type { Change, Gate, Offered, Outcome, Write } from '../estate/change.ts';
 import type { Estate, Written } from '../estate/estate.ts';
+import { endOfTrial } from '../estate/held.ts';
 import type { Lifecycle } from '../minions/lifecycle.ts';
 import { isOutdated, settleAll, settleMinion, writeRuled } from '../minions/membership/settle.ts';
 import { checkPillar } from './checks/records.ts';
@@ -28,11 +29,11 @@ type Parts = Omit<EvaluateParts, 'clock'> & {
   onUnsettled(): void;
 };
 
-/** How often a change is evaluated while the minions that it affects keep changing. */
-const TRIES = 5;
-/** How often, and for how long, a change that keeps losing races to other processes is checked again. */
-const RACE_TRIES = 20;
-const RACE_MS = 60_000;
+/** How often, and for how long, a change is tried while other writes get in between its checks and its commit. */
+const TRIES = 20;
+const TRY_MS = 60_000;
+/** From this try on, members by rule that keep changing no longer hold up the commit. */
+const DEFERRING_TRY = 5;
 
 export function createEstate(given: Parts): Estate {
   const { store, lifecycle } = given;
@@ -40,36 +41,35 @@ export function createEstate(given: Parts): Estate {
   const parts = { ...given, clock };
   const turns = createTurns();
 
-  async function submit(change: Change, previewed?: Outcome): Promise<Written> {
-    const { written, outcome } = await checkAndCommit(change, previewed);
+  const submit: Estate['submit'] = async (wanted) => {
+    const { change, outcome, written } = await checkAndCommit(wanted);
     clock.note(written.clock);
     await tell(change, outcome);
     return written;
-  }
+  };
 
   /** Starts over if another write gets in between the checks and the commit. */
-  async function checkAndCommit(change: Change, previewed?: Outcome) {
-    const endMs = performance.now() + RACE_MS;
+  async function checkAndCommit(wanted: Parameters<Estate['submit']>[0]) {
+    const endMs = performance.now() + TRY_MS;
+    const isRebuilt = typeof wanted === 'function';
     using turn = new DisposableStack();
     let hasTurn = false;
     for (let tried = 1; ; tried += 1) {
-      const outcome = await evaluate(change, previewed, tried);
+      const change = isRebuilt ? await wanted() : wanted;
+      const outcome = await evaluate(change, isRebuilt || tried === 1);
       const refusal = outcome.faults.find(({ isRefused }) => isRefused);
       if (refusal !== undefined) throw refusal.error;
       const { basis } = outcome;
       if (basis !== undefined && !hasTurn) await turns.giveWay(basis);
-      // Members that do not fit the transaction, or that keep changing, join their rule after the commit.
-      const isDeferred = (tried >= TRIES && previewed === undefined) || isTooLarge(change, outcome);
+      const committed = defersMembers(change, outcome, tried)
+        ? { ...outcome, ruled: writeRuled([]) }
+        : outcome;
       try {
-        const written = await pass(change, isDeferred ? { ...outcome, ruled: writeRuled([]) } : outcome);
-        return { written, outcome };
+        return { change, outcome, written: await pass(change, committed) };
       } catch (thrown) {
-        if (basis === undefined || detailsOf(thrown, 'raced') === undefined) {
-          const hasOldMembers = outcome.ruled.mutations.length > 0 && isOutdated(thrown);
-          if (!hasOldMembers || previewed !== undefined || tried >= TRIES) throw thrown;
-          continue;
-        }
-        if (!mayRepeat(change) || tried === RACE_TRIES || performance.now() > endMs) throw thrown;
+        const mayPass = isRebuilt ? isOvertaken(thrown) : mayPassUnchanged(change, committed, thrown);
+        if (!mayPass || tried === TRIES || performance.now() > endMs) throw thrown;
+        if (basis === undefined || !isRaced(thrown)) continue;
         if (!hasTurn) turn.use(await turns.take(basis));
         hasTurn = true;
         await clock.read();
@@ -77,13 +77,16 @@ export function createEstate(given: Parts): Estate {
     }
   }
 
-  async function evaluate(change: Change, previewed: Outcome | undefined, tried: number): Promise<Outcome> {
-    if (previewed === undefined)
-      return await evaluateMinions(parts, change, await evaluateRecords(parts, change));
-    // The caller has staged these records and shown their effects, so only the checks are repeated.
-    return tried === 1
-      ? previewed
-      : await evaluateMinions(parts, { ...change, showsEffects: false }, previewed);
+  /** The outcome with all its events. */
+  async function evaluate(change: Change, isFresh: boolean): Promise<Outcome> {
+    const { previewed, showsEffects } = change;
+    let outcome = isFresh ? previewed : undefined;
+    if (outcome === undefined) {
+      // Once effects have been shown, their members stay as they are, and only the checks are repeated.
+      const records = (showsEffects && previewed) || (await evaluateRecords(parts, change));
+      outcome = await evaluateMinions(parts, { ...change, showsEffects: false }, records);
+    }
+    return { ...outcome, events: eventsOf(change, outcome) };
   }
 
   async function preview(change: Change): Promise<Outcome> {
@@ -98,9 +101,11 @@ export function createEstate(given: Parts): Estate {
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
-  function isTooLarge({ bulk }: Change, { mutations, ruled }: Outcome): boolean {
+  /** Members that do not fit the transaction, or that keep changing, follow their rule right after the commit. */
+  function defersMembers({ bulk }: Change, { mutations, ruled }: Outcome, tried: number): boolean {
+    if (ruled.mutations.length === 0 || mutations.some(deletesCollection)) return false;
     const count = (bulk?.stage?.count() ?? mutations.length) + ruled.mutations.length;
-    return count > parts.maxMutations && !mutations.some(deletesCollection);
+    return tried >= DEFERRING_TRY || count > parts.maxMutations;
   }
 
   function pass(change: Change, outcome: Outcome): Promise<Written> {
@@ -113,22 +118,16 @@ export function createEstate(given: Parts): Estate {
     if (proposal !== undefined) return write({ passes: proposal.passes ?? [] }, proposal.ending);
     // Memberships by rule stay out of a proposal, because its apply finds them again.
     const offer = (): Offered => {
-      const events = eventsOf(change, outcome);
+      const { mutations, events } = outcome;
       // The apply does not know the author's rights, so it may force only what the author could.
       const isForced = actor.force && outcome.skipped.includes('references');
-      return { content: { mutations: outcome.mutations, events, door, isForced }, more: 0 };
+      return { content: { mutations, events, door, isForced }, more: 0 };
     };
     return gate({ actor, offer: bulk?.offer ?? offer, commit: write });
   }
 
-  /** Has the store make the write and undo it. @throws what else the write would throw */
-  async function tryOut(change: Change, outcome: Outcome, clearance: Clearance): Promise<HeldError> {
-    const ended = await commit(store, change, outcome, { ...clearance, isTrial: true }).catch((thrown) => {
-      if (thrown instanceof HeldError) return thrown;
-      throw thrown;
-    });
-    if (ended instanceof HeldError) return ended;
-    throw new ColonnadeError('internal', 'the store has kept a trial');
+  function tryOut(change: Change, outcome: Outcome, clearance: Clearance) {
+    return endOfTrial(commit(store, change, outcome, { ...clearance, isTrial: true }));
   }
 
   /** A hook may drain a host, so it runs only for a deletion that nothing else stops. A move deletes no host. */
@@ -136,7 +135,7 @@ export function createEstate(given: Parts): Estate {
     const { request } = change.actor;
     const deletion = outcome.mutations.find((one) => one.kind === 'minion.delete');
     if (deletion === undefined || request === undefined) return;
-    if (!eventsOf(change, outcome).some(({ type }) => type === 'minion.deleted')) return;
+    if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return;
     const trial = await tryOut(change, outcome, clearance);
     if (trial.protections.length > 0) throw trial;
     const minion = await store.getMinion(deletion.master, deletion.id);
@@ -146,7 +145,7 @@ export function createEstate(given: Parts): Estate {
   async function tell(change: Change, outcome: Outcome): Promise<void> {
     const { actor, bulk } = change;
     parts.onWritten(bulk === undefined ? withRuled(outcome) : [], bulk !== undefined);
-    notePillars(eventsOf(change, outcome));
+    notePillars(outcome.events);
     for (const audited of bulk?.audited ?? []) noteChange(audited);
     // The change is stored, so a failure from here on must not fail its request.
     await settle(actor.name, outcome, bulk !== undefined).catch(parts.onUnsettled);
@@ -181,10 +180,19 @@ export function createEstate(given: Parts): Estate {
   return estate;
 }
 
-/**
- * A proposal must be planned again, because its approvals bind its effects. A staged emergency already holds the
- * record that the gate would add again.
- */
-function mayRepeat({ proposal, bulk, actor }: Change): boolean {
-  return proposal === undefined && (bulk === undefined || actor.way !== 'emergency');
+function isRaced(thrown: unknown): boolean {
+  return detailsOf(thrown, 'raced') !== undefined;
+}
+
+/** Whether another write has changed or created a record since the change was built. */
+function isOvertaken(thrown: unknown): boolean {
+  if (!(thrown instanceof ColonnadeError)) return false;
+  return thrown.code === 'precondition_failed' || thrown.code === 'already_exists' || isRaced(thrown);
+}
+
+/** Whether the store may take the same mutations once the pipeline has completed and checked them again. */
+function mayPassUnchanged({ proposal, showsEffects }: Change, { ruled }: Outcome, thrown: unknown): boolean {
+  // A proposal must be planned again, because its approvals bind its effects.
+  if (proposal !== undefined) return false;
+  return isRaced(thrown) || (!showsEffects && ruled.mutations.length > 0 && isOutdated(thrown));
 }

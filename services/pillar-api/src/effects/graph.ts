@@ -1,18 +1,23 @@
 import { ColonnadeError, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
-import { isGrainReference, markersIn, referencesOf } from '@colonnade/value/outline';
+import { isGeneratedName, isGrainReference, markersIn, referencesOf } from '@colonnade/value/outline';
 
-type Pillar = Pick<PillarRecord, 'name' | 'value'>;
+type Pillar = Pick<PillarRecord, 'pillarenv' | 'name' | 'value'>;
 type Edges = Map<string, Set<string>>;
 
 /** Which names refer to which, in any scope. An edge too many costs time, but changes no result. */
-export type Graph = { targets: Edges; referrers: Edges };
+export type Graph = {
+  targets: Edges;
+  referrers: Edges;
+  /** How many recipes with `per: minion` each place has, or last had. */
+  recipes: Map<string, number>;
+};
 
 /** The target of every reference to a grain. No pillar has a tab in its name. */
 export const GRAINS = '\tgrains';
 
 export function createGraph(): Graph {
-  return { targets: new Map(), referrers: new Map() };
+  return { targets: new Map(), referrers: new Map(), recipes: new Map() };
 }
 
 /** The names that a pillar refers to. Undefined: its outline cannot be read. */
@@ -29,15 +34,23 @@ export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefine
 }
 
 /** An outline that cannot be read gets an edge to itself, so that it is resolved and reported. */
-export function addPillar({ targets, referrers }: Graph, pillar: Pillar): void {
-  for (const target of targetsOf(pillar) ?? [pillar.name]) {
+export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar): void {
+  const found = targetsOf(pillar);
+  const outline = found && readOutline(pillar.value);
+  const count = outline?.generated === false ? [...outline.refersTo].filter(isGeneratedName).length : 0;
+  if (count > 0) recipes.set(`${pillar.pillarenv}\n${pillar.name}`, count);
+  for (const target of found ?? [pillar.name]) {
     targets.set(pillar.name, (targets.get(pillar.name) ?? new Set()).add(target));
     referrers.set(target, (referrers.get(target) ?? new Set()).add(pillar.name));
   }
 }
 
 /** These names, and all that they lead to in any of the graphs. */
-export function follow(graphs: readonly Graph[], way: keyof Graph, names: Iterable<string>): Set<string> {
+export function follow(
+  graphs: readonly Graph[],
+  way: 'targets' | 'referrers',
+  names: Iterable<string>,
+): Set<string> {
   const found = new Set(names);
   // A loop over a set also visits the items that it adds.
   for (const name of found)

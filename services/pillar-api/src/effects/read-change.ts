@@ -40,10 +40,20 @@ export async function readPillarChanges(
   store: Pick<PickReads, 'pickPillars'>,
   mutations: readonly Mutation[],
 ): Promise<PillarChanges> {
-  const stored = new Map<string, PillarRecord>();
-  for await (const pid of inPieces(mutations.flatMap((mutation) => pidOf(mutation) ?? [])))
+  return mutatePillars(mutations, await readStored(store, mutations));
+}
+
+/** The stored pillars that some mutations change, by pid. @param known need not be read again */
+export async function readStored(
+  store: Pick<PickReads, 'pickPillars'>,
+  mutations: readonly Mutation[],
+  known: readonly PillarRecord[] = [],
+): Promise<Map<string, PillarRecord>> {
+  const stored = new Map(known.map((pillar) => [pillar.pid, pillar]));
+  const unread = mutations.flatMap((one) => pidOf(one) ?? []).filter((pid) => !stored.has(pid));
+  for await (const pid of inPieces(unread))
     for (const pillar of await store.pickPillars({ pid })) stored.set(pillar.pid, pillar);
-  return mutatePillars(mutations, stored);
+  return stored;
 }
 
 export async function readChange(view: EstateView, mutations: readonly Mutation[]): Promise<EstateChange> {

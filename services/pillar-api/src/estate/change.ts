@@ -52,10 +52,12 @@ export type Change = Write & {
    * a `stage`, `mutations` needs to hold only what can affect minions.
    */
   bulk?: { stage?: Stage; audited: readonly Changed[]; offer?(): Offered } | undefined;
-  /** Set for a stored proposal, whose records were checked when it was proposed. `ending` closes it. */
+  /** Set for a stored proposal, whose author's rights were checked when it was proposed. `ending` closes it. */
   proposal?: { passes?: readonly Pass[]; ending?: Write };
   /** Asks a preview for the effects on all minions, and for the faults that its door only reports. */
   showsEffects?: boolean;
+  /** Its outcome, if the entry point has just previewed it. */
+  previewed?: Outcome | undefined;
   signal?: AbortSignal;
 };
 
@@ -63,8 +65,6 @@ export type Change = Write & {
 export type Stage = {
   id: string;
   add(mutations: readonly Mutation[]): Promise<void>;
-  /** Adds the memberships by rule, and then what had to wait for them. Later calls do nothing. */
-  finish(ruled: readonly Mutation[]): Promise<void>;
   count(): number;
   /** What cannot be dropped now is swept later. */
   drop(): Promise<void>;
@@ -80,7 +80,7 @@ export type PillarChange = {
 
 /** Something that a change would newly break. `detail` describes it without the advice in `error`. */
 export type Fault = {
-  check: Check | 'recipes' | 'protection';
+  check: Check | 'record' | 'recipes' | 'protection';
   isRefused: boolean;
   detail: string;
   error: ColonnadeError;
@@ -88,7 +88,7 @@ export type Fault = {
 
 /** What a change does, computed once for every check, preview and write. */
 export type Outcome = Required<Write> & {
-  /** Empty for bulk changes, which may be too large to hold. */
+  /** Empty for imports and applies, which may be too large to hold. */
   pillars: readonly PillarChange[];
   /** The memberships by rule that follow for minions whose own records the change does not write. */
   ruled: Required<Write>;

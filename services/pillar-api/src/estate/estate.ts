@@ -1,4 +1,4 @@
-import { ColonnadeError, LIMITS } from '@colonnade/contracts';
+import { LIMITS } from '@colonnade/contracts';
 import type { EstateStore, Mutation, OutboxDraft, WriteResult } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Change, Door, Outcome, PillarChange, Stage } from './change.ts';
@@ -17,10 +17,10 @@ export type Estate = {
   incarnation(): Promise<string>;
   /**
    * Takes a change through the whole pipeline, and commits it in one transaction.
-   * @param previewed its outcome, if the caller has just computed that
+   * @param change a function, if the change should be built again when another write changes a record that it has read
    * @throws as `Gate`; ColonnadeError for what the checks refuse
    */
-  submit(change: Change, previewed?: Outcome): Promise<Written>;
+  submit(change: Change | (() => Promise<Change>)): Promise<Written>;
   /** The same pipeline up to the gate. Faults are returned instead of thrown. */
   preview(change: Change): Promise<Outcome>;
   /** For a bulk change, which is staged piece by piece and then submitted. */
@@ -36,26 +36,6 @@ export type Estate = {
     events?: readonly OutboxDraft[];
   }): Promise<Written>;
 };
-
-/** How often a change is tried while other changes of the same record get in its way. */
-const TRIES = 5;
-
-/**
- * Makes a change that reads its record first, and repeats it when the record changed in between.
- * @throws any other error of the change
- */
-export async function whileRaced<T>(change: () => Promise<T>): Promise<T> {
-  for (let tried = 1; ; tried += 1) {
-    try {
-      return await change();
-    } catch (thrown) {
-      const raced =
-        thrown instanceof ColonnadeError &&
-        (thrown.code === 'precondition_failed' || thrown.reason === 'raced');
-      if (!raced || tried === TRIES) throw thrown;
-    }
-  }
-}
 
 type Page = { after: string | undefined; limit: number };
 

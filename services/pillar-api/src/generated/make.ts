@@ -13,7 +13,7 @@ import {
 import type { Mutation } from '@colonnade/estate-store';
 import { entriesOf, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { mapMarkers, recipeOf, sealedIn, stateOf, withState } from '@colonnade/value/outline';
-import { actorNamed, type Change } from '../estate/change.ts';
+import { actorNamed } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 import { PROBLEMS } from '../http/problem.ts';
 import type { Kms, PlacedChange } from '../kms/kms.ts';
@@ -22,7 +22,6 @@ import { checkStoredSize } from '../secrets/outlines/plan.ts';
 import { isMadeBefore, type Slot } from './slots.ts';
 
 export type MakeParts = { estate: Pick<Estate, 'submit'>; kms: Pick<Kms, 'tryChangeFields'> };
-type Asked = Pick<Change, 'door' | 'actor'> & { call: Call; dropsPrevious?: boolean | undefined };
 
 /** The slots that got no new value, and why. */
 export type Failures = Map<Slot, ColonnadeError>;
@@ -49,7 +48,7 @@ type Draft = { slots: readonly Slot[]; mutation: Mutation };
  * @param slots of at most LIMITS.batchPillars pillars
  * @throws ColonnadeError if crypto-kms or the store does not answer
  */
-export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked: Asked): Promise<Failures> {
+async function makeValues(parts: MakeParts, slots: readonly Slot[], call: Call): Promise<Failures> {
   const failures: Failures = new Map();
   const fail = (failed: readonly Slot[], thrown: unknown): [] => {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -58,14 +57,14 @@ export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked
   };
   const orders = [...Map.groupBy(slots, ({ place }) => place).values()].flatMap((group) => {
     try {
-      return orderOf(group as Order['slots'], asked.dropsPrevious === true);
+      return orderOf(group as Order['slots'], false);
     } catch (thrown) {
       return fail(group, thrown);
     }
   });
   if (orders.length === 0) return failures;
   const changes = orders.map(({ change }) => change);
-  const results = await parts.kms.tryChangeFields(changes, asked.call);
+  const results = await parts.kms.tryChangeFields(changes, call);
   const drafts = orders.flatMap((order, i) => {
     try {
       const result = results[i];
@@ -80,7 +79,7 @@ export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked
     try {
       const mutations = some.map(({ mutation }) => mutation);
       const known = some.flatMap(({ slots: [slot] }) => slot?.stored ?? []);
-      await parts.estate.submit({ door: asked.door, actor: asked.actor, mutations, known });
+      await parts.estate.submit({ door: 'automatic', actor: actorNamed(GENERATOR), mutations, known });
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
       if (some.length === 1) fail(some[0]?.slots ?? [], thrown);
@@ -92,10 +91,23 @@ export async function makeValues(parts: MakeParts, slots: readonly Slot[], asked
   return failures;
 }
 
+/** The mutation that gives one slot a new value. @throws ColonnadeError of crypto-kms */
+export async function draftValue(
+  kms: MakeParts['kms'],
+  slot: Slot,
+  dropsPrevious: boolean,
+  call: Call,
+): Promise<Mutation> {
+  const order = orderOf([slot], dropsPrevious);
+  const [result] = await kms.tryChangeFields([order.change], call);
+  if (result === undefined || result instanceof Error) throw result;
+  return draftOf(order, result).mutation;
+}
+
 /** The author of the values that no user asked for. */
 const GENERATOR = 'pillar-api';
 
-/** As makeValues, with audit records of its own. @param user who caused it, for these records */
+/** Makes the values, with audit records of its own. @param user who caused it, for these records */
 export async function makeOnRecord(
   parts: MakeParts & { auditor: Auditor },
   slots: readonly Slot[],
@@ -109,11 +121,7 @@ export async function makeOnRecord(
     objectRef: { resource: 'pillars', subresource: 'generated' },
   });
   await span.received();
-  const failures = await makeValues(parts, slots, {
-    door: 'automatic',
-    actor: actorNamed(GENERATOR),
-    call,
-  }).catch(async (thrown) => {
+  const failures = await makeValues(parts, slots, call).catch(async (thrown) => {
     const { code } = toColonnadeError(thrown);
     await span.complete({ code: PROBLEMS[code].status, reason: code });
     throw thrown;

@@ -1,6 +1,7 @@
 import {
   ColonnadeError,
   durationMs,
+  hasOutline,
   minionTarget,
   parseEnv,
   type Recipe,
@@ -46,6 +47,14 @@ export function sourcesIn(pillar: PillarRecord): Source[] {
     if (thrown instanceof ColonnadeError) return [];
     throw thrown;
   }
+}
+
+/** A pillar's recipes with `per: minion`. */
+export function recipesIn(pillar: Pick<PillarRecord, 'value'> | undefined): Source[] {
+  if (pillar === undefined || !hasOutline(pillar.value)) return [];
+  return sourcesIn({ ...pillar, isSecret: true } as PillarRecord).filter(
+    ({ recipe }) => recipe.per === 'minion',
+  );
 }
 
 /** Whether a pillar is a minion's own generated value. */

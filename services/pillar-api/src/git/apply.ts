@@ -22,8 +22,6 @@ type ApplyAsk = Omit<PlanAsk, 'repository'> & {
   repository: RepositoryRecord;
   commit: string;
   confirm: string | undefined;
-  /** What one transaction of the store takes, MiB. Undefined: any size. */
-  maxMib: number | undefined;
 };
 
 const TRIES = 3;
@@ -105,7 +103,7 @@ async function write(
         ? []
         : unchangedScopes(estate.clock, estate.masters.values(), estate.collections.values())),
     ]);
-    await forEachBatch(steps, ask.maxMib, async (some) => {
+    await forEachBatch(steps, parts.maxMib, async (some) => {
       await staging.add(some);
       signal.throwIfAborted();
     });

@@ -27,6 +27,8 @@ export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
   kms: Kms;
   references: ReferenceCache;
   newCall: () => Call;
+  /** What one transaction of the store takes, MiB. Undefined: any size. */
+  maxMib: number | undefined;
 };
 
 export type PlanAsk = {

@@ -1,5 +1,6 @@
 import { ColonnadeError, type Permission, permissionsOf, type RepositoryTrust } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
+import { CI_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 
@@ -10,7 +11,7 @@ const ALLOWED: Readonly<Record<RepositoryTrust['allow'][number], Permission>> = 
 };
 
 function trustOf({ sub, identity }: Principal, repository: RepositoryRecord | undefined) {
-  return identity?.kind === 'ci' ? repository?.trusts.find(({ ci }) => sub === `ci/${ci}`) : undefined;
+  return identity?.kind === 'ci' ? repository?.trusts.find(({ ci }) => sub === CI_PREFIX + ci) : undefined;
 }
 
 export function isTrustedToApply(principal: Principal, repository: RepositoryRecord): boolean {
@@ -45,7 +46,7 @@ export function asApplier(principal: Principal, repository: RepositoryRecord | u
 function requireOwn({ access, identity, sub }: Principal, permission: Permission, what: string): void {
   if (identity?.kind !== 'ci') requirePermission(access.whole, permission);
   if (access.whole.has(permission)) return;
-  const how = `colonnade repository trust NAME --ci ${sub.slice('ci/'.length)} --may ${what}`;
+  const how = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${what}`;
   throw new ColonnadeError(
     'forbidden',
     `no repository of this name lets ${sub} ${what}; an admin allows it with: ${how}`,

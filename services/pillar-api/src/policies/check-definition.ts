@@ -2,14 +2,13 @@ import { rootTarget } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { kindOf, readDefinition } from '@colonnade/policies';
 import type { Value } from '@colonnade/value';
-import type { Principal } from '../auth/authenticate.ts';
 import { refuse } from '../estate/refuse.ts';
 import type { Schemas } from '../schemas/schemas.ts';
 
 type Deps = {
   store: Pick<EstateStore, 'findPillar'>;
   schemas: Pick<Schemas, 'check' | 'faultsOf'>;
-  principal: Principal;
+  caller: string;
 };
 
 /**
@@ -18,21 +17,21 @@ type Deps = {
  * @throws ColonnadeError `unprocessable`
  */
 export async function checkDefinition(
-  { store, schemas, principal }: Deps,
+  { store, schemas, caller }: Deps,
   { name, value, isSecret }: { name: string; value: Value; isSecret: boolean },
 ): Promise<void> {
   if (isSecret) return refuseSecretDefinition(name);
   const found = readDefinition(name, value);
   if (typeof found === 'string') throw refuse('value', `not a valid ${kindOf(name)}: ${found}`);
   if (found?.kind === 'technique' && found.parameters !== undefined) {
-    await schemas.check(principal.rateKey, found.parameters);
+    await schemas.check(caller, found.parameters);
   }
   if (found?.kind !== 'directive') return;
   const { tgtType, tgtId, pillarenv } = rootTarget;
   const stored = await store.findPillar(tgtType, tgtId, `technique/${found.technique}`, pillarenv);
   const technique = stored && readDefinition(stored.name, stored.value);
   if (typeof technique !== 'object' || technique.kind !== 'technique' || !technique.parameters) return;
-  const faults = await schemas.faultsOf(principal.rateKey, technique.parameters, found.parameters ?? {});
+  const faults = await schemas.faultsOf(caller, technique.parameters, found.parameters ?? {});
   if (faults.length === 0) return;
   const list = faults.map(({ path, message }) => `${path} ${message}`.trim()).join('; ');
   throw refuse('value.parameters', `do not fit the schema of the technique: ${list}`);

@@ -1,13 +1,13 @@
 import { Readable } from 'node:stream';
 import type { ImportReport } from '@colonnade/contracts';
-import { BULK_MEDIA_TYPES, ColonnadeError, restartCall } from '@colonnade/contracts';
+import { BULK_MEDIA_TYPES, ColonnadeError } from '@colonnade/contracts';
 import { requirePermission } from '../auth/rights.ts';
 import { exportEstate } from '../bulk/export.ts';
 import { importEstate } from '../bulk/import.ts';
 import { summarise } from '../estate/reasons.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import type { Parts } from './parts.ts';
+import { bulkParts, type Parts } from './parts.ts';
 
 /** Imports of one process at a time: each holds memory for the names of its records, and the switch is one transaction. */
 const IMPORTS_AT_ONCE = 1;
@@ -15,7 +15,8 @@ const IMPORTS_AT_ONCE = 1;
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
 /** Import and export. An import takes all records or none, and an export shows the whole estate at one moment. */
-export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Parts): readonly Route[] {
+export function bulkRoutes(parts: Parts): readonly Route[] {
+  const { estate, schemas } = parts;
   let running = 0;
   // An export may hold a schema that is refused as a new one. It only has to run.
   const checkStored: typeof schemas.check = async (caller, schema) =>
@@ -35,15 +36,7 @@ export function bulkRoutes({ estate, kms, schemas, subscriptions, config }: Part
       running += 1;
       try {
         const report = await importEstate(
-          // An import outlasts the budget of a request, so each call to another service gets its own budget.
-          {
-            estate,
-            kms,
-            schemas: { ...schemas, check: checkStored },
-            subscriptions,
-            newCall: () => restartCall(config.requestBudgetMs, call),
-            maxMib: config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined,
-          },
+          { ...bulkParts(parts, call), schemas: { ...schemas, check: checkStored } },
           {
             // Not destroyed when the rest is not read: the answer goes over the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),

@@ -16,7 +16,7 @@ import { collectionEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
 import { cutPage } from '../http/pages.ts';
 import { recordsOf } from '../http/records.ts';
-import { type InputOf, implement, type Route } from '../http/route.ts';
+import { implement, type Route } from '../http/route.ts';
 import { previewRule } from '../minions/membership/preview.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import type { Parts } from './parts.ts';
@@ -24,20 +24,14 @@ import { viewCollection } from './views.ts';
 
 /** The tree of collections. One tree has one owner, whose sub is part of its pillars' environments. */
 export function collectionRoutes({ estate, idempotency }: Parts): readonly Route[] {
-  const kind = {
+  const collections = recordsOf(estate, {
     what: 'collection',
     find: ({ id }: { id: string }) => estate.store.getCollection(id),
     view: viewCollection,
-    target: ({ id }: { id: string }) => itself(id),
-  };
-  const collections = recordsOf(estate, kind);
-  // A rule chooses among all minions.
-  const ruled = recordsOf(estate, {
-    ...kind,
-    checkChange: ({ access }: Principal) => requirePermission(access.whole, 'minion:write'),
+    target: ({ id }) => itself(id),
   });
-  const setRule = async (input: InputOf<'DELETE /collections/:id/rule'>, rule: string | undefined) => {
-    const set = ruled.change(async ({ tick: expect, rule: _, ...before }) => {
+  const setRule = (rule: string | undefined) =>
+    collections.change(async ({ tick: expect, rule: _, ...before }) => {
       const record = rule === undefined ? before : { ...before, rule };
       return {
         record,
@@ -46,8 +40,6 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         events: [collectionEvent('collection.updated', record)],
       };
     });
-    return await set(input);
-  };
   return [
     implement('POST /collections', async (input) => {
       const { principal, body, conditions } = input;
@@ -130,14 +122,12 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
         (thrown, { id }) => asStillUsed(thrown, id),
       ),
     ),
-    implement('PUT /collections/:id/rule', (input) =>
-      setRule({ ...input, body: undefined }, ruleText(input.body)),
-    ),
+    implement('PUT /collections/:id/rule', (input) => setRule(ruleText(input.body))(input)),
     implement('POST /collections/:id/rule/preview', async (input) => {
       const { id } = await collections.find(input);
       return { body: await previewRule(estate.store, id, input.body.rule) };
     }),
-    implement('DELETE /collections/:id/rule', (input) => setRule(input, undefined)),
+    implement('DELETE /collections/:id/rule', setRule(undefined)),
   ];
 }
 

@@ -4,16 +4,14 @@ import {
   AUDIT_DIGEST,
   AUDIT_REPOSITORY,
   BULK_MEDIA_TYPES,
-  type Call,
   ColonnadeError,
-  restartCall,
 } from '@colonnade/contracts';
 import type { RepositoryRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/change.ts';
 import { annotate } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
-import { type PlanParts, planFiles } from '../git/plan.ts';
+import { planFiles } from '../git/plan.ts';
 import { addPresentMisfits } from '../git/present-misfits.ts';
 import { pullFiles } from '../git/pull.ts';
 import { openFiles } from '../git/read-files.ts';
@@ -21,19 +19,14 @@ import { asApplier, asPlanner, requireReading } from '../git/rights.ts';
 import { createTurns } from '../git/turns.ts';
 import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
-import type { Parts } from './parts.ts';
+import { bulkParts, type Parts } from './parts.ts';
 
 type Body = { stream: Readable; left: AbortSignal } | undefined;
 
 /** The estate as files in git: pull, plan and apply. */
 export function estateFileRoutes(parts: Parts): readonly Route[] {
-  const { estate, kms, schemas, subscriptions, references, config } = parts;
+  const { estate } = parts;
   const inTurn = createTurns();
-  // A plan outlasts the budget of a request, so each call to another service gets its own.
-  const planParts = (call: Call): PlanParts => {
-    const newCall = () => restartCall(config.requestBudgetMs, call);
-    return { estate, kms, schemas, subscriptions, references, newCall };
-  };
 
   /** Only a caller with the right learns that a repository is missing. */
   async function admit<T>(id: string | undefined, check: (found: RepositoryRecord | undefined) => T) {
@@ -67,9 +60,9 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
     implementStreamed('POST /estate-files/plan', async ({ principal, actor, query, body, call }) => {
       const { readRest, ask } = await receive(body, principal, actor, asPlanner);
       const report = await inTurn(async () => {
-        const plan = await planFiles(planParts(call), { ...ask, records: await readRest() });
+        const plan = await planFiles(bulkParts(parts, call), { ...ask, records: await readRest() });
         return query.check === 'true'
-          ? await addPresentMisfits(planParts(call), plan, ask.signal)
+          ? await addPresentMisfits(bulkParts(parts, call), plan, ask.signal)
           : plan.report;
       });
       annotate({ [AUDIT_DIGEST]: report.digest });
@@ -85,15 +78,13 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
         } = ask;
         if (repository === undefined || commit === undefined)
           throw new ColonnadeError('unprocessable', 'the head of an apply needs a repository and a commit');
-        const maxMib = config.store.kind === 'mongodb' ? config.mongodbImportMaxMib : undefined;
         const report = await inTurn(async () =>
-          applyFiles(planParts(call), {
+          applyFiles(bulkParts(parts, call), {
             ...ask,
             records: await readRest(),
             repository,
             commit,
             confirm,
-            maxMib,
           }),
         );
         return { body: report };

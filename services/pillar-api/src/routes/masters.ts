@@ -3,7 +3,7 @@ import { type Call, ColonnadeError, LIMITS, missing, type Workload } from '@colo
 import type { MasterRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/change.ts';
-import { type Estate, whileRaced } from '../estate/estate.ts';
+import type { Estate } from '../estate/estate.ts';
 import { masterEvent } from '../estate/estate-events.ts';
 import { serveField, viewTime } from '../estate/view-fields.ts';
 import { cutPage } from '../http/pages.ts';
@@ -130,7 +130,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
 }
 
 /** Lists a token of a master, which makes it count. @throws ColonnadeError `conflict` */
-function addToken(estate: Estate, actor: Actor, master: string, tokenId: string): Promise<void> {
+function addToken(estate: Estate, actor: Actor, master: string, tokenId: string) {
   return changeTokens(estate, actor, master, (latest) => {
     checkRoom(latest);
     return [...latest.tokenIds, tokenId];
@@ -142,17 +142,13 @@ function changeTokens(
   actor: Actor,
   id: string,
   change: (latest: MasterRecord) => readonly string[],
-): Promise<void> {
-  return whileRaced(async () => {
+) {
+  return estate.submit(async () => {
     const latest = await requireMaster(estate, id);
     const { tick: expect, ...before } = latest;
     const record = { ...before, tokenIds: change(latest) };
-    await estate.submit({
-      actor,
-      door: 'settings',
-      mutations: [{ kind: 'master.put', expect, record }],
-      events: [masterEvent('master.updated', record)],
-    });
+    const events = [masterEvent('master.updated', record)];
+    return { door: 'settings', actor, mutations: [{ kind: 'master.put', expect, record }], events };
   });
 }
 

@@ -1,4 +1,5 @@
 import type { Bus } from '@colonnade/bus';
+import { type Call, restartCall } from '@colonnade/contracts';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Oidc } from '../auth/oidc.ts';
 import type { SignInSetup } from '../auth/sign-in-setup.ts';
@@ -66,3 +67,10 @@ export type Parts = SignInSetup & {
   references: ReferenceCache;
   identities: TaskIdentities;
 };
+
+/** An import or a plan outlasts the budget of a request, so each of its calls to another service gets a new one. */
+export function bulkParts(parts: Parts, call: Call) {
+  const { requestBudgetMs, store, mongodbImportMaxMib } = parts.config;
+  const maxMib = store.kind === 'mongodb' ? mongodbImportMaxMib : undefined;
+  return { ...parts, maxMib, newCall: () => restartCall(requestBudgetMs, call) };
+}

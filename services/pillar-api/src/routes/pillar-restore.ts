@@ -17,7 +17,7 @@ import type { Kms } from '../kms/kms.ts';
 import { findUnopenable } from '../kms/kms-check.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { Parts } from './parts.ts';
-import { asNamedTwin, refuseGenerated, requireNamePermission } from './pillars.ts';
+import { asNamedTwin, refuseGenerated } from './pillars.ts';
 import { findVersion } from './versions.ts';
 import { viewPillar } from './views.ts';
 
@@ -32,7 +32,6 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       async ({ principal, actor, params: { pid }, body, conditions, call }) => {
         const now = await findNow(estate, pid, conditions);
         await requireOn(principal, 'pillar:write', now);
-        requireNamePermission(principal, now.name);
         const version = await findVersion(estate.store, pid, body.tick, 'tick');
         await requireOn(principal, 'estate:read', version);
         checkRestorable(version, now);

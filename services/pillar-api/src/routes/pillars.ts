@@ -4,7 +4,6 @@ import {
   AUDIT_REVEALED_FIELDS,
   ColonnadeError,
   hasOutline,
-  isSaltControlName,
   type PillarCreate,
   type PillarView,
   readOutline,
@@ -13,7 +12,7 @@ import type { Clock, PillarPlace, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain, typeOfValue, type Value } from '@colonnade/value';
 import { GENERATED_PREFIX, outlineOf } from '@colonnade/value/outline';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, requirePermission } from '../auth/rights.ts';
+import { requireNamePermission, requireOn, requirePermission } from '../auth/rights.ts';
 import type { Estate } from '../estate/estate.ts';
 import { annotate } from '../estate/reasons.ts';
 import { refuse } from '../estate/refuse.ts';
@@ -38,7 +37,7 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
     implement('POST /pillars', async (input) => {
       const { principal, body, conditions } = input;
       checkCreatedBy(body, principal);
-      requireNewName(principal, body.name);
+      checkNewName(body.name);
       let made: PillarView | undefined;
       const { replayed, view } = await idempotency.once(
         input,
@@ -195,14 +194,8 @@ function checkCreatedBy(body: PillarCreate, principal: Principal): void {
   throw new ColonnadeError('unprocessable', why, { field: 'created_by' });
 }
 
-/** Names that control Salt itself take a right of their own. @throws ColonnadeError `forbidden` */
-export function requireNamePermission(principal: Principal, name: string): void {
-  if (isSaltControlName(name)) requirePermission(principal.permissions, 'pillar:salt-control');
-}
-
-/** For a name that a user gives to a pillar. @throws ColonnadeError `forbidden` | `unprocessable` */
-export function requireNewName(principal: Principal, name: string): void {
-  requireNamePermission(principal, name);
+/** For a name that a user gives to a pillar. @throws ColonnadeError `unprocessable` */
+export function checkNewName(name: string): void {
   if (!name.startsWith(GENERATED_PREFIX)) return;
   const why = `name: names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate makes`;
   throw new ColonnadeError('unprocessable', why, { field: 'name' });

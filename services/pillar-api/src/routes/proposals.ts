@@ -5,7 +5,7 @@ import {
   missing,
   type ProposalPlan,
 } from '@colonnade/contracts';
-import { applyProposal, isMet } from '../approvals/apply.ts';
+import { isMet, prepareApply, type Transition } from '../approvals/apply.ts';
 import { describeChanges } from '../approvals/describe.ts';
 import { annotateHeld } from '../approvals/gate.ts';
 import { notesOnProposal } from '../approvals/notes.ts';
@@ -29,7 +29,7 @@ import {
   refuseClose,
 } from '../approvals/rights.ts';
 import type { Principal } from '../auth/authenticate.ts';
-import { whileRaced } from '../estate/estate.ts';
+import { actorNamed } from '../estate/change.ts';
 import { annotate, presentReason } from '../estate/reasons.ts';
 import { createTurns } from '../git/turns.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
@@ -61,25 +61,21 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     };
   }
 
-  /**
-   * Changes a proposal, and tries again if somebody else was faster.
-   * @param to returns its refusal, because a thrown 412 would be tried again
-   */
+  /** Changes a proposal, and starts over if somebody else was faster. */
   async function change(
     input: Input,
-    to: (proposal: Proposal, reviewer: Reviewer) => Promise<Proposal | ColonnadeError>,
+    to: (proposal: Proposal, reviewer: Reviewer) => Promise<Transition | ColonnadeError>,
   ) {
-    const changed = await whileRaced(async () => {
+    let made!: Transition;
+    const { clock } = await estate.submit(async () => {
       const { proposal, reviewer } = await find(input);
-      return await to(proposal, reviewer);
+      const next = await to(proposal, reviewer);
+      if (next instanceof ColonnadeError) throw next;
+      made = next;
+      return made.change;
     });
-    if (changed instanceof ColonnadeError) throw changed;
-    return { body: viewProposal(changed) };
-  }
-
-  async function store(proposal: Proposal, event: Parameters<typeof putProposal>[1]): Promise<Proposal> {
-    const { clock } = await estate.write({ by: event.by, ...putProposal(proposal, event) });
-    return { ...proposal, tick: clock.tick };
+    await made.finish?.();
+    return { body: viewProposal({ ...made.proposal, tick: clock.tick }) };
   }
 
   /** Plans for an approval or an apply, and says so in the audit record. */
@@ -129,14 +125,14 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         const { person } = reviewer;
         const others = proposal.approvals.filter((one) => nameOf(one.person) !== nameOf(person));
         const approvals = [...others, { person, digest, atMs: Date.now() }];
-        return await store({ ...proposal, approvals }, { type: 'proposal.approved', by: nameOf(person) });
+        return transitionTo({ ...proposal, approvals }, { type: 'proposal.approved', by: nameOf(person) });
       }),
     ),
     implement('POST /proposals/:id/apply', (input) =>
       change(input, async (proposal, reviewer) => {
         const { planned, protections } = await planFor(proposal, reviewer);
         const refusal = planned.problem ?? refuseApply(reviewer, proposal, protections);
-        return refusal ?? (await applyProposal(parts, proposal, planned, input));
+        return refusal ?? (await prepareApply(parts, proposal, planned, input));
       }),
     ),
     implement('POST /proposals/:id/close', (input) =>
@@ -146,7 +142,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         const closed = endProposal(proposal, 'closed', by, presentReason());
         return (
           refuseClose(reviewer, proposal, proposal.protections) ??
-          (await store(closed, { type: 'proposal.closed', by }))
+          transitionTo(closed, { type: 'proposal.closed', by })
         );
       }),
     ),
@@ -161,11 +157,18 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         const seen = endProposal(proposal, 'overridden', by, presentReason());
         return (
           refuseAcknowledgement(reviewer, proposal, await estate.store.listProtections()) ??
-          (await store(seen, { type: 'proposal.closed', by }))
+          transitionTo(seen, { type: 'proposal.closed', by })
         );
       }),
     ),
   ];
+}
+
+function transitionTo(proposal: Proposal, event: Parameters<typeof putProposal>[1]): Transition {
+  return {
+    proposal,
+    change: { door: 'settings', actor: actorNamed(event.by), ...putProposal(proposal, event) },
+  };
 }
 
 function viewPlan(

@@ -7,7 +7,7 @@ import { type Input, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { Parts } from './parts.ts';
-import { asNamedTwin, pillarsOf, requireNewName } from './pillars.ts';
+import { asNamedTwin, checkNewName, pillarsOf } from './pillars.ts';
 import { viewPillar } from './views.ts';
 
 /**
@@ -19,7 +19,7 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
     implement('POST /pillars/:pid/rename', async (input) => {
       const pillar = await pillars.findToChange(input);
-      if (input.body.name !== pillar.name) requireNewName(input.principal, input.body.name);
+      if (input.body.name !== pillar.name) checkNewName(input.body.name);
       return { body: await relocate(estate, kms, input, pillar, { ...pillar, name: input.body.name }) };
     }),
     implement('POST /pillars/:pid/move', async (input) => {

@@ -1,11 +1,11 @@
 import { ColonnadeError, joinOutline, type Outline, readOutline } from '@colonnade/contracts';
-import type { PillarRecord } from '@colonnade/estate-store';
+import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import { findField, generatedNameOf, mapMarkers, showPath } from '@colonnade/value/outline';
-import type { Actor } from '../estate/change.ts';
-import { type Estate, whileRaced } from '../estate/estate.ts';
+import type { Change } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { refuse } from '../estate/refuse.ts';
 import { findSlotsOf } from '../generated/find.ts';
-import { makeValues } from '../generated/make.ts';
+import { draftValue } from '../generated/make.ts';
 import { type Slot, type Source, sharedSlot, sourcesIn, timeIn } from '../generated/slots.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
 import { changeState } from '../secrets/outlines/made.ts';
@@ -18,7 +18,7 @@ type Input = InputOf<'POST /pillars/:pid/rotate'>;
 /** A rotation shows no secret and moves none, so an editor may ask for it. */
 export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
-  const rotate = async (input: Input): Promise<void> => {
+  const rotate = async (input: Input): Promise<Change> => {
     const { actor, body, call, conditions } = input;
     const pillar = await pillars.findToChange({
       ...input,
@@ -28,19 +28,13 @@ export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
     const source = findSource(pillar, body.field);
     const dropsPrevious = body.drop_previous === true;
     if (source.recipe.per === 'minion' && body.minion === undefined)
-      return await rotateAll(estate, source, actor, dropsPrevious);
+      return { door: 'rotation', actor, mutations: [rotateAll(source, dropsPrevious)], known: [pillar] };
     const slot = body.minion === undefined ? sharedSlot(source) : await slotOf(estate, source, body.minion);
-    const [failure] = (
-      await makeValues({ estate, kms }, [slot], { door: 'rotation', actor, call, dropsPrevious })
-    ).values();
-    // The generator was faster with the minion's first value.
-    if (failure?.code === 'already_exists')
-      throw new ColonnadeError('precondition_failed', 'the value was made meanwhile', { cause: failure });
-    if (failure !== undefined) throw failure;
+    return { door: 'rotation', actor, mutations: [await draftValue(kms, slot, dropsPrevious, call)] };
   };
   return [
     implement('POST /pillars/:pid/rotate', async (input) => {
-      await whileRaced(() => rotate(input));
+      await estate.submit(() => rotate(input));
       return await pillars.get(input);
     }),
   ];
@@ -75,16 +69,11 @@ async function slotOf({ store }: Estate, source: Source, minion: string): Promis
 }
 
 /** Stores the time of the rotation in the recipe. The generator then replaces the values. */
-async function rotateAll(estate: Estate, { pillar, marker }: Source, actor: Actor, dropsPrevious: boolean) {
+function rotateAll({ pillar, marker }: Source, dropsPrevious: boolean): Mutation {
   const at = new Date(Math.max(Date.now(), (timeIn(marker, 'rotated_at') ?? 0) + 1)).toISOString();
   const rotated = changeState(marker, { rotated_at: at, ...(dropsPrevious ? { dropped_at: at } : {}) });
   const outline = readOutline(pillar.value) as Outline;
   const changed = mapMarkers(outline.value, (found) => (found.marker === marker ? rotated : found.marker));
   const value = joinOutline(pillar.value, { ...outline, value: changed });
-  await estate.submit({
-    door: 'rotation',
-    actor,
-    mutations: [{ kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true }],
-    known: [pillar],
-  });
+  return { kind: 'pillar.update', pid: pillar.pid, expectTick: pillar.tick, value, isSecret: true };
 }

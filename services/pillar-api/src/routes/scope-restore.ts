@@ -19,7 +19,6 @@ import {
 import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
-import { requireNamePermission } from './pillars.ts';
 
 /**
  * Restores a whole scope to a clock or a time. A dry run shows what would be created, changed and deleted. The restore
@@ -28,7 +27,7 @@ import { requireNamePermission } from './pillars.ts';
  */
 export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
-    implement('POST /scopes/restore', async ({ principal, actor, body, conditions, call }) => {
+    implement('POST /scopes/restore', async ({ actor, body, conditions, call }) => {
       const { pillarenv, dry_run: dryRun = false } = body;
       if (!dryRun) requirePreview(conditions);
       const deps = { store: estate.store, kms, call };
@@ -47,9 +46,6 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
       checkFree(changes);
       const puts = await arrange(deps, { pillarenv, at }, changes);
       const { remove } = changes;
-      for (const { now, past } of [...puts, ...remove.map((one) => ({ now: one, past: one }))]) {
-        for (const name of [now.name, past.name]) requireNamePermission(principal, name);
-      }
       const written = await estate.submit({
         door: 'pillar',
         actor,

@@ -9,7 +9,8 @@ import {
 import type { ServiceRecord } from '@colonnade/estate-store';
 import { checkPlatformTrust } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
-import { type Estate, whileRaced } from '../estate/estate.ts';
+import { actorNamed } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import { asHalfDeleted } from '../identity/master-tokens.ts';
@@ -128,18 +129,18 @@ export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 function changeEnrolments(
-  { store, write }: Estate,
+  { store, submit }: Estate,
   { sub }: Principal,
   id: string,
   change: (latest: ServiceRecord) => readonly string[],
-): Promise<void> {
-  return whileRaced(async () => {
+) {
+  return submit(async () => {
     const latest = await store.getService(id);
     if (latest === undefined)
       throw new ColonnadeError('not_found', 'there is no such service', missing('service'));
     const { tick: expect, ...before } = latest;
     const record = { ...before, enrolmentIds: change(latest) };
-    await write({ by: sub, mutations: [{ kind: 'service.put', expect, record }], events: [] });
+    return { door: 'settings', actor: actorNamed(sub), mutations: [{ kind: 'service.put', expect, record }] };
   });
 }
 

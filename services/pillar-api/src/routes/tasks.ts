@@ -1,7 +1,7 @@
 import { ColonnadeError, type ScopeTarget, taskTarget } from '@colonnade/contracts';
 import { isEndState } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
 import { taskEvent } from '../estate/estate-events.ts';
 import { checkIfMatch, etagOf } from '../http/etag.ts';
@@ -11,7 +11,6 @@ import { draftTask } from '../tasks/create-task.ts';
 import { issueTaskToken } from '../tasks/task-identities.ts';
 import { asDefaultsRace } from '../tasks/template-defaults.ts';
 import type { Parts } from './parts.ts';
-import { requireNamePermission } from './pillars.ts';
 import { viewTask } from './views.ts';
 
 type NamedPillar = { pid: string; name: string; is_secret: boolean };

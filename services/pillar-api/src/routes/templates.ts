@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { ColonnadeError, missing, type ScopeTarget } from '@colonnade/contracts';
 import { fromPlain, type Value } from '@colonnade/value';
 import type { Principal } from '../auth/authenticate.ts';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
 import { templateEvent } from '../estate/estate-events.ts';
 import { asFailedCreate } from '../http/etag.ts';
@@ -11,7 +11,6 @@ import { implement, type Route } from '../http/route.ts';
 import { readTemplateBlock } from '../tasks/identity-block.ts';
 import { asDefaultsRace, draftDefaults, readDefaults } from '../tasks/template-defaults.ts';
 import type { Parts } from './parts.ts';
-import { requireNamePermission } from './pillars.ts';
 import { viewPillar, viewTemplate } from './views.ts';
 
 /**

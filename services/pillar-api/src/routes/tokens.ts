@@ -20,7 +20,6 @@ import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import { isRetired } from '../identity/retired-token.ts';
 import { endSignIns } from '../identity/sign-ins.ts';
-import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 
@@ -42,7 +41,7 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
         ...(madeBy && { madeBy }),
         makers: await makersOf(estate.store, principal),
       });
-      await makeToken(estate, kms, principal, record, token, call);
+      await makeToken({ estate, kms }, { principal, call }, record, token);
       return { body: { ...viewToken(record), token }, location: `/tokens/${record.id}` };
     }),
     implement('GET /tokens', async ({ query }) => {
@@ -78,21 +77,32 @@ const CLEAN_UP_MS = 2000;
  * not count as an admin there, or the KMS would not take the bootstrap token back when no other admin is left.
  */
 async function makeToken(
-  estate: Estate,
-  kms: Kms,
-  principal: Principal,
+  { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
+  { principal, call }: { principal: Principal; call: Call },
   record: TokenDraft,
   token: string,
-  call: Call,
 ): Promise<void> {
+  const register = async (untilMs: number | undefined) => {
+    const rights = readerRights(record);
+    if (rights.length === 0) return;
+    const reader = {
+      token_id: record.id,
+      sub: record.sub,
+      rights,
+      ...revealScopes(record),
+      grant_key_hex: grantKeyHex(token),
+      expires_at_ms: untilMs ?? null,
+    };
+    await kms.putReader(principal, reader, call);
+  };
   const expiresAtMs = Math.min(record.expiresAtMs ?? Number.POSITIVE_INFINITY, Date.now() + PROVISIONAL_MS);
   const write = (mutation: Bookkeeping) =>
     estate.write({ by: principal.sub, mutations: [mutation], events: [] });
   let written: Clock | undefined;
   try {
-    await registerReader(kms, principal, { ...record, expiresAtMs }, token, call);
+    await register(expiresAtMs);
     written = (await write({ kind: 'token.put', expect: 'absent', record })).clock;
-    if (expiresAtMs !== record.expiresAtMs) await registerReader(kms, principal, record, token, call);
+    if (expiresAtMs !== record.expiresAtMs) await register(record.expiresAtMs);
   } catch (thrown) {
     // Tries to clean up, with a budget of its own, since the request's may be used up. A leftover expires by itself,
     // and its token was never shown.
@@ -104,26 +114,6 @@ async function makeToken(
       await write({ kind: 'token.delete', id: record.id, expect: written.tick }).catch(() => undefined);
     throw thrown;
   }
-}
-
-async function registerReader(
-  kms: Kms,
-  principal: Principal,
-  record: TokenDraft,
-  token: string,
-  call: Call,
-): Promise<void> {
-  const rights = readerRights(record);
-  if (rights.length === 0) return;
-  const reader = {
-    token_id: record.id,
-    sub: record.sub,
-    rights,
-    ...revealScopes(record),
-    grant_key_hex: grantKeyHex(token),
-    expires_at_ms: record.expiresAtMs ?? null,
-  };
-  await kms.putReader(principal, reader, call);
 }
 
 /**

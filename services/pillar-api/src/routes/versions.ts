@@ -3,7 +3,7 @@ import { ColonnadeError, isWholeSecret, remainingMs } from '@colonnade/contracts
 import type { EstateStore, PillarVersion } from '@colonnade/estate-store';
 import { valuesIdentical } from '@colonnade/value';
 import { isMarker, outlineOf } from '@colonnade/value/outline';
-import { requireOn, selectOn } from '../auth/rights.ts';
+import { requireNamePermission, requireOn, selectOn } from '../auth/rights.ts';
 import { withReasons } from '../estate/reasons.ts';
 import { outlineFields, shownContent, shownValue, viewTime } from '../estate/view-fields.ts';
 import { diffValues } from '../history/diff.ts';
@@ -11,7 +11,7 @@ import { checkIfMatch, etagOf } from '../http/etag.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
-import { requireDeletable, requireNamePermission } from './pillars.ts';
+import { requireDeletable } from './pillars.ts';
 
 /** A request leaves this much of its time for its answer, milliseconds. */
 const ANSWER_MS = 500;

@@ -9,7 +9,7 @@ import {
   minionTarget,
   startCall,
 } from '@colonnade/contracts';
-import type { EstateView, Mutation, PillarDraft, PillarRecord } from '@colonnade/estate-store';
+import { type EstateView, type Mutation, type PillarRecord, splitMinionKey } from '@colonnade/estate-store';
 import { BASE_ENV, createCollectionTree } from '@colonnade/merge';
 import { canonicalText } from '@colonnade/value';
 import { recipeOf, showPath } from '@colonnade/value/outline';
@@ -18,14 +18,16 @@ import { allMinions, namedMinions } from '../../effects/effects.ts';
 import { type Minion, newValueOf } from '../../effects/mutated.ts';
 import { inPieces } from '../../effects/pieces.ts';
 import { type EstateChange, readChange, sharedScopesOf } from '../../effects/read-change.ts';
-import { hasOutlines } from '../../effects/reference-cache.ts';
+import { hasOutlines, type ReferenceCache } from '../../effects/reference-cache.ts';
 import type { Fault, PillarChange } from '../../estate/change.ts';
 import type { Estate } from '../../estate/estate.ts';
-import { type Source, sourcesIn } from '../../generated/slots.ts';
+import { recipesIn, type Source } from '../../generated/slots.ts';
 import type { Kms } from '../../kms/kms.ts';
 import { keyOf } from '../../minions/reach.ts';
 import { recipeAt } from '../../secrets/outlines/made.ts';
 import type { Verdict } from '../doors.ts';
+
+type Parts = { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'>; references: ReferenceCache };
 
 const LIST_BUDGET_MS = 5000;
 
@@ -37,36 +39,37 @@ export function checkOwnRecipes({ before, after }: PillarChange): void {
 }
 
 /**
- * Finds the first minion that would get too many recipes, or a certificate that its CA does not sign.
+ * Finds the first minion that would get too many recipes, or else a certificate that its CA does not sign.
  * @throws ColonnadeError of the store or of crypto-kms
  */
 export async function findRecipeFaults(
-  { store, kms }: { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'> },
+  { store, kms, references }: Parts,
   mutations: readonly Mutation[],
-  verdicts: { limit: Verdict; certificates: Verdict },
+  certificates: Verdict,
 ): Promise<Fault[]> {
-  const bringsRecipes = mutations.some((one) => recipesIn({ value: newValueOf(one) }).length > 0);
-  const movesMinions = mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind));
-  if (!bringsRecipes && !(movesMinions && (await hasOutlines(store)))) return [];
+  let most = mutations.reduce((sum, one) => sum + recipesIn({ value: newValueOf(one) }).length, 0);
+  if (most === 0 && !mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind))) return [];
+  // In most estates, even a minion that got every recipe would stay within the limit.
+  if (await hasOutlines(store)) for (const count of (await references()).recipes.values()) most += count;
+  if (most <= (certificates === 'skip' ? LIMITS.recipesPerMinion : 0)) return [];
   await using view = await store.openView();
   let authorities: readonly Authority[] | undefined;
+  let detail: string | undefined;
   for await (const { minion, gained, count } of findGains(view, await readChange(view, mutations))) {
-    if (count > LIMITS.recipesPerMinion)
-      return [{ ...tooMany(keyOf(minion), count), isRefused: verdicts.limit === 'refuse' }];
-    for (const source of verdicts.certificates === 'skip' ? [] : gained) {
+    if (count > LIMITS.recipesPerMinion) return [tooMany(keyOf(minion), count)];
+    for (const source of certificates === 'skip' ? [] : gained) {
       if (source.recipe.type !== 'certificate') continue;
       authorities ??= await kms.listAuthorities(startCall(LIST_BUDGET_MS));
-      const detail = findUnsigned(authorities, source, minion);
-      if (detail === undefined) continue;
-      const summary = `${detail}. Nothing was written`;
-      const error = new ColonnadeError('conflict', `${summary}. To write anyway, add --force (?force=true)`, {
-        reason: 'breaks_certificates',
-        details: { summary },
-      });
-      return [{ check: 'certificates', isRefused: verdicts.certificates === 'refuse', detail, error }];
+      detail ??= findUnsigned(authorities, source, minion);
     }
   }
-  return [];
+  if (detail === undefined) return [];
+  const summary = `${detail}. Nothing was written`;
+  const error = new ColonnadeError('conflict', `${summary}. To write anyway, add --force (?force=true)`, {
+    reason: 'breaks_certificates',
+    details: { summary },
+  });
+  return [{ check: 'certificates', isRefused: certificates === 'refuse', detail, error }];
 }
 
 /** The minions that gain recipes. `count` is the number that they would have, or 0 if it does not grow. */
@@ -78,8 +81,11 @@ async function* findGains(view: EstateView, change: EstateChange) {
   if (had === has && !change.movesScopes && change.minions[1].size === 0) return;
   const shared = sharedScopesOf(change.fleets);
   const changed = new Set(added.filter((one) => recipesIn(one).length > 0).map(({ pillarenv }) => pillarenv));
+  const named = [...change.minions[1].keys()]
+    .map(splitMinionKey)
+    .map(({ master, id }) => minionEnv(id, master));
   const stored: PillarRecord[] = [];
-  for await (const pillarenv of inPieces(shared.union(changed)))
+  for await (const pillarenv of inPieces(new Set([...shared, ...changed, ...named])))
     stored.push(...(await view.pickPillars({ pillarenv, isSecret: true })));
   const gone = new Set(removed.map(({ pid }) => pid));
   const byScope = both([stored, [...stored.filter(({ pid }) => !gone.has(pid)), ...added]], (pillars) =>
@@ -88,20 +94,23 @@ async function* findGains(view: EstateView, change: EstateChange) {
   if (byScope[1].size === 0) return;
   const keys = new Map(byScope.flatMap((side) => [...side.values()].flat()).map((one) => [one, textOf(one)]));
   const trees = both(change.fleets, ({ collections }) => createCollectionTree([...collections.values()]));
+  const recipesOf = ({ master, id }: Minion, collections: readonly string[], side: 0 | 1) => {
+    const tree = trees[side];
+    const branches = collections.flatMap(tree.branch).map((one) => collectionEnv(one, tree.get(one)?.owner));
+    const envs = change.fleets[side].envs.get(master) ?? [];
+    const scopes = new Set([BASE_ENV, ...envs, ...branches, minionEnv(id, master)]);
+    return [...scopes].flatMap((scope) => byScope[side].get(scope) ?? []);
+  };
+  // A moved minion may keep as many recipes as it had under its former name.
+  const former = [...change.minions[0]].find(([key]) => change.minions[1].get(key) === undefined)?.[1];
+  const kept = former === undefined ? 0 : recipesOf(former, former.collections, 0).length;
   const isWide = change.movesScopes || !changed.isDisjointFrom(shared);
   for await (const page of isWide ? allMinions(view, change) : namedMinions(view, change, changed)) {
     for (const { minion, collections } of page) {
-      const [before, after] = both(trees, (tree, i) => {
-        const branches = collections[i]
-          .flatMap(tree.branch)
-          .map((id) => collectionEnv(id, tree.get(id)?.owner));
-        const envs = change.fleets[i].envs.get(minion.master) ?? [];
-        const scopes = new Set([BASE_ENV, ...envs, ...branches, minionEnv(minion.id, minion.master)]);
-        return [...scopes].flatMap((scope) => byScope[i].get(scope) ?? []);
-      });
+      const [before, after] = both(collections, (ids, side) => recipesOf(minion, ids, side));
       const known = new Set(before.map((one) => keys.get(one)));
       const gained = after.filter((one) => !known.has(keys.get(one)));
-      const count = after.length > before.length ? after.length : 0;
+      const count = after.length > Math.max(before.length, kept) ? after.length : 0;
       if (gained.length + count > 0) yield { minion, gained, count };
     }
   }
@@ -121,17 +130,17 @@ function findUnsigned(authorities: readonly Authority[], source: Source, minion:
   }
 }
 
-function recipesIn(pillar: Pick<PillarDraft, 'value'> | undefined): Source[] {
-  const sources = pillar ? sourcesIn({ ...pillar, isSecret: true } as PillarRecord) : [];
-  return sources.filter(({ recipe }) => recipe.per === 'minion');
-}
-
 function textOf({ pillar, marker }: Source): string {
   return canonicalText([pillar.pillarenv, recipeOf(marker)]);
 }
 
-function tooMany(who: string, count: number): Omit<Fault, 'isRefused'> {
+function tooMany(who: string, count: number): Fault {
   const detail = `${who} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
   const advice = 'Nothing was written. Remove some recipes, or let minions share their values';
-  return { check: 'recipes', detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };
+  return {
+    check: 'recipes',
+    isRefused: true,
+    detail,
+    error: new ColonnadeError('unprocessable', `${detail}. ${advice}`),
+  };
 }

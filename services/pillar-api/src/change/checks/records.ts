@@ -1,10 +1,10 @@
 // The checks that one record can answer. They apply to every user, whatever the door.
-import { checkMergeOptions, hasOutline } from '@colonnade/contracts';
-import { type MinionRecord, namedCollections } from '@colonnade/estate-store';
+import { ColonnadeError, checkMergeOptions, hasOutline } from '@colonnade/contracts';
+import { type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
 import { claimsToDefine } from '@colonnade/policies';
 import type { Principal } from '../../auth/authenticate.ts';
-import { requireOn } from '../../auth/rights.ts';
-import type { Door, PillarChange } from '../../estate/change.ts';
+import { requireNamePermission, requireOn, requirePermission } from '../../auth/rights.ts';
+import type { Door, Fault, PillarChange } from '../../estate/change.ts';
 import type { Estate } from '../../estate/estate.ts';
 import { checkDefinition } from '../../policies/check-definition.ts';
 import type { Schemas } from '../../schemas/schemas.ts';
@@ -16,23 +16,54 @@ import { checkOwnRecipes } from './recipes.ts';
 
 export type RecordParts = PlaceParts & { schemas: Pick<Schemas, 'check' | 'faultsOf'> };
 
-/**
- * @param estate finds the technique of a directive
- * @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable`
- */
+type Asked = Parameters<Estate['checkPillar']>[0];
+/** `estate` finds the technique of a directive. `caller` is who waits in line for the schemas' thread. */
+type Context = Omit<Asked, 'principal'> & { caller: string };
+
+/** @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` */
 export async function checkPillar(
   parts: RecordParts,
-  { door, principal, estate }: Parameters<Estate['checkPillar']>[0],
+  { principal, ...context }: Asked,
   change: PillarChange,
 ): Promise<void> {
+  if (context.door === 'pillar')
+    for (const side of [change.before, change.after]) if (side) requireNamePermission(principal, side.name);
+  await requirePlaces(parts, principal, change);
+  await checkValidity(parts, { ...context, caller: principal.rateKey }, change);
+}
+
+/** The first invalid pillar of a proposal. Its technique may have changed, or an earlier release may have stored it. */
+export async function findInvalid(
+  parts: RecordParts,
+  context: Context,
+  changes: readonly PillarChange[],
+): Promise<Fault[]> {
+  for (const change of changes) {
+    try {
+      await checkValidity(parts, context, change);
+    } catch (cause) {
+      if (!(cause instanceof ColonnadeError) || cause.retryable) throw cause;
+      const detail = `the proposed pillar ${change.after?.name} is invalid: ${cause.message}`;
+      const error = new ColonnadeError(cause.code, `${detail}. Close the proposal, and propose again`, {
+        cause,
+      });
+      return [{ check: 'record', isRefused: true, detail, error }];
+    }
+  }
+  return [];
+}
+
+async function checkValidity(
+  { schemas }: RecordParts,
+  { door, caller, estate }: Context,
+  change: PillarChange,
+) {
   const { after } = change;
   if (after === undefined) return;
-  await requirePlaces(parts, principal, change);
   checkMergeOptions(after);
   checkGrainReferences(after);
   if (DOORS[door].certificates === 'refuse') checkOwnRecipes(change);
-  if (mayDefinePolicy(door, change))
-    await checkDefinition({ store: estate, schemas: parts.schemas, principal }, after);
+  if (mayDefinePolicy(door, change)) await checkDefinition({ store: estate, schemas, caller }, after);
 }
 
 /** Pillars from before policies may have a policy's name. They can be edited, restored and imported as they are. */
@@ -46,15 +77,19 @@ function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange
 
 /**
  * A member gets the collection's pillars, secrets included, so joining or leaving by name needs the right on that
- * collection. A moved or renamed minion is a new reader, and joins all of its collections again.
+ * collection. A moved or renamed minion is a new reader, and joins all of its collections again. A rule can select
+ * any minion, so it needs the right for the whole estate.
  * @throws ColonnadeError `forbidden`
  */
 export async function requireMemberships(
   principal: Principal,
-  { before, after }: MinionChange,
+  mutations: readonly Mutation[],
+  minions: readonly MinionChange[],
 ): Promise<void> {
-  if (after === undefined) return;
+  if (mutations.some(({ kind }) => kind === 'collection.rule'))
+    requirePermission(principal.access.whole, 'minion:write');
   const named = (minion: MinionRecord | undefined) => new Set(minion && namedCollections(minion));
-  for (const tgtId of named(after).symmetricDifference(named(before)))
-    await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId });
+  for (const { before, after } of minions.filter((one) => one.after !== undefined))
+    for (const tgtId of named(after).symmetricDifference(named(before)))
+      await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId });
 }

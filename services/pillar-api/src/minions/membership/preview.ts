@@ -1,11 +1,5 @@
 // What a rule or a registration would do to memberships. Nothing here writes.
-import {
-  type CollectionRule,
-  decodeTree,
-  LIMITS,
-  type RulePreview,
-  zInventoryFacts,
-} from '@colonnade/contracts';
+import { type CollectionRule, decodeTree, type RulePreview, zInventoryFacts } from '@colonnade/contracts';
 import { joinMemberships, type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
 import { visitAll } from '../counts.ts';
@@ -72,6 +66,5 @@ export async function previewMemberships(
   const named = wanted ?? namedCollections((await store.getMinion(master, id)) ?? { collections: [] });
   const inventory = await store.getInventory(master, id);
   const facts = inventory && decodeTree(zInventoryFacts, inventory.facts);
-  const ruled = (await findRuled(store, { master, id, facts })).filter((one) => !named.includes(one));
-  return joinMemberships(named, ruled.slice(0, LIMITS.collectionsPerMinion - named.length));
+  return joinMemberships(named, await findRuled(store, { master, id, facts }, named));
 }

@@ -29,12 +29,19 @@ type Change = { minion: MinionRecord; facts: InventoryFacts | undefined; collect
 /** Each further try means that another change came in between. */
 const TRIES = 20;
 
-/** The collections that a minion without memberships by name is a member of by rule, in the order of their ids. */
+/** The memberships by rule that a minion would have besides those by name, in the order of their ids. */
 export async function findRuled(
   store: Pick<Store, 'listCollections'>,
   candidate: Candidate,
+  named: readonly string[] = [],
 ): Promise<readonly string[]> {
-  return heldBy(candidate, await readRules(store)).slice(0, LIMITS.collectionsPerMinion);
+  return besides(named, heldBy(candidate, await readRules(store)));
+}
+
+/** Memberships by name come first, and those by rule fill the room that is left. */
+function besides(named: readonly string[], held: readonly string[]): string[] {
+  const room = Math.max(0, LIMITS.collectionsPerMinion - named.length);
+  return held.filter((id) => !named.includes(id)).slice(0, room);
 }
 
 /**
@@ -46,10 +53,9 @@ export function withJoined(
   minion: Candidate & Pick<MinionRecord, 'collections'>,
   byRule: readonly string[] = [],
 ): string[] | undefined {
-  const { collections: named } = minion;
-  const all = [...new Set([...byRule, ...heldBy(minion, ruling)])].filter((id) => !named.includes(id));
-  if (all.length === 0) return undefined;
-  return all.sort(compareCodePoints).slice(0, Math.max(0, LIMITS.collectionsPerMinion - named.length));
+  const held = [...new Set([...byRule, ...heldBy(minion, ruling)])].sort(compareCodePoints);
+  const joined = besides(minion.collections, held);
+  return joined.length === 0 ? undefined : joined;
 }
 
 /**
@@ -118,11 +124,8 @@ async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling>
 /** @param collections in the order of their ids */
 export function rulingOf(collections: readonly CollectionRecord[]): Ruling {
   const ruled = collections.filter(({ rule }) => rule !== undefined);
-  return { rules: ruled.map(parseRule), mark: ruled.map(({ id, tick }) => `${id}@${tick}`).join() };
-}
-
-function parseRule({ id, rule = '' }: CollectionRecord): Ruling['rules'][number] {
-  return { id, rule: readRule(rule) };
+  const rules = ruled.map(({ id, rule = '' }) => ({ id, rule: readRule(rule) }));
+  return { rules, mark: ruled.map(({ id, tick }) => `${id}@${tick}`).join() };
 }
 
 /** In the order of the collections' ids. */
@@ -138,10 +141,7 @@ export function changeOf(
 ): Change | undefined {
   const { master, id, byRule = [] } = minion;
   const facts = inventory === undefined ? undefined : decodeTree(zInventoryFacts, inventory.facts);
-  const named = namedCollections(minion);
-  const held = heldBy({ master, id, facts }, ruling);
-  const room = LIMITS.collectionsPerMinion - named.length;
-  const collections = held.filter((one) => !named.includes(one)).slice(0, room);
+  const collections = besides(namedCollections(minion), heldBy({ master, id, facts }, ruling));
   if (collections.join() === byRule.join()) return undefined;
   return { minion, facts, collections };
 }
