@@ -29,6 +29,21 @@ async function valueOfPillar(store: EstateStore, pid: string): Promise<string | 
 }
 
 export function testImports(create: h.CreateHarness): void {
+  test('the last changes follow the staged ones, and can differ in the next try', async () => {
+    await h.withStore(create, async (store) => {
+      await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'w1', []));
+      await store.stageImport('i', changesOf(h.putCollection('c')));
+      const tryWith = (expect: number) => {
+        const last = changesOf({ kind: 'minion.ruled', master: 'm1', id: 'w1', expect, collections: ['c'] });
+        return store.applyImport('i', { changes: 1, last, by: 'bob', atMs: h.NOW_MS, events: [] });
+      };
+      await assert.rejects(tryWith(7), { code: 'precondition_failed' });
+      assert.equal(await store.getCollection('c'), undefined);
+      await tryWith(1);
+      assert.deepEqual((await store.getMinion('m1', 'w1'))?.byRule, ['c']);
+    });
+  });
+
   test('what is staged is seen by nobody, moves no clock, and is applied with one tick', async () => {
     await h.withStore(create, async (store, harness) => {
       await h.writeTick(store, h.createPillar('old', { name: 'old' }));
