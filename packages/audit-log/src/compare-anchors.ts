@@ -2,21 +2,21 @@ import path from 'node:path';
 import { type AuditAnchor, plural } from '@colonnade/contracts';
 import type { ChainPoint, Fault, Verification } from './verification.ts';
 
-/** Remembers which anchors a walk has met, and says at its end which ones it missed. */
+/** Tracks which anchors a walk has matched, and reports the ones it missed at the end. */
 export type AnchorCheck = {
   /**
-   * @param opening the place opens a file or follows a gap. An anchor there may belong to what came before, so a
-   * different head is no fault
+   * @param opening true if this point opens a file or follows a gap. An anchor there may belong to the earlier records,
+   * so a different head is not an error
    */
   pass(place: ChainPoint, at: { file: string; line: number }, opening?: boolean): void;
-  /** This is the very first log, and its first record says that earlier records are elsewhere. */
+  /** Notes that the very first log file opens with a record saying that earlier records are elsewhere. */
   beginsAfter(place: ChainPoint): void;
-  /** A gap record skips from one sequence to another. The records between them are lost, and the log says so. */
+  /** Notes that a gap record skips from one sequence number to another, declaring the records in between lost. */
   leaps(from: ChainPoint, to: number): void;
   met(): number;
-  /** Anchors from before the first place of the log; known after `judge`. */
+  /** The number of anchors that predate the log. Valid only after `judge`. */
   passedOver(): number;
-  /** The first anchor that is missing or differs, once the walk has ended at `end`. */
+  /** Returns the first anchor that is missing or differs. Call this after the walk has ended. */
   judge(
     logPath: string,
     walk: { opened: ChainPoint | undefined; before: ChainPoint | undefined },
@@ -25,9 +25,9 @@ export type AnchorCheck = {
 };
 
 /**
- * Anchors come in the order of the places that they vouch for. Rotation removes old files, so anchors before the first
- * match may be older than the log, unless their sequence and time lie inside it. Every anchor after the first match
- * must be met. The log may be ahead of the last anchor, but never behind it, since only synced records are anchored.
+ * Anchors must be in the order of the records they cover. Rotation removes old files, so anchors before the first match
+ * may predate the log, unless their sequence number and time fall inside it. Every anchor after the first match must
+ * match too. The log may be ahead of the last anchor but never behind it, because only synced records are anchored.
  */
 export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck {
   const keyOf = (stream: string, seq: number, head: string) => `${stream} ${seq} ${head}`;
@@ -69,12 +69,12 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
         return { ...place, seq: differing.seq, what: 'anchor_differs' };
       }
       const file = path.basename(logPath);
-      // A loss that the log admits must not hide one that it does not.
+      // A loss that the log declares must not hide an undeclared one.
       const missing = first >= 0 ? (missed.find((a) => !isLeapt(a)) ?? missed[0]) : findAhead(missed, end);
       if (missing !== undefined) return missingAnchor(file, missing, end, isLeapt(missing));
       if (first >= 0 || all.length === 0 || result.lines === 0) return undefined;
       const newest = missed.at(-1);
-      // The log was begun on an empty disk after the last anchor, and its gap record shows that.
+      // The log was started on an empty disk after the last anchor, as its gap record shows.
       if (newest?.stream_created === begun?.stream && (newest?.seq ?? 0) <= (begun?.seq ?? -1)) {
         older = all.length;
         return undefined;
@@ -85,13 +85,13 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
   };
 }
 
-/** In one stream, a greater sequence is older only if that number was given twice and the log has its second use. */
+/** Within a stream, a higher sequence number is older only if the number was reused and the log has its second use. */
 function isOlder({ stream_created, seq, time }: AuditAnchor, opened: ChainPoint | undefined): boolean {
   if (opened === undefined || stream_created !== opened.stream || seq <= opened.seq) return true;
   return BigInt(Date.parse(time)) * 1_000_000n < opened.storedAtNs;
 }
 
-/** If no anchor matches, only the newest counts. Older ones may belong to files that rotation removed. */
+/** If no anchor matches, only the newest one counts, because older ones may belong to files that rotation removed. */
 function findAhead(anchors: readonly AuditAnchor[], end: ChainPoint | undefined): AuditAnchor | undefined {
   const newest = anchors.at(-1);
   if (end === undefined || newest === undefined) return newest;

@@ -7,7 +7,10 @@ import { type JournalHeader, type JournalRecord, parseHeader, parseRecord } from
 
 const STAMP = '\\d{4}-\\d{2}-\\d{2}T\\d{2}-\\d{2}-\\d{2}\\.\\d{3}';
 
-/** Names around one log: `audit.log`, its journal, and `audit-2026-01-31T12-00-00.000.log` as lumberjack names rotated files. */
+/**
+ * The file names of a log: `audit.log`, its journal, and lumberjack-style rotated files such as
+ * `audit-2026-01-31T12-00-00.000.log`.
+ */
 export function namesOf(logPath: string) {
   const dir = path.dirname(logPath);
   const extension = path.extname(logPath);
@@ -21,7 +24,7 @@ export function namesOf(logPath: string) {
     lock: `${logPath}.lock`,
     journalOf,
     rotatedAt: (stamp: string) => path.join(dir, `${stem}-${stamp}${extension}`),
-    /** Stamps of rotated files and journals, oldest first, with what is there of each. */
+    /** Lists the rotated logs and journals, grouped by timestamp, oldest first. */
     async list(): Promise<Rotated[]> {
       const byStamp = new Map<string, Rotated>();
       for (const name of await readdir(dir)) {
@@ -44,7 +47,7 @@ export type Rotated = {
   journal: string | undefined;
 };
 
-/** A stamp that no rotated file has yet, and later than all of them, so that their order is the order of their names. */
+/** Returns a timestamp later than that of every rotated file, so that the names sort chronologically. */
 export function nextStamp(existing: readonly Rotated[], nowMs: number): string {
   const render = (ms: number) => new Date(ms).toISOString().replaceAll(':', '-').replace('Z', '');
   const last = existing.at(-1)?.stamp;
@@ -54,12 +57,12 @@ export function nextStamp(existing: readonly Rotated[], nowMs: number): string {
   return render(Date.parse(`${day}T${time.replaceAll('-', ':')}Z`) + 1);
 }
 
-/** One file of a log with its journal; either may be missing. */
+/** A log file and its journal. Either may be missing. */
 export type LogPart = { name: string; log: string | undefined; journal: string | undefined };
 
 /**
- * All parts of a log, rotated and compressed ones included, oldest first, the one being written last.
- * @throws ColonnadeError `not_found` when there is no such folder
+ * Lists all parts of a log, including rotated and compressed ones, from the oldest to the active one.
+ * @throws ColonnadeError `not_found` if the directory does not exist
  */
 export async function listLogParts(logPath: string): Promise<LogPart[]> {
   const names = namesOf(logPath);
@@ -75,15 +78,15 @@ export async function listLogParts(logPath: string): Promise<LogPart[]> {
   }));
   const written = { name: path.basename(logPath), log: here(logPath), journal: here(names.journal) };
   const newest = parts.at(-1);
-  // Between the two renames of a rotation the journal has its new name and the log has not.
+  // Rotation renames the journal first, so for a moment the log still has its old name.
   const half = newest?.journal !== undefined && newest.log === undefined && written.journal === undefined;
   if (half && written.log !== undefined) return [...parts.slice(0, -1), { ...newest, log: written.log }];
   return [...parts, written];
 }
 
 /**
- * The parts whose log is here.
- * @throws ColonnadeError `not_found` when there is none at all
+ * Lists the parts whose log file exists.
+ * @throws ColonnadeError `not_found` if there are none
  */
 export async function listReadable(logPath: string): Promise<(LogPart & { log: string })[]> {
   const parts = (await listLogParts(logPath)).flatMap((part) =>
@@ -93,7 +96,7 @@ export async function listReadable(logPath: string): Promise<(LogPart & { log: s
   throw new ColonnadeError('not_found', `there is no audit log ${logPath}, nor a rotated file of it`);
 }
 
-/** Whether a read failed because the file is gone by now, or is a damaged .gz. */
+/** Whether a read failed because the file no longer exists or is a damaged .gz. */
 export function isUnreadable(thrown: unknown): boolean {
   const { code } = thrown as NodeJS.ErrnoException;
   return code === 'ENOENT' || code === 'EISDIR' || code === 'not_found' || code?.startsWith('Z_') === true;
@@ -101,20 +104,20 @@ export function isUnreadable(thrown: unknown): boolean {
 
 const LINE_END = 0x0a;
 
-/** A line as it stands there, without its line end; the last one of a file may have none. */
+/** A line without its newline. `ended` is false if the file's last line has no newline. */
 export type RawLine = { bytes: Buffer; ended: boolean };
 
 /**
- * The lines of a file, compressed or not, as bytes.
- * @param from byte to begin at; not for a compressed file
- * @throws ColonnadeError `not_found` naming the file when it is gone, or is compressed and cut or damaged
+ * Yields the lines of a plain or compressed file as bytes.
+ * @param from the byte offset to start at; must be 0 for a compressed file
+ * @throws ColonnadeError `not_found`, naming the file, if it is missing or is a truncated or damaged .gz
  */
 export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawLine> {
   const raw = createReadStream(file, { start: from });
   const gunzip = file.endsWith('.gz') ? raw.pipe(createGunzip()) : undefined;
-  // A pipe does not hand errors on.
+  // pipe() does not forward errors.
   raw.on('error', (error) => gunzip?.destroy(error));
-  // Parts of a line that is not complete yet.
+  // The chunks of the current, incomplete line.
   let open: Buffer[] = [];
   try {
     for await (const part of (gunzip ?? raw) as AsyncIterable<Buffer>) {
@@ -132,16 +135,16 @@ export async function* readRawLines(file: string, from = 0): AsyncGenerator<RawL
     const why = thrown instanceof Error ? thrown.message : String(thrown);
     throw new ColonnadeError('not_found', `${file} cannot be read completely: ${why}`, { cause: thrown });
   } finally {
-    // A reader that stops early ends only the last stream of a pipe.
+    // If the caller stops early, only the last stream of the pipe is destroyed automatically.
     raw.destroy();
   }
   if (open.length > 0) yield { bytes: Buffer.concat(open), ended: false };
 }
 
 /**
- * A journal's header and its records, in order. The header is undefined if the file is no journal, and so is each whole
- * line that is no record. A torn line is ignored.
- * @throws as readRawLines
+ * Opens a journal and returns its header and its records, in order. The header is undefined if the file is not a
+ * journal. A complete line that is not a record yields undefined, and a partly written line is ignored.
+ * @throws the same errors as readRawLines
  */
 export async function openJournal(
   journal: string,
@@ -156,7 +159,7 @@ export async function openJournal(
   return { header, records: records() };
 }
 
-/** The header of a journal, out of its first line; undefined: it is none. */
+/** Parses a journal's first line, or returns undefined if it is not a header. */
 export function tryHeader(line: RawLine | undefined): JournalHeader | undefined {
   try {
     return line?.ended ? parseHeader(line.bytes.toString('utf8')) : undefined;
@@ -165,7 +168,10 @@ export function tryHeader(line: RawLine | undefined): JournalHeader | undefined 
   }
 }
 
-/** The lines of a file, compressed or not, as text. U+2028 ends no line here. @throws as readRawLines */
+/**
+ * Yields the lines of a plain or compressed file as strings. U+2028 does not end a line.
+ * @throws the same errors as readRawLines
+ */
 export async function* readLogLines(file: string): AsyncGenerator<string> {
   for await (const { bytes } of readRawLines(file)) yield bytes.toString('utf8');
 }

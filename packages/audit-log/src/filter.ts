@@ -8,12 +8,15 @@ import { AUDIT_FLOOR } from '@colonnade/contracts';
 import { canonicalBytes, parseValue, type ValueObject } from '@colonnade/value';
 import { type ParsedEvent, type ReadEvent, readEvent } from './read-message.ts';
 
-/** How much of an event a backend takes: `None` leaves it out, a lower level than its own takes bodies off it. */
+/**
+ * Chooses the level at which a backend receives an event. `None` drops the event, and a lower level than the event's
+ * strips bodies.
+ */
 export type EventFilter = (event: ParsedEvent) => AuditLevel;
 
 type Read = Extract<ReadEvent, { ok: true }>;
 
-/** As deep as bodies of Kubernetes may be. */
+/** The nesting limit, which must allow for Kubernetes objects in bodies. */
 const MAX_DEPTH = 512;
 
 /**
@@ -29,7 +32,10 @@ export function filterBy(policy: PolicyEvaluator): EventFilter {
   };
 }
 
-/** The event as the backend gets it; undefined: it does not. What is not lowered stays byte for byte. */
+/**
+ * Returns the event as the backend should receive it, or undefined to drop it. The bytes change only if the level is
+ * lowered.
+ */
 export function applyFilter(read: Read, filter: EventFilter | undefined): Read | undefined {
   if (filter === undefined) return read;
   const level = filter(read.event);
@@ -52,7 +58,7 @@ function hasFloor({ annotations }: ParsedEvent): boolean {
   return textOf(annotations, AUDIT_FLOOR) === 'true';
 }
 
-/** The attributes a policy of Kubernetes looks at, out of the record. */
+/** Extracts the attributes that a Kubernetes audit policy matches on. */
 export function attributesOf(event: ParsedEvent): AuditAttributes {
   const { objectRef, user } = event;
   const resource = textOf(objectRef, 'resource');

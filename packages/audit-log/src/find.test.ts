@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { createMatcher } from './find.ts';
 import type { ParsedEvent } from './read-message.ts';
 
-test('a user is found by what she did, and by what was done in her name', () => {
+test('searching by user finds their own requests and requests that impersonate them', () => {
   const events = [
     { user: { username: 'jane' } },
     { user: { username: 'admin' }, impersonatedUser: { username: 'jane' } },

@@ -5,13 +5,13 @@ import type { JournalRecord } from './journal.ts';
 import { type ParsedEvent, readEvent } from './read-message.ts';
 import { readVouched, type SequenceRange, type Skipped } from './vouched.ts';
 
-/** What to look for; a field that is not given does not matter. Times are RFC 3339, both ends included. */
+/** Search criteria. An omitted field matches everything. Times are RFC 3339 and inclusive. */
 export type Query = {
   auditID?: string;
   /** The user who sent the request, or the user that it impersonated. */
   user?: string;
   verb?: string;
-  /** With or without its subresource: `pillars/reveal`. */
+  /** The resource, optionally with its subresource, as in `pillars/reveal`. */
   resource?: string;
   namespace?: string;
   name?: string;
@@ -22,18 +22,18 @@ export type Query = {
 };
 
 export type FindOptions = {
-  /** Only what came with these sequences. */
+  /** Limits the search to these stream sequence numbers. */
   range?: SequenceRange | undefined;
-  /** Only files that were written since then, milliseconds since 1970. */
+  /** Limits the search to files modified since this time, in epoch milliseconds. */
   writtenSinceMs?: number | undefined;
-  /** Told of lines that no journal vouches for, once for each file; they are not shown. */
+  /** Called once for each file with lines that its journal does not cover. Those lines are left out of the results. */
   onSkipped?: (skipped: Skipped) => void;
 };
 
 /**
- * Events of a JSON log that match, oldest first, over rotated and compressed files. Lines that are no events are passed over, and
- * so is what is not the line that the journal beside the log vouches for.
- * @throws ColonnadeError `not_found` when there is no log, or one of its files is damaged
+ * Yields the matching events of a JSON log, oldest first, including those in rotated and compressed files. Skips lines
+ * that are not events or do not match the journal.
+ * @throws ColonnadeError `not_found` if there is no log, or one of its files is damaged
  */
 export async function* findEvents(
   logPath: string,
@@ -51,12 +51,11 @@ export async function* findEvents(
   }
 }
 
-/** Records about the file itself came with no sequence. */
+/** Gap records did not come from the stream, so no range includes them. */
 function isWithin({ kind, seq }: JournalRecord, { from, to }: SequenceRange): boolean {
   return kind !== 'g' && seq >= from && seq <= to;
 }
 
-/** Whether an event is one that is looked for. */
 export function createMatcher(query: Query): (event: ParsedEvent) => boolean {
   const [since, until] = [timeOf(query.since), timeOf(query.until)];
   const { auditID, user, verb, resource, namespace, name } = query;

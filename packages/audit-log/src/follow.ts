@@ -3,9 +3,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { listLogParts, readLogLines } from './files.ts';
 
 export type FollowOptions = {
-  /** So many of the last lines that match come first. */
+  /** How many of the most recent matching lines to yield first. */
   last: number;
-  /** Goes on with what comes; else it ends there. */
+  /** Whether to keep yielding new lines after reaching the end of the log. */
   follow: boolean;
   matches: (line: string) => boolean;
   signal: AbortSignal;
@@ -17,9 +17,9 @@ const CHUNK_BYTES = 64 * 1024;
 const LINE_END = 0x0a;
 
 /**
- * The last lines of a log, then each new complete line, across rotations. It may yield an unacknowledged line that the
- * writer later takes back.
- * @returns at the signal, or at the end of the log without `follow`
+ * Yields the last lines of a log, then each new complete line, across rotations. It may yield an unacknowledged line
+ * that the writer later truncates.
+ * @returns when the signal aborts, or at the end of the log if `follow` is false
  */
 export async function* followLog(logPath: string, options: FollowOptions): AsyncGenerator<string> {
   const { last, follow, matches, signal } = options;
@@ -34,7 +34,7 @@ export async function* followLog(logPath: string, options: FollowOptions): Async
         yield* reading.more();
         const now = await stat(logPath).catch(() => undefined);
         if (now !== undefined && now.ino !== reading.inode) {
-          // Rotated: what came after the last look still stands in the old file.
+          // The log was rotated, so lines written since the last read are still in the old file.
           yield* reading.more();
           await reading.close();
           reading = await openLog(logPath, 0);
@@ -78,13 +78,13 @@ async function lastLines(
 
 type Reading = {
   inode: number;
-  /** Where its last complete line ended when it was opened. */
+  /** The end offset of the last complete line when the file was opened. */
   end: number;
   more(): AsyncGenerator<string>;
   close(): Promise<void>;
 };
 
-/** @param from where to go on; the end of the last complete line unless given */
+/** @param from the offset to start at; defaults to the end of the last complete line */
 async function openLog(logPath: string, from?: number): Promise<Reading | undefined> {
   const handle = await open(logPath, 'r').catch((thrown: NodeJS.ErrnoException) => {
     if (thrown.code === 'ENOENT') return undefined;
@@ -99,7 +99,7 @@ async function openLog(logPath: string, from?: number): Promise<Reading | undefi
     end,
     async *more() {
       const { size: now } = await handle.stat();
-      // The writer has cut off what it had not vouched for.
+      // The writer has truncated lines that were not in the journal yet.
       if (now < position) position = now;
       let rest = Buffer.alloc(0);
       for (let at = position; ; ) {

@@ -3,37 +3,37 @@ import { decode, encodeText, int } from '@colonnade/contracts';
 import { z } from 'zod';
 
 /**
- * The journal lies beside a log and says what is in it. It has a header, then one record for each line of the log:
- * `kind seq storedAtNs end head`. A record is written after its line is on the disk. Anything in the log beyond the
- * last record was not acknowledged, and is cut off.
+ * The journal is stored next to a log and describes its contents. It has a header, then one record for each line of the
+ * log: `kind seq storedAtNs end head`. A record is written after its line is on disk. Anything in the log past the last
+ * record was never acknowledged, and is truncated.
  */
 export type JournalRecord = {
   /**
-   * `e` an event; `p` one that is followed by more of the same message, and counts only with the last of them; `s` the
-   * sequences up to here have no line (filtered, or a dead letter); `g` a gap record.
+   * `e`: an event. `p`: an event followed by more from the same message, valid only once the last of them is recorded.
+   * `s`: skipped sequence numbers, which have no line (filtered out or dead letters). `g`: a gap record.
    */
   kind: 'e' | 'p' | 's' | 'g';
-  /** Everything of the stream up to here is dealt with. */
+  /** Every stream message up to this sequence number has been handled. */
   seq: number;
   storedAtNs: bigint;
-  /** Where the log ends after this record, bytes. */
+  /** The size of the log in bytes after this record. */
   end: number;
   head: string;
 };
 
-/** Any other format is refused. An older release's journal must be moved away with its logs. */
+/** Any other format is rejected. A journal from an older release must be moved away along with its logs. */
 export const JOURNAL_FORMAT = 'colonnade-audit-chain/2' as const;
 
 const zJournalHeader = z.strictObject({
   format: z.literal(JOURNAL_FORMAT),
-  /** When the stream was made that the sequences belong to. */
+  /** The creation time of the stream that the sequence numbers belong to. */
   stream: z.string(),
   seq: int({ min: 0 }),
   stored_at_ns: z.string().regex(/^[0-9]+$/u),
   head: z.string().regex(/^[0-9a-f]{64}$/u),
-  /** Which file the log is; every line in it is ours. */
+  /** Identifies the log file. Every line in that file was written by audit-sink. */
   inode: z.string(),
-  /** Name of the journal before this one; empty for the first. */
+  /** The name of the previous journal, or an empty string for the first. */
   previous: z.string(),
 });
 export type JournalHeader = z.infer<typeof zJournalHeader>;
@@ -53,7 +53,7 @@ export function formatRecord({ kind, seq, storedAtNs, end, head }: JournalRecord
   return `${kind} ${seq} ${storedAtNs} ${end} ${head}\n`;
 }
 
-/** Undefined for a line that is none: the torn end of a journal. */
+/** Returns undefined if the line is not a record, such as a partly written last line. */
 export function parseRecord(line: string): JournalRecord | undefined {
   const [, kind, seq, storedAtNs, end, head] = RECORD.exec(line) ?? [];
   if (head === undefined) return undefined;
@@ -66,22 +66,24 @@ export function parseRecord(line: string): JournalRecord | undefined {
   };
 }
 
-/** The hash before the first line of all. */
+/** The chain's head before the very first line. */
 export const CHAIN_START = '0'.repeat(64);
 
-/** The fields of a record that its hash covers, beside the line. `end` follows from the lines. */
+/** The record fields that are hashed along with the line. `end` is left out because the lines determine it. */
 export type Chained = Pick<JournalRecord, 'kind' | 'seq' | 'storedAtNs'>;
 
 const BEFORE_LINE = 32 + 8 + 8 + 1;
-/** Used again for each record: hashing ends before anything else can happen. A longer line has one of its own. */
+/** Reused for every record, which is safe because hashing is synchronous. Longer lines get their own buffer. */
 const scratch = Buffer.alloc(16 * 1024);
 
 /**
- * The chain's head after one more line: SHA-256 over the head before, the stream sequence and its time (8 bytes each, big endian), the
- * letter of the record's kind, and the line without its line end. Changing, removing or moving a line changes every head after it.
+ * Returns the chain's head after one more line: the SHA-256 of the previous head, the stream sequence number and time
+ * (8 bytes each, big-endian), the letter of the record's kind, and the line without its newline. Changing, removing or
+ * moving a line changes every later head.
  */
 export function nextHead(head: string, { kind, seq, storedAtNs }: Chained, line: Uint8Array): string {
-  // In one piece and one call: this runs for every record, and an object of a hash costs as much as the hash.
+  // Hash one buffer in one call, because this runs for every record and creating a Hash object costs as much as
+  // hashing.
   const size = BEFORE_LINE + line.length;
   const input = size <= scratch.length ? scratch.subarray(0, size) : Buffer.allocUnsafe(size);
   input.write(head, 0, 'hex');
@@ -93,8 +95,8 @@ export function nextHead(head: string, { kind, seq, storedAtNs }: Chained, line:
 }
 
 /**
- * The request URI of the gap record that reports removed files. It ends in the chain's head at the beginning of what is
- * kept. Both line formats show it, and the chain covers it.
+ * The request URI of the gap record that reports removed files. It ends with the chain's head at the start of the
+ * oldest remaining file. Both line formats include the URI, so the chain covers it.
  */
 export function removalUri(keptFrom: string): string {
   return `audit-sink:file?kept-from=${keptFrom}`;
@@ -102,7 +104,7 @@ export function removalUri(keptFrom: string): string {
 
 const IN_LINE = /"?(?:requestURI"\s*:\s*| uri=)"audit-sink:file\?kept-from=([0-9a-f]{64})"/u;
 
-/** The head that the record of a removal names, or undefined for any other line. */
+/** Returns the head named by a removal record, or undefined for any other line. */
 export function readRemoval(line: string): string | undefined {
   return IN_LINE.exec(line)?.[1];
 }

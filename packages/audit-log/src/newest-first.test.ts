@@ -37,7 +37,7 @@ async function writeLog(file: string, from: number, to: number, start = CHAIN_ST
   return head;
 }
 
-test('pages have every event once, over blocks, short budgets, and a rotation with compression between them', async () => {
+test('pagination returns each event once across blocks, short time budgets, rotation and compression', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
   const { rotatedAt } = namesOf(log);
@@ -59,7 +59,7 @@ test('pages have every event once, over blocks, short budgets, and a rotation wi
   );
 });
 
-test('a file without lines has cursors of its own, though it begins with the same hash as the next file', async () => {
+test('an empty file has its own cursors, even though it starts with the same hash as the next file', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
   const { rotatedAt } = namesOf(log);
@@ -104,7 +104,7 @@ test('a rotation in the middle of a page loses no event', async () => {
   assert.equal(items.length, 2000);
 });
 
-test('a changed line is left out and counted', async () => {
+test('a modified line is skipped and counted', async () => {
   await using dir = await tempDir('newest');
   const log = path.join(dir.path, 'audit.log');
   await writeLog(log, 1, 4);

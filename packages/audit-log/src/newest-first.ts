@@ -17,46 +17,51 @@ import {
   statedTime,
 } from './stretches.ts';
 
-/** Bytes of a journal that are read at once: about 1,200 records. */
+/** How many bytes of a journal are read at a time (about 1,200 records). */
 const BLOCK_BYTES = 128 * 1024;
 /** A compressed log is read from its start for each block, so its blocks are larger. */
 const COMPRESSED_BLOCK_BYTES = 16 * BLOCK_BYTES;
-/** Hosts' clocks differ: a record may be stored this long before the time it states. */
+/** Hosts' clocks differ, so a record may be stored up to this long before its own timestamp. */
 const CLOCK_SKEW_MS = 300_000;
 const CATCH_UP_POLL_MS = 50;
 
 export type NewestSearch<T> = {
-  /** What to keep of an event. Undefined: the event is not wanted. */
+  /** Maps an event to a result item, or to undefined to leave it out. */
   pick: (event: ParsedEvent) => T | undefined;
   limit: number;
-  /** `next` of the page before. It stays valid when the log is rotated. */
+  /** The previous page's `next` cursor, which stays valid when the log is rotated. */
   after?: string | undefined;
-  /** Where to continue if `after` is missing, or names no file of this log. */
+  /** Where to continue if `after` is missing or does not name a file of this log. */
   position?: AuditPosition | undefined;
   withPosition?: boolean | undefined;
-  /** Epoch milliseconds. The search ends at records that are older. */
+  /** The search stops at records older than this time, in epoch milliseconds. */
   sinceMs?: number | undefined;
-  /** No further block is begun after this many milliseconds. */
+  /** The search starts no new block after this many milliseconds. */
   budgetMs: number;
-  /** Only if `pick` wants no routine event. The search skips the known stretches, and adds those that it reads. */
+  /**
+   * Set this only if `pick` ignores all routine events. The search then skips known stretches and remembers new ones.
+   */
   skip?: { isRoutine: (event: ParsedEvent) => boolean; known: KnownStretches } | undefined;
 };
 
 export type NewestPage<T> = {
   items: T[];
-  /** Lines that were read, do not fit the hash chain, and are left out. */
+  /** The number of lines that were left out because they do not match the hash chain. */
   unverified: number;
-  /** The earliest time of all events that the page has passed, wanted or not. Empty: there was none. */
+  /** The earliest time of any event that this page scanned, matching or not. Empty if there were none. */
   oldest: string;
   next?: string;
-  /** On request: where another log of the stream can continue. Without `next`, only another log can have more. */
+  /**
+   * Where another log of the same stream can continue, if `withPosition` was set. Without `next`, only another log can
+   * have more.
+   */
   position?: AuditPosition;
 };
 
 type Header = {
-  /** Names the file in cursors: the hash of the header, which renaming does not change. */
+  /** Identifies the file in cursors. It is the hash of the header, so it survives renaming. */
   id: string;
-  /** The chain's head at the start. A file without lines shares it with the next file. */
+  /** The chain's head at the start of the file. An empty file shares it with the next file. */
   head: string;
   /** Whether the file begins with the first record of the stream. */
   isStart: boolean;
@@ -65,17 +70,17 @@ type File = Header & { log: string; journal: string };
 type Part = File & { stretches: FileStretches | undefined };
 type Listing = readonly (LogPart & { log: string })[];
 type Before = Pick<JournalRecord, 'end' | 'head'>;
-/** A record of the journal, between which bytes it stands there, and the record before it. */
+/** A journal record with its byte range in the journal and the preceding record. */
 type Entry = { record: JournalRecord; from: number; to: number; before: Before };
-/** Entries from the byte `start` on, and the stretch that follows them. */
+/** The entries starting at byte `start`, and the skipped stretch that follows them. */
 type Block = { part: Part; start: number; entries: Entry[]; skipped: Stretch | undefined };
-/** What the search keeps of a line that fits its hash. */
+/** The data that a search keeps for a verified line. */
 type Line<T> = { item: T | undefined; at: string; isRoutine: boolean };
 
 /**
- * One page of the events of a JSON log, the newest first. It reads only as far back as the page needs.
- * @throws ColonnadeError `not_found` (no log, or a damaged file) | `unprocessable` (`after` names no file that is kept)
- *   | `unavailable` (the log has not reached `position` yet)
+ * Returns one page of a JSON log's events, newest first, reading only as far back as the page needs.
+ * @throws ColonnadeError `not_found` (no log, or a damaged file) | `unprocessable` (the file that `after` names is
+ * gone) | `unavailable` (the log has not reached `position` yet)
  */
 export async function findNewest<T>(logPath: string, search: NewestSearch<T>): Promise<NewestPage<T>> {
   const deadlineMs = performance.now() + search.budgetMs;
@@ -83,7 +88,7 @@ export async function findNewest<T>(logPath: string, search: NewestSearch<T>): P
     const listing = await listReadable(logPath);
     const page = readPage(listing, search, deadlineMs);
     await Promise.allSettled([page]);
-    // Files are read by name, so after a rotation the page may lack the rest of a file, or have failed.
+    // Files are read by name, so a rotation may have cut the page short or made it fail. In that case, read it again.
     if (isDeepStrictEqual(listing, await listReadable(logPath))) return page;
   }
 }
@@ -127,14 +132,14 @@ async function readPage<T>(
   return { ...page, ...(await describe({ journal: first.journal, offset: 0 })) };
 }
 
-/** Where the page begins. Undefined if the log holds nothing that early. */
+/** Finds where the page begins. Returns undefined if the log does not go back that far. */
 async function findBegin(
   files: readonly File[],
   { after, position }: Pick<NewestSearch<unknown>, 'after' | 'position'>,
   deadlineMs: number,
 ): Promise<Place | undefined> {
   const [, id, offset] = /^([0-9a-f]{64})\.(\d{1,15})$/u.exec(after ?? '') ?? [];
-  // The cursor of an earlier release names the head.
+  // Cursors from earlier releases identify the file by its head.
   const named = files.findLast((file) => file.id === id || file.head === id);
   if (named !== undefined) return { journal: named.journal, offset: Number(offset) };
   if (after !== undefined && position === undefined)
@@ -188,7 +193,7 @@ async function readHeader(journal: string): Promise<Header | undefined> {
   return undefined;
 }
 
-/** Skips the stretch that reaches to `end`, and reads the entries before it, at most back to the next stretch. */
+/** Skips the stretch that reaches `end`, if any, and reads the entries before it, stopping at the previous stretch. */
 async function readBlock(part: Part, end: number): Promise<Block> {
   const nearest = await part.stretches?.findBefore(end);
   const skipped = nearest !== undefined && nearest.to >= end ? nearest : undefined;
@@ -206,7 +211,10 @@ async function readBlock(part: Part, end: number): Promise<Block> {
   return { part, start: entries[0]?.from ?? from, entries, skipped };
 }
 
-/** @param first the record that ends at `from`. Without it, the first whole record only tells where the next one begins */
+/**
+ * @param first the record that ends at `from`. If it is undefined, the first complete record is used only as the next
+ * one's predecessor
+ */
 async function readEntries(
   journal: string,
   from: number,
@@ -228,7 +236,7 @@ async function readEntries(
   return entries;
 }
 
-/** Has every entry whose line fits its hash. */
+/** Returns a map with every entry whose line matches its hash. */
 async function readVerified<T>(
   log: string,
   entries: readonly Entry[],
@@ -260,7 +268,7 @@ async function readVerified<T>(
   return verified;
 }
 
-/** A line that does not fit its hash is in no stretch, so every search counts it. */
+/** A line that does not match its hash is never part of a stretch, so every search counts it. */
 function stretchesOf(entries: readonly Entry[], verified: ReadonlyMap<Entry, Line<unknown>>): Stretch[] {
   const stretches: Stretch[] = [];
   for (const entry of entries) {

@@ -1,10 +1,10 @@
-// Two logs of one stream hold the same records in different files. A position names a record in terms that both share.
+// Two logs of one stream hold the same records in different files. A position identifies a record in either log.
 import { stat } from 'node:fs/promises';
 import type { StreamPosition as Position } from '@colonnade/contracts';
 import { readRawLines, tryHeader } from './files.ts';
 import { type JournalRecord, parseRecord } from './journal.ts';
 
-/** A byte of a journal. */
+/** A byte offset in a journal. */
 export type Place = { journal: string; offset: number };
 
 type Placed = JournalRecord & { offset: number };
@@ -48,7 +48,7 @@ export async function placeOf(journals: readonly string[], position: Position): 
   return undefined;
 }
 
-/** Whether the log has been written up to a position. If not, a search that resumed there would skip records. */
+/** Whether the log has been written up to a position. Until then, a search that resumed there would skip records. */
 export async function hasReached(journals: readonly string[], position: Position): Promise<boolean> {
   const isEarlier = ({ seq, storedAtNs }: JournalRecord) =>
     seq < position.seq && storedAtNs < position.storedAtNs;
@@ -72,7 +72,7 @@ async function findLine(journal: string, { seq, storedAtNs, index }: Position): 
   return undefined;
 }
 
-/** The offset of the first record that is not `isBefore`, or the size of the journal. */
+/** Returns the offset of the first record for which `isBefore` is false, or else the size of the journal. */
 async function bisect(journal: string, isBefore: (record: JournalRecord) => boolean): Promise<number> {
   let low = 0;
   let high = (await stat(journal)).size;
@@ -91,7 +91,7 @@ async function firstFrom(journal: string, from: number): Promise<Placed | undefi
   return undefined;
 }
 
-/** The records that begin at or after a byte. Gap records are left out, because each log has its own. */
+/** Yields the records that begin at or after a byte offset. Gap records are left out, because each log has its own. */
 async function* readFrom(journal: string, from: number): AsyncGenerator<Placed> {
   const start = Math.max(0, from - 1);
   let offset = start;

@@ -1,14 +1,14 @@
 import { isUtf8 } from 'node:buffer';
 import { AUDIT_LEVELS, AUDIT_STAGES, type DeadLetterReason } from '@colonnade/contracts';
 
-/** An audit event as parsed for a look at its fields; what is written or sent are the stream's own bytes. */
+/** An audit event parsed only to inspect its fields. Backends write or send the original bytes from the stream. */
 export type ParsedEvent = Readonly<Record<string, unknown>> & {
   auditID: string;
   stage: string;
   level: string;
 };
 
-/** One event of a message with its own bytes, or what stands in the place of one. */
+/** One event from a message with its original bytes, or the reason why the bytes are not a valid event. */
 export type ReadEvent =
   | { ok: true; event: ParsedEvent; text: string; bytes: Uint8Array }
   | { ok: false; reason: DeadLetterReason; detail: string; bytes: Uint8Array };
@@ -17,9 +17,10 @@ const STAGES: ReadonlySet<unknown> = new Set(AUDIT_STAGES);
 const LEVELS: ReadonlySet<unknown> = new Set(AUDIT_LEVELS);
 
 /**
- * The events of a message of AUDIT, an audit.k8s.io/v1 Event or an EventList of them, each with its own bytes and a view of its
- * fields. `JSON.parse` loses kinds of numbers, so nothing is ever made from this view: what is written or sent
- * are the bytes that came. It is ten times as fast as the strict parser, and every record passes here.
+ * Splits a message from AUDIT (an audit.k8s.io/v1 Event or EventList) into events, each with its original bytes and a
+ * parsed view. The view comes from `JSON.parse`, which is ten times as fast as the strict parser, and every record
+ * passes through here. But it loses number types, so backends must write or send the original bytes and never serialize
+ * the view.
  */
 export function readMessage(payload: Uint8Array): ReadEvent[] {
   const read = parse(payload);
@@ -29,7 +30,7 @@ export function readMessage(payload: Uint8Array): ReadEvent[] {
   return sliceItems(text).map((item) => judge(JSON.parse(item), item, Buffer.from(item)));
 }
 
-/** As readMessage, for the bytes of one event. */
+/** Like readMessage, but for a single event. */
 export function readEvent(payload: Uint8Array): ReadEvent {
   const read = parse(payload);
   return read.ok ? judge(read.parsed, read.text, payload) : { ...read, bytes: payload };
@@ -66,8 +67,8 @@ function faultOf(parsed: unknown): string | undefined {
   if (apiVersion !== 'audit.k8s.io/v1') return 'apiVersion is not audit.k8s.io/v1';
   if (kind !== 'Event') return 'kind is not Event';
   if (typeof auditID !== 'string' || auditID === '') return 'auditID is missing';
-  if (!STAGES.has(stage)) return 'stage is not a stage of audit.k8s.io/v1';
-  if (!LEVELS.has(level)) return 'level is not a level of audit.k8s.io/v1';
+  if (!STAGES.has(stage)) return 'stage is not a valid audit.k8s.io/v1 stage';
+  if (!LEVELS.has(level)) return 'level is not a valid audit.k8s.io/v1 level';
   return undefined;
 }
 
@@ -79,8 +80,9 @@ const COMMA = 0x2c;
 const COLON = 0x3a;
 
 /**
- * The text of each element of the top level's `items`, so that one that is hard to parse can be told from the others.
- * @param text valid JSON of an object; nothing is checked here
+ * Returns the source text of each element of the top-level `items`, so that a problematic one can be handled
+ * separately.
+ * @param text a valid JSON object; it is not validated here
  */
 export function sliceItems(text: string): string[] {
   const items: string[] = [];

@@ -2,7 +2,7 @@ import type { JournalHeader, JournalRecord } from './journal.ts';
 import { readEvent } from './read-message.ts';
 import type { ChainPoint } from './verification.ts';
 
-/** Whether a file goes on from the one before it: with its head, and no sequence left out between them. */
+/** Checks that a file continues the previous one: the heads match, and no sequence number is skipped. */
 export function judgeHeader(
   before: ChainPoint | undefined,
   header: JournalHeader,
@@ -22,15 +22,15 @@ export function judgeFirst(
   return same || kind === 'g' ? undefined : 'numbering_changed';
 }
 
-/** The first record of the first file of all, about what came before it. */
+/** Whether this is the gap record that opens the very first file and accounts for earlier records. */
 export function isBeginning(header: JournalHeader, { kind, seq }: JournalRecord): boolean {
   return header.previous === '' && kind === 'g' && seq === header.seq;
 }
 
 /**
- * Whether a record goes on from the one before it: each sequence of the stream is an event, has no line (`s`), or is within
- * the range that a gap record names.
- * @param line of the log; undefined where the file is not here
+ * Whether a record follows on from the previous one. Every stream sequence number must be an event, be skipped (`s`),
+ * or fall within the range of a gap record.
+ * @param line the record's line in the log, or undefined if the log file is missing
  */
 export function goesOn(
   before: number,
@@ -50,7 +50,7 @@ export function goesOn(
  */
 function namesGap(line: string, range: { from: number; to: number } | undefined): boolean {
   const read = readEvent(Buffer.from(line));
-  // The legacy text does not hold the range.
+  // The legacy line format does not include the range.
   if (!read.ok) return line.includes(' method="gap" ');
   const { verb, objectRef } = read.event;
   const { name } = (objectRef ?? {}) as Record<string, unknown>;

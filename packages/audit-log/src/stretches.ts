@@ -4,38 +4,44 @@ import { isUnreadable } from './files.ts';
 import { formatRecord, type JournalRecord } from './journal.ts';
 import type { ParsedEvent } from './read-message.ts';
 
-/** Routine records that follow each other in a journal. A search that wants none of them skips the stretch. */
+/** A run of consecutive routine records in a journal, which a search for other records can skip. */
 export type Stretch = {
-  /** Bytes of the journal. `to` is the first byte after the stretch. */
+  /** Byte offsets in the journal. `to` is exclusive. */
   from: number;
   to: number;
   headBefore: string;
-  /** Its head covers every line of the stretch, so a journal that still has this record has the same lines. */
+  /**
+   * The last record. Its head covers every line of the stretch, so a journal that still has this record has the same
+   * lines.
+   */
   last: JournalRecord;
-  /** The earliest time that its events state. Empty: they state none. */
+  /** The earliest timestamp of the stretch's events, or an empty string if they have none. */
   oldest: string;
 };
 
-/** The stretches of each log file, in order. A plain file's key is its `device:inode`. Any file may be forgotten at any time. */
+/**
+ * A cache of each log file's stretches, in order. An uncompressed file's key is its `device:inode`. Entries may be
+ * evicted at any time.
+ */
 export type KnownStretches = {
   get(file: string): readonly Stretch[] | undefined;
   set(file: string, stretches: readonly Stretch[]): unknown;
 };
 
-/** About 40 records. To read fewer costs no more than to skip them. */
+/** About 40 records. Reading fewer than that costs no more than skipping them. */
 const SHORTEST_BYTES = 4096;
 
-/** The time that an event states, or an empty text. */
+/** Returns the event's timestamp, or an empty string. */
 export function statedTime({ stageTimestamp: at }: ParsedEvent): string {
   return typeof at === 'string' ? clipText(at, LIMITS.auditSearchChars) : '';
 }
 
-/** The earlier of two stated times. An empty time does not count. */
+/** Returns the earlier of two timestamps, ignoring empty ones. */
 export function earlierOf(one: string, other: string): string {
   return one === '' || (other !== '' && other < one) ? other : one;
 }
 
-/** Adds a stretch to the end of a list. It joins the last one if it follows it in the journal and in the chain. */
+/** Appends a stretch to a list, merging it with the last one if they are adjacent in both the journal and the chain. */
 export function appendStretch(stretches: Stretch[], next: Stretch): void {
   const previous = stretches.at(-1);
   if (previous?.to !== next.from || previous.last.head !== next.headBefore) {
@@ -47,9 +53,13 @@ export function appendStretch(stretches: Stretch[], next: Stretch): void {
   stretches[stretches.length - 1] = { from, to, headBefore, last, oldest: earlierOf(oldest, next.oldest) };
 }
 
-/** Remembers stretches of a file. @param found in order, and joined by `appendStretch` */
+/**
+ * Remembers stretches of a file.
+ * @param found must be in order and already merged by `appendStretch`
+ */
 export function noteStretches(known: KnownStretches, file: string, found: readonly Stretch[]): void {
-  // Each addition copies the list, and nearly every write leaves a short stretch. Only the outer ones can grow.
+  // Each addition copies the list, and nearly every write produces a short stretch. Only the first and last can still
+  // grow.
   const useful = found.filter((stretch, i) => isLong(stretch) || i === 0 || i === found.length - 1);
   if (useful.length > 0) known.set(file, useful.reduce(withStretch, known.get(file) ?? []));
 }
@@ -60,27 +70,27 @@ function isLong({ from, to }: Stretch): boolean {
 
 function withStretch(stretches: readonly Stretch[], added: Stretch): readonly Stretch[] {
   const at = stretches.findLastIndex(({ from }) => from < added.to) + 1;
-  // The writer or another search was faster.
+  // The writer or another search has already noted this range.
   if ((stretches[at - 1]?.to ?? 0) > added.from) return stretches;
   const [start, end] = [Math.max(0, at - 1), at + 1];
   const joined: Stretch[] = [];
   for (const one of [...stretches.slice(start, at), added, ...stretches.slice(at, end)])
     appendStretch(joined, one);
-  // A short stretch is kept only while it is the newest finding, and may grow.
+  // Keep a short stretch only if it includes the one just added, because that one may still grow.
   const kept = joined.filter((one) => isLong(one) || (one.from <= added.from && one.to >= added.to));
   return stretches.toSpliced(start, end - start, ...kept);
 }
 
-/** What one search knows and learns of one file. */
+/** One search's access to the known stretches of one file. */
 export type FileStretches = {
-  /** The last stretch that begins before this byte of the journal, if the files still hold it. */
+  /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
   findBefore(end: number): Promise<Stretch | undefined>;
   note(found: readonly Stretch[]): void;
 };
 
 type Files = { log: string; journal: string };
 
-/** Undefined if the log is gone. The reader of its lines reports that. */
+/** Returns undefined if the log is gone, leaving the code that reads its lines to report the error. */
 export async function openStretches(known: KnownStretches, files: Files): Promise<FileStretches | undefined> {
   const file = await identify(files.log).catch(unlessUnreadable);
   if (file === undefined) return undefined;
@@ -102,7 +112,10 @@ export async function openStretches(known: KnownStretches, files: Files): Promis
   };
 }
 
-/** A compressed log never changes, and its size does not tell which lines it has. */
+/**
+ * A compressed log never changes, and its size can't be checked against the journal, so its key includes its size and
+ * mtime.
+ */
 async function identify(log: string): Promise<string> {
   const { dev, ino, size, mtimeNs } = await stat(log, { bigint: true });
   return log.endsWith('.gz') ? `${dev}:${ino}:${size}:${mtimeNs}` : `${dev}:${ino}`;

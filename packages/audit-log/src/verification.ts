@@ -1,31 +1,31 @@
-/** Where the chain stands after a record: sequence and time of the stream, and the chain's head. */
+/** The state of the chain after a record: the stream's sequence number and time, and the chain's head. */
 export type ChainPoint = { stream: string; seq: number; storedAtNs: bigint; head: string };
 
-/** The first thing that is wrong, and where. */
+/** The first problem that verification found, and its location. */
 export type Fault = {
   file: string;
-  /** Line of the file, from 1; 0: the file as a whole. */
+  /** The 1-based line number, or 0 for the file as a whole. */
   line: number;
-  /** The stream sequence of that line; 0 when there is none. */
+  /** The line's stream sequence number, or 0 if it has none. */
   seq: number;
   what:
     | 'line_changed'
     | 'line_missing'
-    /** A line that no record vouches for. */
+    /** A line has no journal record. */
     | 'line_added'
     | 'journal_broken'
     | 'chain_broken'
-    /** Sequences that no record accounts for. */
+    /** No record accounts for some sequence numbers. */
     | 'sequence_jump'
-    /** Another stream, or other numbers, and no gap record that says so. */
+    /** The stream or its numbering changed without a gap record. */
     | 'numbering_changed'
-    /** The journal is here and its log is not. */
+    /** A journal exists without its log. */
     | 'file_missing'
-    /** The log is here and its journal is not. */
+    /** A log exists without its journal. */
     | 'file_unvouched'
-    /** The log cannot be read to its end: a compressed file that is cut or damaged. */
+    /** A compressed log is truncated or damaged. */
     | 'file_unreadable'
-    /** What was before is not here, and no record of the sink says that it removed it. */
+    /** Earlier files are missing, and the sink did not record their removal. */
     | 'beginning_missing'
     | 'anchor_differs'
     | 'anchor_missing'
@@ -33,19 +33,21 @@ export type Fault = {
   detail?: string;
 };
 
-/** A place in the stream; time in RFC 3339, of the record there. */
+/** A stream sequence number and the time of its record, in RFC 3339. */
 export type LogPoint = { seq: number; time: string };
 
 export type Verification = {
-  /** Lines whose place in the chain is right. */
+  /** The number of lines that match the chain. */
   lines: number;
   anchors: number;
-  /** Anchors that are older than what is kept, so that nothing here can agree with them. */
+  /** The number of anchors that predate the remaining files and so cannot be checked. */
   olderAnchors: number;
-  /** After which record the log begins, and with which it ends; undefined when there is none. */
+  /**
+   * The log begins just after the record `begins`, and `ends` is its last record. Undefined if there is no such record.
+   */
   begins: LogPoint | undefined;
   ends: LogPoint | undefined;
-  /** Journals whose log is not here: moved away, or gone. */
+  /** The files whose journal exists but whose log was moved or deleted. */
   withoutLog: string[];
   fault: Fault | undefined;
 };

@@ -6,23 +6,26 @@ import { type JournalHeader, type JournalRecord, nextHead, parseRecord, readRemo
 import { goesOn, isBeginning, judgeFirst, judgeHeader } from './sequence.ts';
 import type { ChainPoint, Fault, Verification } from './verification.ts';
 
-/** What a walk over the files of a log knows. */
+/** The state of a verification walk across the files of a log. */
 export type Walk = {
-  /** Where the file before ended. */
+  /** Where the previous file ended. */
   before: ChainPoint | undefined;
-  /** Where the first file begins whose lines are here. */
+  /** The start of the first file whose log exists. */
   opened: (ChainPoint & { file: string }) | undefined;
-  /** The first file without its lines, while none that has them came. */
+  /** The first file whose log is missing, if no existing log precedes it. */
   gone: { file: string; line: number; seq: number } | undefined;
-  /** Heads at which what is kept begins, as records of removals name them. */
+  /** The heads named by removal records, at which the remaining log may legitimately begin. */
   removals: Set<string>;
   check: AnchorCheck;
 };
 
-/** How far the walk is in one file. */
+/** The walk's progress within one file. */
 type PartWalk = {
   place: ChainPoint;
-  /** Lines of the log, and bytes of log and journal that are behind. */
+  /**
+   * The number of lines checked so far. `end` and `journalEnd` are the matching byte offsets in the log and the
+   * journal.
+   */
   number: number;
   end: number;
   journalEnd: number;
@@ -30,16 +33,16 @@ type PartWalk = {
 };
 
 /**
- * A growing log may have lines beyond its last record. The walk waits for their records twice as long as a slow disk
- * takes.
+ * An active log may have lines past its last journal record. The walk waits for those records for twice as long as a
+ * slow disk needs.
  */
 const LOOK_MS = 50;
 const LOOKS = 60;
 
 /**
- * Walks one file.
- * @param growing the newest file, at whose end a write may be under way
- * @returns where it ends; undefined at a fault
+ * Verifies one file.
+ * @param growing true for the newest file, where a write may be in progress
+ * @returns the point where the file ends, or undefined if there is a problem
  */
 export async function verifyPart(
   part: LogPart,
@@ -68,11 +71,11 @@ export async function verifyPart(
     if (what !== undefined) return fail(what, at.number, at.place.seq);
     const size = growing && part.log !== undefined ? (await stat(part.log)).size : at.end;
     if (size < at.end) return fail('line_missing', at.number, at.place.seq);
-    // What stood there at the first look is vouched for by now, or was cut off.
+    // Everything that was in the log on the first pass now has a journal record or has been truncated.
     if ((size === at.end || at.end >= (seen ?? size + 1)) && at.last?.kind !== 'p') break;
     seen ??= size;
     if (looks === LOOKS)
-      return fail('line_added', at.number + 1, at.place.seq, 'no record vouches for it yet');
+      return fail('line_added', at.number + 1, at.place.seq, 'the journal has no record of it yet');
     await sleep(LOOK_MS);
   }
   // A file without records has not reported the new numbering, so the next file still must.
@@ -81,7 +84,10 @@ export async function verifyPart(
 
 type WalkedPart = LogPart & { journal: string; growing: boolean };
 
-/** Goes on from where the walk is to the end of the journal. @returns what is wrong, at the line where the walk is then */
+/**
+ * Continues the walk to the end of the journal.
+ * @returns the first problem, if any, with `at` pointing to its line
+ */
 async function walkRecords(
   part: WalkedPart,
   header: JournalHeader,
@@ -142,20 +148,24 @@ async function takeRecord(
   at.last = record;
   at.end = record.end;
   at.place = { ...place, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };
-  // The record that opens a file, or says what is lost, belongs to what was before it, and so does an anchor at its sequence.
+  // A record that opens a file or reports a loss refers to earlier records, and so does an anchor with its sequence
+  // number.
   const where = { file: part.name, line: at.number };
   if (record.kind !== 'p') walk.check.pass(at.place, where, isLeap || record.seq === header.seq);
   return undefined;
 }
 
-/** The sink removes the oldest files, each log before its journal. The end of the walk checks that the sink did it. */
+/**
+ * The sink removes the oldest files, each log before its journal. At the end, the walk checks that the sink recorded
+ * the removal.
+ */
 function mayBeGone({ name, growing }: WalkedPart, { number, place }: PartWalk, walk: Walk): boolean {
   if (walk.opened !== undefined || growing) return false;
   walk.gone ??= { file: name, line: number, seq: place.seq };
   return true;
 }
 
-/** Holds the next line of a log against its record. */
+/** Checks the next line of a log against its journal record. */
 export async function compareLine(
   lines: AsyncGenerator<RawLine> | undefined,
   record: JournalRecord,
@@ -173,7 +183,7 @@ export async function compareLine(
   return record.end === end + line.length + 1 ? { line } : { what: 'journal_broken' };
 }
 
-/** While the sink begins a file, an empty log stands there without its journal for a moment. */
+/** When the sink starts a new file, the empty log briefly exists without a journal. */
 async function isUnvouched({ log }: LogPart): Promise<boolean> {
   return log !== undefined && (await stat(log)).size > 0;
 }

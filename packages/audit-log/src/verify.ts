@@ -6,17 +6,19 @@ import { CHAIN_START } from './journal.ts';
 import type { ChainPoint, Fault, LogPoint, Verification } from './verification.ts';
 import { verifyPart, type Walk } from './verify-part.ts';
 
-/** A writer rotates, compresses and removes files while they are read, so the walk starts over this often. */
+/** The writer may rotate, compress or remove files during the walk, so the walk is attempted up to this many times. */
 const TRIES = 5;
 const AGAIN_MS = 100;
 
 /**
- * Walks the hash chain over every file of a log, and compares it with the anchors of the stream. A log with a changed,
- * removed, added or moved line differs from an anchor, even if its chain was computed again. A log without its end is
- * behind an anchor. A log without its beginning lacks the record of a removal, which the sink writes into the chain.
- * @param anchors as stored in `AUDIT_ANCHORS`, oldest first; read them before this call, since the log grows
- * @returns what was found up to the first fault
- * @throws ColonnadeError `not_found` when there is no such folder
+ * Walks the hash chain through every file of a log, and compares it with the stream's anchors. If a line was changed,
+ * removed, added or moved, the log differs from an anchor, even if its chain was recomputed. If the end was removed,
+ * the log is behind an anchor. If the beginning was removed, the chain lacks the removal record that the sink would
+ * have written.
+ * @param anchors the anchors in `AUDIT_ANCHORS`, oldest first. Read them before this call, because the log keeps
+ * growing
+ * @returns the results up to the first problem
+ * @throws ColonnadeError `not_found` if the directory does not exist
  */
 export async function verifyLog(logPath: string, anchors: readonly AuditAnchor[]): Promise<Verification> {
   for (let tried = 1; ; tried += 1) {

@@ -3,18 +3,22 @@ import { type LogPart, listReadable, openJournal, type RawLine, readRawLines } f
 import { type JournalRecord, nextHead } from './journal.ts';
 import { compareLine } from './verify-part.ts';
 
-/** Sequences of the stream, both ends included, as a gap record names them. */
+/** An inclusive range of stream sequence numbers, like the one in a gap record. */
 export type SequenceRange = { from: number; to: number };
 
-/** Lines of a file that are not those its journal vouches for; `undefined` lines: it has none, or what stands there is no journal. */
+/**
+ * The number of lines in a file that do not match its journal. `lines` is undefined if the journal is missing or
+ * invalid.
+ */
 export type Skipped = { file: string; lines: number | undefined };
 
 type ReadablePart = LogPart & { log: string };
 
 /**
- * The lines of a file that its journal vouches for, each with its record. One that was changed or added is left out; those
- * after it count again where they stand as they were.
- * @param onSkipped told at the end when something was left out; not of what stands behind the last record, where a write may be under way
+ * Yields the lines of a file that match its journal, each with its record. Changed or added lines are skipped, and
+ * reading resumes at the next intact line.
+ * @param onSkipped called at the end if lines were skipped. Lines past the last record don't count, because a write may
+ * be in progress
  */
 export async function* readVouched(
   part: ReadablePart,
@@ -28,7 +32,7 @@ export async function* readVouched(
   const lines = readRawLines(part.log);
   const pending: RawLine[] = [];
   let skipped = 0;
-  // Records without their line since the last that has one.
+  // The number of consecutive records whose line was not found.
   let unfit = 0;
   const { header, records } = await openJournal(journal);
   if (header === undefined) return onSkipped({ file: name, lines: undefined });
@@ -55,13 +59,14 @@ export async function* readVouched(
 }
 
 /**
- * How many lines ahead a record's line is looked for. After more inserted lines, the search loses the rest of the file.
+ * How many lines ahead to look for a record's line. If more lines than this were inserted, the search loses the rest of
+ * the file.
  */
 const AHEAD = 64;
 
 /**
- * The line that fits: the next one, else one of those after it. Where none does, the line was changed or removed, and those that were
- * looked at are kept for the records after it.
+ * Finds the next line that matches. If none does, the line was changed or removed, and the lines read ahead stay in
+ * `pending` for later records.
  */
 async function findLine(
   lines: AsyncGenerator<RawLine>,
@@ -83,8 +88,8 @@ async function findLine(
 }
 
 /**
- * How much of a log its journal vouches for. `all`: every line of the journal is there; later lines are ignored.
- * `beginning`: the log ends early, like a copy made during a write. `else`: it differs.
+ * Reports how well a log matches its journal. `all`: every line in the journal is present, and any later lines are
+ * ignored. `beginning`: the log ends early, like a copy made during a write. `else`: the log differs.
  */
 export async function fitsJournal(log: string, journal: string): Promise<'all' | 'beginning' | 'else'> {
   const lines = readRawLines(log);
@@ -109,10 +114,10 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
 }
 
 /**
- * The sequences of a range that no file here holds: files that are gone, gaps, and what the log has not reached yet. An
- * open end of the range is not checked.
- * @param range `from` 0 and the greatest `to` are open ends
- * @throws ColonnadeError `not_found` as findEvents
+ * Returns the parts of a range that no local file holds, because of removed files, gaps, or records that the log has
+ * not reached yet. An open end of the range is not checked.
+ * @param range a `from` of 0 or a `to` of MAX_SAFE_INTEGER is an open end
+ * @throws ColonnadeError `not_found`, like findEvents
  */
 export async function missingSequences(logPath: string, range: SequenceRange): Promise<SequenceRange[]> {
   const held: SequenceRange[] = [];
@@ -133,7 +138,7 @@ export async function missingSequences(logPath: string, range: SequenceRange): P
   return missing;
 }
 
-/** Runs of sequences that a journal accounts for; what a gap record leaps over is not held. */
+/** Returns the ranges of sequence numbers that a journal accounts for, excluding those that gap records skip. */
 async function heldBy(journal: string): Promise<SequenceRange[]> {
   const held: SequenceRange[] = [];
   const { header, records } = await openJournal(journal);

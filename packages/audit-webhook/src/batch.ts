@@ -1,7 +1,7 @@
 import type { ParsedEvent } from '@colonnade/audit-log';
 import { truncateEvent } from './truncate.ts';
 
-/** An event on its way to the webhook, as bytes. The sender adds where it comes from. */
+/** An encoded event to send to the webhook. Callers extend this type to track where the event came from. */
 export type Item = { bytes: Uint8Array };
 
 export type SizeLimits = {
@@ -17,8 +17,8 @@ const COMMA = Buffer.from(',');
 const SUFFIX = Buffer.from(']}');
 
 /**
- * Fits an event into the limit as Kubernetes does: bodies go first; an event that is too large without them cannot be sent.
- * @returns undefined when it cannot
+ * Fits an event into the size limit by dropping its bodies, as Kubernetes does.
+ * @returns undefined if the event is too large even without them
  */
 export function fitEvent(bytes: Uint8Array, event: ParsedEvent, limits: SizeLimits): Uint8Array | undefined {
   if (!limits.truncate || bytes.length <= limits.maxEventBytes) return bytes;
@@ -27,7 +27,7 @@ export function fitEvent(bytes: Uint8Array, event: ParsedEvent, limits: SizeLimi
   return cut.length > limits.maxEventBytes ? undefined : cut;
 }
 
-/** Splits into lists that stay within the limits of a batch; an event that is larger alone goes alone. */
+/** Splits events into lists within the batch limits. An event that exceeds the byte limit gets its own list. */
 export function splitLists<T extends Item>(
   items: readonly T[],
   { maxBatchEvents, maxBatchBytes }: SizeLimits,
@@ -48,7 +48,7 @@ export function splitLists<T extends Item>(
   return list.length > 0 ? [...lists, list] : lists;
 }
 
-/** The body of one request: an EventList of the events' own bytes. */
+/** Builds a request body: an EventList made from the events' original bytes. */
 export function eventListBody(items: readonly Item[]): Buffer {
   const parts: Uint8Array[] = [PREFIX];
   for (const [i, { bytes }] of items.entries()) {

@@ -5,21 +5,23 @@ import { type Value, valueFromYaml } from '@colonnade/value';
 import { z } from 'zod';
 import { readTlsMaterial, type TlsMaterial } from './tls-material.ts';
 
-/** Where the webhook is and how it is spoken to, as a kubeconfig file says. */
+/** The webhook's address and connection settings, read from a kubeconfig file. */
 export type WebhookTarget = {
   url: URL;
-  /** The HTTP proxy on the way there. */
   proxyUrl?: string;
-  /** The credentials cross the network without TLS. A kube-apiserver would send none. */
+  /** Set if credentials will be sent without TLS, which a kube-apiserver never does. */
   isInClear?: true;
   /** Absent for `http://`. */
   tls?: TlsMaterial;
-  /** The `Authorization` header; a token file is read each time, since it is rotated. Throws if there is no token. */
+  /**
+   * Returns the `Authorization` header, rereading a token file on each call because tokens rotate. Throws if the file
+   * yields no token.
+   */
   authorization: () => string | undefined;
 };
 
 const MAX_FILE_BYTES = 1024 * 1024;
-const TWO_WAYS = 'a token and a username exclude each other';
+const TWO_WAYS = 'a token and a username are mutually exclusive';
 
 const zCluster = z.object({
   server: z.string(),
@@ -63,9 +65,9 @@ type Cluster = z.infer<typeof zCluster>;
 type User = z.infer<typeof zUser>;
 
 /**
- * Reads a kubeconfig file as `--audit-webhook-config-file` takes it: the cluster and user of the current context.
- * Relative paths are relative to the file.
- * @throws ColonnadeError `misconfigured` that names what is wrong, never a credential
+ * Reads the current context's cluster and user from a kubeconfig file, as `--audit-webhook-config-file` does. Relative
+ * paths are resolved against the file's directory.
+ * @throws ColonnadeError `misconfigured`, which names the problem but never a credential
  */
 export function readKubeconfig(file: string): WebhookTarget {
   const config = parse(file);
@@ -78,7 +80,7 @@ export function readKubeconfig(file: string): WebhookTarget {
   if (user.token && (user.username || user.password)) throw fault(TWO_WAYS);
   const authorization = authorizationOf(file, user);
   const tls = readTlsMaterial(file, { cluster, user, isUsed: url.protocol === 'https:' });
-  // Without TLS client-go reads no token, so a missing one shows with the first delivery.
+  // Without TLS, client-go does not read the token, so a missing one is only reported on the first delivery.
   const proxyUrl = cluster['proxy-url'];
   const target = { url, authorization, ...(proxyUrl && { proxyUrl }) };
   if (tls === undefined)
@@ -87,7 +89,7 @@ export function readKubeconfig(file: string): WebhookTarget {
   try {
     authorization();
   } catch {
-    throw fault(`tokenFile names ${user.tokenFile}, which cannot be read or is empty`);
+    throw fault(`tokenFile ${user.tokenFile} is unreadable or empty`);
   }
   return { ...target, tls };
 }
@@ -113,12 +115,12 @@ function choose(file: string, config: z.infer<typeof zKubeconfig>): { cluster: C
   const name = config['current-context'];
   if (!name) throw fault('current-context is missing');
   const context = config.contexts.find((c) => c.name === name)?.context;
-  if (context === undefined) throw fault('current-context names no context');
+  if (context === undefined) throw fault('current-context refers to an undefined context');
   const cluster = config.clusters.find((c) => c.name === context.cluster)?.cluster;
-  if (cluster === undefined) throw fault('the context names no cluster');
+  if (cluster === undefined) throw fault('the context refers to an undefined cluster');
   if (!context.user) return { cluster, user: {} };
   const found = config.users?.find((u) => u.name === context.user);
-  if (found === undefined) throw fault('the context names no user');
+  if (found === undefined) throw fault('the context refers to an undefined user');
   return { cluster, user: found.user ?? {} };
 }
 
@@ -134,7 +136,10 @@ function authorizationOf(file: string, user: User): WebhookTarget['authorization
   return () => `Basic ${basic}`;
 }
 
-/** client-go: the file wins over the token beside it, which stands in while the file gives none. */
+/**
+ * As in client-go, the token file takes precedence, and the inline token is the fallback if the file is unreadable or
+ * empty.
+ */
 function readToken(at: string, otherwise: string | undefined): string {
   try {
     const token = readFileSync(at, 'utf8').trim();

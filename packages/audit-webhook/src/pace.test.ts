@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createThrottle, retryPauseMs } from './pace.ts';
 import { parseRetryAfter } from './post.ts';
 
-test('pauses grow by half, up to a fifth longer by chance, and stop growing at five minutes', () => {
+test('retry delays grow by 50%, with up to 20% jitter, and stop growing at five minutes', () => {
   const pauses = [1, 2, 3].map((n) => retryPauseMs(10_000, n, undefined, 0));
   assert.deepEqual(pauses, [10_000, 15_000, 22_500]);
   assert.equal(retryPauseMs(10_000, 1, undefined, 1), 12_000);
@@ -13,7 +13,7 @@ test('pauses grow by half, up to a fifth longer by chance, and stop growing at f
   assert.equal(retryPauseMs(10_000, 1, 1000, 0), 10_000);
 });
 
-test('Retry-After is seconds or a date, never in the past, never longer than ten minutes', () => {
+test('parses Retry-After as seconds or a date, and clamps it between zero and ten minutes', () => {
   const now = Date.parse('2026-01-31T12:00:00Z');
   const cases: [string | undefined, number | undefined][] = [
     [undefined, undefined],
@@ -27,7 +27,7 @@ test('Retry-After is seconds or a date, never in the past, never longer than ten
   for (const [header, ms] of cases) assert.equal(parseRetryAfter(header, now), ms, header);
 });
 
-test('a burst goes at once, the rest at the rate', async (t) => {
+test('lets a burst through immediately, then throttles to the configured rate', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
   const throttle = createThrottle(125, 3);

@@ -2,12 +2,15 @@ import { backoffMs } from '@colonnade/service-kit/backoff';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
 
-/** Kubernetes gives up after five tries; here the batch stays in the stream, so the pause only stops growing. */
+/**
+ * Kubernetes gives up after five attempts. Here the batch stays in the stream, so retries continue with a capped delay.
+ */
 const LONGEST_MS = 5 * 60 * 1000;
 
 /**
- * The pause after a failed try, milliseconds, as in k8s.io/apiserver pkg/util/webhook. A webhook may ask for a longer one.
- * @param attempt tries that have failed, from 1
+ * Returns the delay in milliseconds after a failed attempt, as in k8s.io/apiserver pkg/util/webhook. A webhook can ask
+ * for a longer one.
+ * @param attempt the number of failed attempts, starting at 1
  */
 export function retryPauseMs(
   initialMs: number,
@@ -20,10 +23,10 @@ export function retryPauseMs(
   return Math.max(ownMs, retryAfterMs ?? 0);
 }
 
-/** `accept` resolves when the next request may go, or at the signal. */
+/** `accept` resolves when the next request may be sent, or when the signal aborts. */
 export type Throttle = { accept(signal: AbortSignal): Promise<void> };
 
-/** Lets `qps` requests a second through, and `burst` of them at once after a rest, as client-go's flowcontrol does. */
+/** Allows `qps` requests per second, and up to `burst` at once after an idle period, like client-go's flowcontrol. */
 export function createThrottle(qps: number, burst: number): Throttle {
   const limiter = createRateLimiter({ perSecond: qps, burst: Math.max(1, burst) });
   return {

@@ -3,12 +3,11 @@ import https from 'node:https';
 import { ColonnadeError } from '@colonnade/contracts';
 import type { WebhookTarget } from './kubeconfig.ts';
 
-/** What the webhook answered. */
 export type Answer = { status: number; retryAfterMs: number | undefined };
 
-/** Sends bodies to one webhook, over connections that are kept. */
+/** Posts bodies to one webhook over keep-alive connections. */
 export type Poster = Disposable & {
-  /** @throws ColonnadeError `unavailable`: no whole answer came */
+  /** @throws ColonnadeError `unavailable` if no complete response arrives */
   post(body: Uint8Array, timeoutMs: number, giveUp?: AbortSignal): Promise<Answer>;
 };
 
@@ -46,16 +45,16 @@ export function createPoster(target: WebhookTarget): Poster {
       try {
         outgoing = request(target.url, { method: 'POST', agent, headers });
       } catch (thrown) {
-        // A token with a line end in it, for example: Node.js throws before there is a request.
+        // Node.js throws before creating the request if, for example, the token contains a newline.
         fail(codeOf(thrown as Error));
         return promise;
       }
-      // The limit covers the whole exchange, as in Kubernetes' client, so that a trickling answer times out.
+      // As in the Kubernetes client, the timeout covers the whole exchange, so that a trickling response times out too.
       const timer = setTimeout(() => outgoing.destroy(new Error('timeout')), timeoutMs);
-      const breakOff = () => outgoing.destroy(new Error('given up'));
+      const breakOff = () => outgoing.destroy(new Error('aborted'));
       giveUp?.addEventListener('abort', breakOff, { once: true });
       outgoing.on('response', (response) => {
-        // The answer is read to its end and dropped, so that a cut-off one is noticed. An endless one times out.
+        // Drain the response in order to detect a truncated one. An endless response times out.
         response.resume();
         response.on('end', () => {
           if (!response.complete) return fail('cut off');
@@ -78,12 +77,15 @@ export function createPoster(target: WebhookTarget): Poster {
   };
 }
 
-/** Codes such as ECONNREFUSED, or CERT_HAS_EXPIRED; texts of TLS errors may hold names, which are no secrets. */
+/**
+ * Returns a code such as ECONNREFUSED or CERT_HAS_EXPIRED, or else the message. TLS errors may mention names, but those
+ * are not secret.
+ */
 function codeOf(error: Error & { code?: string }): string {
   return error.code ?? error.message;
 }
 
-/** Seconds, or an HTTP date. */
+/** Converts a Retry-After header (seconds or an HTTP date) to milliseconds. */
 export function parseRetryAfter(header: string | undefined, nowMs: number): number | undefined {
   if (header === undefined) return undefined;
   const ms = /^\d{1,9}$/u.test(header) ? Number(header) * 1000 : Date.parse(header) - nowMs;

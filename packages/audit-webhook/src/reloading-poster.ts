@@ -2,17 +2,17 @@ import type { ColonnadeError } from '@colonnade/contracts';
 import { readKubeconfig } from './kubeconfig.ts';
 import { type Answer, createPoster, type Poster } from './post.ts';
 
-/** A poster whose kubeconfig file, with every file it names, can be read anew. */
+/** A poster that can reload its kubeconfig file and the files that it refers to. */
 export type ReloadingPoster = Disposable & {
-  /** @param giveUp breaks it off; the webhook may have got it all the same */
+  /** @param giveUp aborts the request, although the webhook may already have received it */
   post(body: Uint8Array, giveUp?: AbortSignal): Promise<Answer>;
-  /** Reads the files again; when they cannot be used, what was read before stays. */
+  /** Rereads the files, and keeps the previous configuration if they are invalid. */
   reload(): void;
-  /** Whether the file, as it was at the start, has credentials for an address without TLS. */
+  /** Whether the file had credentials for a URL without TLS when it was first read. */
   isInClear: boolean;
 };
 
-/** Kubernetes' client: the whole request, with its answer. */
+/** As in the Kubernetes client, this covers the whole request, including the response. */
 const TIMEOUT_MS = 30_000;
 
 /** @throws ColonnadeError `misconfigured` */

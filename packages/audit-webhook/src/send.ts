@@ -5,7 +5,7 @@ import type { Throttle } from './pace.ts';
 import { retryPauseMs } from './pace.ts';
 import type { Answer } from './post.ts';
 
-/** The outcome of a list: the webhook has it, except for the events that it will never take. */
+/** The result of sending a list. Every event was delivered, except for those that the webhook permanently rejected. */
 export type Sent<T extends Item> = { refused: { item: T; status: number }[] };
 
 export type SendOptions = {
@@ -17,12 +17,15 @@ export type SendOptions = {
   onSuccess: () => void;
 };
 
-/** The body itself is refused: sending it again cannot succeed. Everything else may be repaired at the other side. */
+/**
+ * These statuses reject the body itself, so a retry cannot succeed. Any other failure may be fixed on the receiver's
+ * side.
+ */
 const REFUSED: ReadonlySet<number> = new Set([400, 413, 422]);
 
 /**
- * Sends a list until the webhook has it. A list that is refused is halved, until the events that are at fault are alone.
- * @throws ColonnadeError `unavailable` when the signal comes first
+ * Sends a list until it is delivered. A rejected list is split in half repeatedly to isolate the offending events.
+ * @throws ColonnadeError `unavailable` if the signal aborts first
  */
 export async function sendList<T extends Item>(
   items: readonly T[],
@@ -39,7 +42,7 @@ export async function sendList<T extends Item>(
   return { refused: [...first.refused, ...second.refused] };
 }
 
-/** @returns a status that is final: a success, or a refusal of the body */
+/** @returns a final status: either a success or a rejection of the body */
 async function sendUntilAnswered(
   body: Uint8Array,
   options: SendOptions,

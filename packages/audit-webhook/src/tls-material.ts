@@ -4,9 +4,8 @@ import path from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** What a TLS connection to the webhook needs. */
 export type TlsMaterial = {
-  /** Readable certificates in PEM; absent: the CAs of Node.js. */
+  /** The valid CA certificates, in PEM. If absent, Node.js uses its default CAs. */
   ca?: readonly string[];
   cert?: Buffer;
   key?: Buffer;
@@ -26,8 +25,8 @@ const CERTIFICATE = /^-----BEGIN CERTIFICATE-----\s*$[^-]*^-----END CERTIFICATE-
 
 /**
  * Reads and checks the TLS fields of a kubeconfig file as client-go does.
- * @param isUsed false for `http://`: then the fields must fit together, and their content does not matter
- * @throws ColonnadeError `misconfigured` that names the field
+ * @param isUsed false for `http://`, in which case the fields must be consistent but their contents are not checked
+ * @throws ColonnadeError `misconfigured`, which names the field
  */
 export function readTlsMaterial(
   file: string,
@@ -35,17 +34,17 @@ export function readTlsMaterial(
 ): TlsMaterial | undefined {
   const fault = (text: string) => new ColonnadeError('misconfigured', `${file}: ${text}`);
   const load = (name: string, data: string | undefined, at: string | undefined): Buffer | undefined => {
-    if (data && at) throw fault(`${name} and ${name}-data exclude each other`);
+    if (data && at) throw fault(`${name} and ${name}-data are mutually exclusive`);
     if (data) return decode(data) ?? fail(fault(`${name}-data is not base64`));
     if (!at) return undefined;
     try {
       return readFileSync(path.resolve(path.dirname(file), at));
     } catch {
-      throw fault(`${name} names ${at}, which cannot be read`);
+      throw fault(`${name} refers to ${at}, which cannot be read`);
     }
   };
   if (has(user, 'client-certificate') !== has(user, 'client-key'))
-    throw fault('a client certificate needs its key, and a key its certificate');
+    throw fault('a client certificate and its key must be set together');
   const ca = load(
     'certificate-authority',
     cluster['certificate-authority-data'],
@@ -56,15 +55,15 @@ export function readTlsMaterial(
   if (!isUsed) return undefined;
   const isInsecure = cluster['insecure-skip-tls-verify'] === true;
   if (isInsecure && ca !== undefined)
-    throw fault('insecure-skip-tls-verify and a certificate-authority exclude each other');
+    throw fault('insecure-skip-tls-verify and certificate-authority are mutually exclusive');
   const authorities = ca === undefined ? undefined : readable(ca);
   if (authorities?.length === 0)
-    throw fault('certificate-authority holds no readable certificate in PEM; is it encoded twice?');
+    throw fault('certificate-authority contains no valid PEM certificate; is it encoded twice?');
   const pair = cert === undefined || key === undefined ? {} : { cert, key };
   try {
     createSecureContext(pair);
   } catch {
-    throw fault('client-certificate and client-key are not a certificate in PEM and its key');
+    throw fault('client-certificate and client-key must be a PEM certificate and its matching key');
   }
   const servername = cluster['tls-server-name'];
   return {
@@ -83,7 +82,7 @@ function fail(error: ColonnadeError): never {
   throw error;
 }
 
-/** Strict, but for line ends. Node.js itself passes over what is not base64. */
+/** Decodes base64 strictly, allowing only line breaks. Node.js on its own would silently skip invalid characters. */
 function decode(data: string): Buffer | undefined {
   const text = data.replaceAll(/[\r\n]/gu, '');
   return text.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/u.test(text)
@@ -91,7 +90,7 @@ function decode(data: string): Buffer | undefined {
     : undefined;
 }
 
-/** The certificates that can be read; like client-go, it passes over the others. */
+/** Returns the certificates that can be parsed and skips the rest, as client-go does. */
 function readable(pem: Buffer): string[] {
   return (pem.toString('latin1').match(CERTIFICATE) ?? []).filter((block) => {
     try {

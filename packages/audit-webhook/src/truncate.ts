@@ -1,12 +1,12 @@
 import { canonicalBytes, parseValue, type ValueObject } from '@colonnade/value';
 
-/** Deeper than any of our own bodies: objects of Kubernetes are nested more than pillars are. */
+/** Kubernetes objects are nested more deeply than pillars, so this is higher than Colonnade's own bodies need. */
 const MAX_DEPTH = 512;
 
 /**
- * The event without request and response object, and with the annotation that says so (k8s.io/apiserver
- * plugin/pkg/audit/truncate). Everything else stays exactly as it was.
- * @throws ValueError when the event is no JSON that can be kept exactly
+ * Removes an event's request and response objects and adds the truncation annotation, like k8s.io/apiserver
+ * plugin/pkg/audit/truncate. Everything else is preserved exactly.
+ * @throws ValueError if the event is not JSON that can be preserved exactly
  */
 export function truncateEvent(payload: Uint8Array): Uint8Array {
   const event = parseValue(payload, { maxDepth: MAX_DEPTH }) as ValueObject;

@@ -13,16 +13,16 @@ import { createReloadingPoster } from '../src/reloading-poster.ts';
 
 const FILES = 300;
 /** Kubernetes ignores a key without its certificate, and reads a pair of files only when it connects. */
-const STRICTER = /a key its certificate|are not a certificate in PEM and its key/u;
+const STRICTER = /its key must be set together|must be a PEM certificate and its matching key/u;
 
 type Fields = Record<string, unknown>;
 
 const skip = skipWithoutGo();
-// The build is outside the test, because a slow machine needs more time for it than a test has.
+// Build outside the test, because on a slow machine the build takes longer than the test timeout.
 const clientGo = skip ? '' : await buildGo(path.join(import.meta.dirname, 'client-go'));
 
 describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip }, () => {
-  test(`${FILES} files: what a kube-apiserver refuses is refused, and little else`, async () => {
+  test(`${FILES} files: rejects everything that a kube-apiserver rejects, and little else`, async () => {
     await using dir = await tempDir('webhook-kubeconfig');
     const folder = dir.path;
     const { pick } = createRandom(seed);
@@ -56,7 +56,7 @@ describe(`a webhook's kubeconfig against client-go, seed ${seed}`, { skip }, () 
   });
 });
 
-/** What each field may hold, good and bad. */
+/** Returns valid and invalid values for each field. */
 async function valuesIn(folder: string) {
   const authority = await makeAuthority(folder, 'ca');
   const [one, other] = [await authority.issue('one'), await authority.issue('other')];

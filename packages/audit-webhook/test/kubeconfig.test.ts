@@ -60,7 +60,7 @@ describe('a kubeconfig file', () => {
   };
   const withCa = () => ({ server: url, 'certificate-authority': authority.certFile });
 
-  test('gives the CA as a file, relative to it, or as data', async () => {
+  test('can give the CA as an absolute path, a relative path or inline data', async () => {
     await post(await writeKubeconfig(dir.path, withCa()));
     await post(await writeKubeconfig(dir.path, { server: url, 'certificate-authority': 'ca.crt' }));
     const data = (await readFile(authority.certFile)).toString('base64');
@@ -68,7 +68,7 @@ describe('a kubeconfig file', () => {
     await post(await writeKubeconfig(dir.path, { server: url, 'insecure-skip-tls-verify': true }));
   });
 
-  test('names a proxy, through which the webhook is reached', async () => {
+  test('can route requests through a proxy', async () => {
     const tunnels: unknown[] = [];
     await using proxy = http.createServer().on('connect', (request, socket) => {
       tunnels.push(request.url);
@@ -84,7 +84,7 @@ describe('a kubeconfig file', () => {
     assert.deepEqual(tunnels, [new URL(url).host]);
   });
 
-  test('with credentials and without TLS is pointed out', async () => {
+  test('is flagged if it has credentials without TLS', async () => {
     const isInClear = async (server: string, user: Record<string, string>) =>
       readKubeconfig(await writeKubeconfig(dir.path, { server }, user)).isInClear;
     assert.equal(await isInClear('http://127.0.0.1:1', { token: 't' }), true);
@@ -92,18 +92,18 @@ describe('a kubeconfig file', () => {
     assert.equal(await isInClear(url, { token: 't' }), undefined);
   });
 
-  test('without the CA the webhook is not trusted', async () => {
+  test('does not trust the webhook without its CA', async () => {
     await assert.rejects(post(await writeKubeconfig(dir.path, { server: url })), { code: 'unavailable' });
   });
 
-  test('another name than that of the certificate is not trusted; the name asked for is sent', async () => {
+  test('sends tls-server-name, and rejects a certificate for a different name', async () => {
     const sent = await post(await writeKubeconfig(dir.path, { ...withCa(), 'tls-server-name': 'localhost' }));
     assert.equal(sent?.servername, 'localhost');
     const wrong = await writeKubeconfig(dir.path, { ...withCa(), 'tls-server-name': 'elsewhere.example' });
     await assert.rejects(post(wrong), { code: 'unavailable' });
   });
 
-  test('client certificates, tokens, token files and passwords', async () => {
+  test('supports client certificates, tokens, token files and passwords', async () => {
     const { certFile, keyFile } = client;
     const certificate = { 'client-certificate': certFile, 'client-key': keyFile };
     assert.equal((await post(await writeKubeconfig(dir.path, withCa(), certificate)))?.name, 'sender');
@@ -120,7 +120,7 @@ describe('a kubeconfig file', () => {
     assert.equal((await post(file))?.authorization, 'Bearer second');
   });
 
-  test('files that are replaced are read again; a broken one changes nothing', async () => {
+  test('is reloaded when replaced, unless the new file is invalid', async () => {
     const file = await writeKubeconfig(dir.path, withCa(), { token: 'old' });
     const faults: unknown[] = [];
     using poster = createReloadingPoster(file, (fault) => faults.push(fault));
@@ -141,7 +141,7 @@ describe('a kubeconfig file', () => {
   const text = async (cluster: object, user: object = {}) =>
     readFile(await writeKubeconfig(dir.path, cluster, user), 'utf8');
 
-  /** Files that a kube-apiserver does not start with, and the field to name. */
+  /** Returns files that a kube-apiserver refuses to start with, and the error expected for each. */
   async function refusedByKubernetes(): Promise<[string, RegExp][]> {
     const once = (await readFile(authority.certFile)).toString('base64');
     const twice = Buffer.from(once).toString('base64');
@@ -150,9 +150,15 @@ describe('a kubeconfig file', () => {
     const [cert, key] = [await data(certFile), await data(keyFile)];
     const ca = withCa();
     return [
-      [await text({ server: url, 'certificate-authority-data': twice }), /certificate-authority holds no/u],
+      [
+        await text({ server: url, 'certificate-authority-data': twice }),
+        /certificate-authority contains no/u,
+      ],
       [await text({ server: url, 'certificate-authority-data': '%%%' }), /authority-data is not base64/u],
-      [await text({ ...ca, 'certificate-authority-data': once }), /certificate-authority-data exclude/u],
+      [
+        await text({ ...ca, 'certificate-authority-data': once }),
+        /certificate-authority-data are mutually exclusive/u,
+      ],
       [await text({ ...ca, 'insecure-skip-tls-verify': true }), /insecure-skip-tls-verify/u],
       [
         await text(ca, { 'client-certificate-data': twice, 'client-key-data': key }),
@@ -168,36 +174,36 @@ describe('a kubeconfig file', () => {
           'client-certificate-data': cert,
           'client-key': keyFile,
         }),
-        /client-certificate-data exclude/u,
+        /client-certificate-data are mutually exclusive/u,
       ],
       [await text(ca, { token: 'a', username: 'u', password: 'p' }), /a token and a username/u],
-      [await text(ca, { tokenFile: 'absent' }), /tokenFile names absent/u],
+      [await text(ca, { tokenFile: 'absent' }), /tokenFile absent is unreadable/u],
       [(await text(ca)).replace('kind: Config', 'kind: Pod'), /kind/u],
     ];
   }
 
-  test('a token that no header can hold is a failure of the request, not of the sender', async () => {
+  test('fails the request instead of crashing if the token is not a valid header value', async () => {
     using poster = createPoster(readKubeconfig(await writeKubeconfig(dir.path, withCa(), { token: 'a\nb' })));
     await assert.rejects(poster.post(Buffer.from('{}'), 5000), { code: 'unavailable' });
   });
 
-  test('what cannot be used is refused, and named', async () => {
+  test('is rejected if invalid, with an error that names the problem', async () => {
     const good = await text(withCa());
     const bad: [string, RegExp][] = [
       ['', /the document/u],
       ['kind: Config', /contexts/u],
       ['a: [', /not a readable/u],
       [good.replace('current-context', 'other'), /current-context is missing/u],
-      [good.replace('name: main', 'name: gone'), /names no context/u],
-      [good.replace('name: sink', 'name: gone'), /names no cluster/u],
-      [good.replace('name: sender', 'name: gone'), /names no user/u],
+      [good.replace('name: main', 'name: gone'), /undefined context/u],
+      [good.replace('name: sink', 'name: gone'), /undefined cluster/u],
+      [good.replace('name: sender', 'name: gone'), /undefined user/u],
       [await text({ server: 'ftp://x' }), /http/u],
       [await text({ server: 'nowhere' }), /not a URL/u],
       [
         await text({ server: url, 'certificate-authority': 'absent' }),
-        /certificate-authority names absent, which cannot be read/u,
+        /certificate-authority refers to absent, which cannot be read/u,
       ],
-      [await text(withCa(), { 'client-certificate': 'ca.crt' }), /needs its key/u],
+      [await text(withCa(), { 'client-certificate': 'ca.crt' }), /must be set together/u],
       ...(await refusedByKubernetes()),
       [await text(withCa(), { exec: { command: 'x' } }), /plugins are not supported/u],
       [await text({ ...withCa(), 'proxy-url': 'socks5://x' }), /must be an http:\/\/ or https:\/\/ proxy/u],

@@ -17,15 +17,15 @@ import { openPolicySource } from './policy/source.ts';
 /** The settings of every service that writes audit records. */
 export const auditPolicySettings = {
   auditPolicyFile: optionalSetting('AUDIT_POLICY_FILE', filePath, {
-    help: 'Audit policy (`audit.k8s.io/v1`), read again when it changes. Unset: `Metadata` for everything',
+    help: 'Audit policy file (`audit.k8s.io/v1`), reloaded when it changes. Unset: `Metadata` for everything',
   }),
   auditStrictPolicy: setting('AUDIT_STRICT_POLICY', trueOrFalse, {
     default: 'false',
-    help: 'Refuse a policy with unknown or repeated fields, instead of warning',
+    help: 'Reject a policy with unknown or duplicate fields instead of logging a warning',
   }),
 };
 
-/** The policy's settings, and those for HTTP. */
+/** The policy settings, plus those for services that serve HTTP. */
 export const auditSettings = {
   ...auditPolicySettings,
   auditMode: optionalSetting('AUDIT_MODE', oneOf(AUDIT_MODES), {
@@ -36,16 +36,16 @@ export const auditSettings = {
 export type OpenAuditorOptions = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
   service: BusUser;
-  /** As `auditPolicySettings` reads it. */
+  /** The values of `auditPolicySettings`. */
   config: { auditPolicyFile: string | undefined; auditStrictPolicy: boolean };
   logger: Logger;
   metrics: Metrics;
 };
 
-/** What every service writes its records with: its name, its policy file, the common metrics. */
+/** A service's auditor, set up with its name, its policy file and the shared metrics. */
 export type OpenAuditor = AsyncDisposable & { auditor: AuditRecorder; watch: AuditWatch };
 
-/** @throws ColonnadeError `misconfigured`: the policy file is not there or is refused */
+/** @throws ColonnadeError `misconfigured` if the policy file is missing or invalid */
 export function openAuditor(options: OpenAuditorOptions): OpenAuditor {
   const { bus, service, config, logger, metrics } = options;
   const watch = createAuditWatch(logger, metrics);

@@ -53,7 +53,7 @@ const started = async (options: Partial<Parameters<typeof startApp>[0]> = {}): P
 const send = (app: TestApp, method: string, path: string, headers: Record<string, string> = {}) =>
   fetch(new URL(path, app.url), { method, headers });
 
-/** Without a stream while it runs, with a new and empty one afterwards. */
+/** Calls `run` while the stream does not exist, then creates a new, empty stream. */
 async function withoutStream(run: () => Promise<void>): Promise<void> {
   await removeStream(bus);
   try {
@@ -66,8 +66,8 @@ async function withoutStream(run: () => Promise<void>): Promise<void> {
 const stagesOf = async () =>
   (await readRecords(bus)).map(({ stage, responseStatus }) => [stage, responseStatus?.code]);
 
-describe('while the stream takes no records', () => {
-  test('a write is refused before its handler runs, and that is on record later', async () => {
+describe('while the stream cannot store records', () => {
+  test('a write is refused before its handler runs, and the refusal is recorded later', async () => {
     await using app = await started();
     await withoutStream(async () => {
       const answer = await send(app, 'POST', '/pillars', { 'audit-id': 'refused' });
@@ -84,7 +84,7 @@ describe('while the stream takes no records', () => {
     assert.equal(app.told.filter(({ what }) => what === 'rejected').length, 1);
   });
 
-  test('blocking goes on, and stores what it could not', async () => {
+  test('blocking mode continues, and stores the missing records later', async () => {
     await using app = await started({ mode: 'blocking' });
     await withoutStream(async () => {
       assert.equal((await send(app, 'POST', '/pillars')).status, 200);
@@ -100,7 +100,7 @@ describe('while the stream takes no records', () => {
     );
   });
 
-  test('reads go on unless told otherwise, and their records are sent together', async () => {
+  test('reads continue by default, and their records are batched', async () => {
     await using app = await started();
     await withoutStream(async () => {
       for (let i = 0; i < 20; i += 1) assert.equal((await send(app, 'GET', '/pillars/1')).status, 200);
@@ -120,7 +120,7 @@ describe('while the stream takes no records', () => {
   });
 });
 
-test('a reveal whose end cannot be recorded is withheld, and its end recorded later', async () => {
+test('a reveal is withheld if its final record cannot be stored, and the record is stored later', async () => {
   await removeStream(bus);
   await restoreStream(bus);
   await using app = await started();
@@ -133,7 +133,7 @@ test('a reveal whose end cannot be recorded is withheld, and its end recorded la
   assert.deepEqual([late.stage, late.responseStatus?.code], ['ResponseComplete', 200]);
 });
 
-test('a stream whose record cannot be stored is withheld, and let go of', async () => {
+test('a streamed response is withheld and destroyed if its record cannot be stored', async () => {
   await removeStream(bus);
   await restoreStream(bus);
   await using app = await started();
@@ -144,7 +144,7 @@ test('a stream whose record cannot be stored is withheld, and let go of', async 
   await restoreStream(bus);
 });
 
-test('a write whose end cannot be recorded is answered all the same, and its end recorded later', async () => {
+test('a write gets its response even if its final record cannot be stored, and the record is stored later', async () => {
   await removeStream(bus);
   await restoreStream(bus);
   await using app = await started();
@@ -154,7 +154,7 @@ test('a write whose end cannot be recorded is answered all the same, and its end
   await waitFor('the record', async () => (await readRecords(bus)).length === 1);
 });
 
-test('a policy of None still has a reveal at Metadata, with both stages', async () => {
+test('a policy of None still records both stages of a reveal at Metadata', async () => {
   await removeStream(bus);
   await restoreStream(bus);
   const policy = policyOf('- level: None', '  omitStages: [RequestReceived, ResponseComplete]');
@@ -171,7 +171,7 @@ test('a policy of None still has a reveal at Metadata, with both stages', async 
   );
 });
 
-test('with NATS gone a write is refused at once, and with NATS back it is taken', async () => {
+test('a write is refused immediately while NATS is down, and accepted once it is back', async () => {
   await using own = await startRealBus();
   const lost = await own.as('pillar-api');
   let published = 0;
@@ -195,7 +195,7 @@ test('with NATS gone a write is refused at once, and with NATS back it is taken'
   await waitFor('the refusals on record', refused);
 });
 
-test('a record whose acknowledgement is lost is sent again, and is there once', async () => {
+test('a record whose acknowledgement is lost is resent, and stored only once', async () => {
   let lost = 0;
   const deaf: Pick<Bus, 'publishDurable' | 'isConnected'> = {
     isConnected: () => true,
@@ -216,7 +216,7 @@ test('a record whose acknowledgement is lost is sent again, and is there once', 
   assert.deepEqual(stages.sort(), ['RequestReceived', 'ResponseComplete']);
 });
 
-test('requests that lose the acknowledgements of shared messages have each record once', async () => {
+test('records in shared messages are stored only once when acknowledgements are lost', async () => {
   const counts: number[] = [];
   const deaf: Pick<Bus, 'publishDurable' | 'isConnected'> = {
     isConnected: () => true,

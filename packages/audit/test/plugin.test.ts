@@ -53,7 +53,7 @@ function addRoutes(app: FastifyInstance): void {
     reply.type('application/json');
     return '{"name":"n","value":"SECRET","is_secret":true}';
   });
-  // A body that goes by as it is read: nobody has it parsed.
+  // A streamed body, which is never parsed.
   app.post('/pillars/import', async (request, reply) => {
     request.body = new PassThrough();
     return reply.send('text');
@@ -83,7 +83,7 @@ const post = (app: TestApp, path: string, body: string, headers: Record<string, 
   });
 
 describe('a request', () => {
-  test('is on record before its handler runs, and again before its answer leaves', async () => {
+  test('is recorded before its handler runs, and again before its response is sent', async () => {
     await using app = await started();
     const answer = await post(app, '/pillars?dry=1', '{"name":"n","value":1}', {
       'audit-id': 'my-id',
@@ -114,7 +114,7 @@ describe('a request', () => {
     }
   });
 
-  test('that is denied has the record of its end, and the handler never runs', async () => {
+  test('that is denied gets a final record, and its handler never runs', async () => {
     await using app = await started();
     assert.equal((await post(app, '/pillars', '{}', { 'x-deny': 'forbidden' })).status, 403);
     const records = await readRecords(bus);
@@ -125,7 +125,7 @@ describe('a request', () => {
     assert.equal(handled, 0);
   });
 
-  test('has the user agent it sent, in UTF-8 or in Latin-1', async () => {
+  test('is recorded with its user agent, whether sent as UTF-8 or Latin-1', async () => {
     await using app = await started();
     for (const sent of [Buffer.from('Grüße/1 – ✓'), Buffer.from('Grüße/1', 'latin1')]) {
       await post(app, '/pillars', '{"name":"n","value":1}', { 'user-agent': sent.toString('latin1') });
@@ -134,7 +134,7 @@ describe('a request', () => {
     assert.deepEqual(agents, ['Grüße/1 – ✓', 'Grüße/1 – ✓', 'Grüße/1', 'Grüße/1']);
   });
 
-  test('whose handler throws is complete, with the status its error handler gave', async () => {
+  test('whose handler throws is recorded as complete, with the status from the error handler', async () => {
     await using app = await started();
     const answer = await fetch(new URL('/pillars/7', app.url), { method: 'DELETE' });
     assert.equal(answer.status, 500);
@@ -143,7 +143,7 @@ describe('a request', () => {
     assert.deepEqual([end?.objectRef?.name, end?.objectRef?.uid], ['7', '7']);
   });
 
-  test('whose error handler throws as well is a Panic', async () => {
+  test('whose error handler also throws is recorded as a Panic', async () => {
     await using app = await started();
     const answer = await fetch(new URL('/pillars/7', app.url), { method: 'PUT' });
     assert.equal(answer.status, 500);
@@ -157,7 +157,7 @@ describe('a request', () => {
     );
   });
 
-  test('for something that is no resource has no object', async () => {
+  test('for a non-resource URL has no object', async () => {
     await using app = await started({ mode: 'blocking' });
     assert.equal((await fetch(new URL('/nowhere/at/all?x=1', app.url))).status, 404);
     const records = await readRecords(bus);
@@ -170,7 +170,7 @@ describe('a request', () => {
     );
   });
 
-  test('that the policy or the service leaves out leaves no record', async () => {
+  test('that the policy or the service excludes is not recorded', async () => {
     await using app = await started({ mode: 'blocking', policy: policyOf('- level: None') });
     assert.equal((await fetch(new URL('/pillars/1', app.url))).status, 200);
     await using limited = await started();
@@ -178,7 +178,7 @@ describe('a request', () => {
     assert.equal((await readRecords(bus)).length, 0);
   });
 
-  test('has both its records or none, however often the policy is read anew meanwhile', async () => {
+  test('gets both its records or neither, however often the policy is reloaded', async () => {
     await using dir = await tempDir('reload');
     const file = path.join(dir.path, 'policy.yaml');
     const write = (rules: string) =>
@@ -200,7 +200,7 @@ describe('a request', () => {
     for (const records of byId.values()) assert.equal(records.length, 2);
   });
 
-  test('that goes on has ResponseStarted when it begins and ResponseComplete when it ends', async () => {
+  test('that is long-running gets ResponseStarted when it begins and ResponseComplete when it ends', async () => {
     await using app = await started({ mode: 'blocking' });
     const answer = await fetch(new URL('/events', app.url));
     assert.deepEqual(
@@ -214,7 +214,7 @@ describe('a request', () => {
     assert.deepEqual({ ...end.responseStatus }, { code: 200 });
   });
 
-  test('that goes on and is left by its client ends as well', async () => {
+  test('that is long-running is also completed when the client disconnects', async () => {
     await using app = await started({ mode: 'batch' });
     const abort = new AbortController();
     await fetch(new URL('/events', app.url), { signal: abort.signal });
@@ -226,7 +226,7 @@ describe('a request', () => {
 });
 
 describe('Audit-ID', () => {
-  test('repeated for every request, loses none of them', async () => {
+  test('can be reused by every request without losing records', async () => {
     await using app = await started({ mode: 'blocking-strict' });
     await Promise.all(
       Array.from({ length: 40 }, () =>
@@ -238,7 +238,7 @@ describe('Audit-ID', () => {
     assert.ok(records.every(({ auditID }) => auditID === 'same'));
   });
 
-  test('that is not well formed is replaced', async () => {
+  test('is replaced if it is malformed', async () => {
     await using app = await started();
     for (const bad of ['a b', 'x'.repeat(65), 'ü', '', `col_0123456789abcdef_${'S'.repeat(43)}`]) {
       const answer = await fetch(new URL('/pillars/1', app.url), { headers: { 'audit-id': bad } });
@@ -248,19 +248,19 @@ describe('Audit-ID', () => {
   });
 });
 
-describe('where a request comes from', () => {
+describe('the source address of a request', () => {
   const forwarded = { 'x-forwarded-for': '9.9.9.9, 10.1.1.1, not-an-ip, 203.0.113.7, 10.0.0.2' };
   const ipsOf = async (app: TestApp) => {
     await fetch(new URL('/pillars/1', app.url), { headers: forwarded });
     return (await readRecords(bus)).at(-1)?.sourceIPs;
   };
 
-  test('is the connection, whatever a stranger writes into X-Forwarded-For', async () => {
+  test('is the peer address, whatever an untrusted client puts in X-Forwarded-For', async () => {
     await using app = await started({ mode: 'blocking' });
     assert.deepEqual(await ipsOf(app), ['127.0.0.1']);
   });
 
-  test('is the client a trusted proxy names, with the proxies in between', async () => {
+  test('is the client that a trusted proxy names, followed by the proxies in between', async () => {
     await using app = await started({ mode: 'blocking', trustProxy: '127.0.0.1,10.0.0.0/8' });
     assert.deepEqual(await ipsOf(app), ['203.0.113.7', '10.0.0.2', '127.0.0.1']);
   });
@@ -269,7 +269,7 @@ describe('where a request comes from', () => {
 describe('bodies', () => {
   const secret = '{"name":"n","value":"hunter2","is_secret":true}';
 
-  test('are recorded as far as the level says', async () => {
+  test('are recorded according to the level', async () => {
     for (const [level, bodies] of [
       ['Metadata', [false, false]],
       ['Request', [true, false]],
@@ -288,11 +288,11 @@ describe('bodies', () => {
     }
   });
 
-  test('that no schema describes are left out, and the record says so', async () => {
+  test('without a schema are omitted, and the record says so', async () => {
     await using app = await started({ policy: policyOf('- level: RequestResponse') });
     await post(app, '/pillars/import', '{"value":"unknown"}');
     await fetch(new URL('/pillars/1', app.url));
-    // The record of a read is stored after its answer.
+    // The record of a read is stored after the response is sent.
     const ends = await waitFor('both ends', async () => {
       const found = (await readRecords(bus)).filter(({ stage }) => stage === 'ResponseComplete');
       return found.length >= 2 ? found : undefined;
@@ -309,7 +309,7 @@ describe('bodies', () => {
     );
   });
 
-  test('never hold a secret, at any level', async () => {
+  test('never contain a secret, at any level', async () => {
     await using app = await started({ policy: policyOf('- level: RequestResponse') });
     await post(app, '/pillars', secret, { 'x-answer': secret });
     await post(app, '/pillars/1/reveal', '{"name":"n","value":1}');
@@ -331,7 +331,7 @@ describe('bodies', () => {
 });
 
 describe('hostile input', () => {
-  test('a user agent of 10 MB, line ends and U+2028 in every text', async () => {
+  test('a 10 MB user agent, and line breaks and U+2028 in every string', async () => {
     await using app = await started();
     const nasty = 'a\u2028b\u0085c"\\';
     const url = new URL(app.url);

@@ -30,7 +30,7 @@ import {
 
 export type Told = { what: keyof AuditWatch; fields: object };
 
-/** Keeps everything it is told. */
+/** Returns a watch that records every call. */
 export function tellingWatch(): { watch: AuditWatch; told: Told[] } {
   const told: Told[] = [];
   const names = [
@@ -52,7 +52,7 @@ export function tellingWatch(): { watch: AuditWatch; told: Told[] } {
   return { watch: watch as unknown as AuditWatch, told };
 }
 
-/** Every record that is stored now, in the order of the stream. */
+/** Returns every stored record, in stream order. */
 export async function readRecords(bus: RealBus): Promise<AuditEvent[]> {
   return (await readMessages(bus)).flatMap((message) => [...decodeAuditMessage(message)]);
 }
@@ -70,7 +70,7 @@ export async function readMessages(bus: RealBus): Promise<Uint8Array[]> {
   return found;
 }
 
-/** Takes the stream away: the server is there, and stores nothing. */
+/** Deletes the stream, so that the server is reachable but stores nothing. */
 export async function removeStream(bus: RealBus): Promise<void> {
   const witness = await bus.witness();
   await witness.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
@@ -104,7 +104,7 @@ export type TestAppOptions = {
   addRoutes: (app: FastifyInstance) => void;
 };
 
-/** A real Fastify with the plugin, errors as problem documents, and a strict JSON parser. */
+/** Starts a real Fastify server with the plugin, problem-document errors and a strict JSON parser. */
 export async function startApp(options: TestAppOptions): Promise<TestApp> {
   const { watch, told } = tellingWatch();
   const policy = options.policy ?? compilePolicy(DEFAULT_POLICY);

@@ -20,8 +20,8 @@ export type Alerts = {
 };
 
 /**
- * Keeps each alert until the stream has it. An alert has the same message id every time and on every replica, so the stream
- * stores it once in its window for duplicates, two minutes.
+ * Keeps each alert until the stream has it. An alert has the same message ID every time and on every replica, so the
+ * stream stores it only once within its two-minute duplicate window.
  * @param wake wakes the job that calls `publish`
  */
 export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void): Alerts {
@@ -44,7 +44,7 @@ export function createAlerts(bus: Pick<Bus, 'publishDurable'>, wake: () => void)
   };
 }
 
-/** The same telemetry, which also raises an alert for the faults that operators must hear of. */
+/** Wraps the telemetry so that it also raises alerts for problems that operators need to know about. */
 export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'raise'>): Telemetry {
   return {
     ...telemetry,
@@ -68,7 +68,7 @@ export function raisingAlerts(telemetry: Telemetry, { raise }: Pick<Alerts, 'rai
   };
 }
 
-/** Only the code, such as `ENOSPC`: a message may name more than the readers of events should see. */
+/** Returns only the code, such as `ENOSPC`, because a message may reveal more than event subscribers should see. */
 function codeOf(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' ? code : 'unknown';

@@ -10,30 +10,30 @@ const state = (waiting: number, firstSeq: number, lastSeq: number, bytes: number
 });
 const limits = { maxEvents: 100, maxShare: 0.5 };
 
-test('the backlog counts in events', () => {
+test('measures the backlog in events', () => {
   assert.equal(backlogRatio(state(50, 1, 1000, 0), 0, limits), 0.5);
   assert.equal(backlogRatio(state(0, 1, 1, 0), 0, limits), 0);
 });
 
-test('and in bytes, where the webhook alone holds them', () => {
+test('measures the backlog in bytes that only the webhook still needs', () => {
   assert.equal(backlogRatio(state(10, 1, 10, 500), 0, limits), 1);
   assert.equal(backlogRatio(state(10, 1, 10, 250), 0, limits), 0.5);
-  // The file is as far behind: nothing would become free.
+  // The file is just as far behind, so skipping would free nothing.
   assert.equal(backlogRatio(state(10, 1, 10, 900), 10, limits), 0.1);
 });
 
-test('what one replica holds of old makes a backlog no smaller', () => {
+test('old messages held by one replica do not make the backlog look smaller', () => {
   const { stream, ...rest } = state(10, 1, 1_000_000, 500);
   assert.equal(backlogRatio({ ...rest, stream: { ...stream, messages: 10 } }, 0, limits), 1);
 });
 
-test('it skips to half of the limit, or to half of what waits', () => {
+test('skips to half the limit, or to half the waiting messages', () => {
   assert.equal(skipTarget(state(150, 1, 1000, 0), limits), 950);
   assert.equal(skipTarget(state(40, 1, 1000, 0), limits), 980);
 });
 
-test('gap records, and what another replica holds, do not push the limit on', () => {
-  // What was skipped stays unacknowledged, and each gap record is one more in the stream.
+test('gap records and messages held by another replica do not trigger more skips', () => {
+  // Skipped messages stay unacknowledged, and each gap record adds a message to the stream.
   const targets: number[] = [];
   for (let second = 0; second < 100; second += 1) {
     const target = nextSkip(targets.at(-1) ?? 0, state(150 + second, 1, 1000 + second, 0), limits);
@@ -41,11 +41,11 @@ test('gap records, and what another replica holds, do not push the limit on', ()
   }
   assert.deepEqual(targets.slice(0, 3), [950, 960, 970]);
   assert.equal(targets.length, 10);
-  // A stream that was made anew begins with small numbers.
+  // A recreated stream starts over with low numbers.
   assert.equal(nextSkip(950, state(150, 1, 200, 0), limits), 150);
 });
 
-test('a gap record is about sequences without a hole', () => {
+test('each gap record covers consecutive sequence numbers', () => {
   assert.deepEqual(runsOf([]), []);
   const messages = [4, 5, 6, 9, 11, 12].map((seq) => ({ seq, count: seq === 5 ? 10 : 1 }));
   assert.deepEqual(runsOf(messages), [

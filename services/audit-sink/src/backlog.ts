@@ -4,30 +4,34 @@ import type { WebhookBackend } from './backends/webhook.ts';
 import type { Telemetry } from './telemetry.ts';
 
 type BacklogLimits = {
-  /** Events that may wait for the webhook. */
+  /** The maximum number of events that may wait for the webhook. */
   maxEvents: number;
-  /** Share of the stream's bytes that what waits for the webhook may take, of 1. */
+  /** The fraction (0 to 1) of the stream's capacity that the webhook's backlog may use. */
   maxShare: number;
 };
 
 const ALERT_AT = 0.7;
 const CALM_AT = 0.6;
-/** This share of the limit must arrive again before the next skip. */
+/** This fraction of the limit must accumulate between two skips. */
 const SKIP_STEP = 0.1;
 const SKIP_STEP_MIN = 10;
-/** The stream is refused new records when it is full; before that this replica says that it is not ready. */
+/** A full stream rejects new records, so the replica reports that it is not ready before that happens. */
 const NOT_READY_AT = 0.95;
 
 export type BacklogWatch = {
-  /** Measures how far the backends are behind, and acts on it. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Measures how far behind the backends are, and alerts or skips if necessary.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   measure(): Promise<void>;
   /** @throws Error when the stream is nearly full */
   check(): void;
 };
 
 /**
- * The stream drops a record by itself once both backends have acknowledged it. What is left to do here is to measure, to
- * raise the alarm at 70 % of a limit, and to let the webhook skip ahead at the limit: the records of others come first.
+ * The stream drops a record on its own once both backends have acknowledged it. The watch only measures the backlog,
+ * raises an alert at 70% of a limit, and makes the webhook skip ahead at the limit, because room for new records
+ * matters more.
  */
 export function createBacklogWatch(
   bus: Bus,
@@ -63,7 +67,7 @@ export function createBacklogWatch(
   return {
     measure,
     check() {
-      if (fill >= NOT_READY_AT) throw new Error(`the audit stream is ${Math.round(fill * 100)} % full`);
+      if (fill >= NOT_READY_AT) throw new Error(`the audit stream is ${Math.round(fill * 100)}% full`);
     },
   };
 }
@@ -73,12 +77,13 @@ function fillOf({ stream }: ConsumerState): number {
 }
 
 /**
- * How much of its limit the webhook's backlog takes. Bytes count only where the webhook alone holds them: skipping frees
- * nothing that the file still needs.
+ * Returns the webhook's backlog as a fraction of its limit. Bytes count only if the webhook alone needs them, because
+ * skipping frees nothing that the file still needs.
  */
 export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits: BacklogLimits): number {
   const byEvents = webhook.waiting / limits.maxEvents;
-  // One replica may hold old messages while others have skipped later ones, so sequences do not give the count.
+  // One replica may hold old messages while others have skipped later ones, so the count can't be derived from sequence
+  // numbers.
   const held = Math.max(1, webhook.stream.messages);
   const alone = Math.max(0, webhook.waiting - fileWaiting);
   const byBytes = (fillOf(webhook) * Math.min(1, alone / held)) / limits.maxShare;
@@ -86,20 +91,20 @@ export function backlogRatio(webhook: ConsumerState, fileWaiting: number, limits
 }
 
 /**
- * The sequence up to which the webhook skips now, or undefined if the last skip is too recent. Each skip puts a gap
- * record into the stream, and another replica may hold the skipped messages. Without a step between skips, each gap
- * record would cause the next.
- * @param skipped the sequence of the last skip; 0: never
+ * Returns the sequence number that the webhook should skip to, or undefined if the last skip is too recent. Each skip
+ * adds a gap record to the stream, and another replica may hold the skipped messages, so without a minimum step each
+ * gap record would trigger the next skip.
+ * @param skipped the target of the last skip, or 0 if there was none
  */
 export function nextSkip(skipped: number, webhook: ConsumerState, limits: BacklogLimits): number | undefined {
   const target = skipTarget(webhook, limits);
   const step = Math.max(SKIP_STEP_MIN, Math.ceil(Math.min(webhook.waiting, limits.maxEvents) * SKIP_STEP));
-  // A lower number means that the stream was created again.
+  // If the stream ends before the last skip, it was recreated.
   const near = target < skipped + step && webhook.stream.lastSeq >= skipped;
   return skipped > 0 && near ? undefined : target;
 }
 
-/** Up to where the webhook is given up: half of what waits, or what is over half the limit, whichever is more. */
+/** Returns the sequence number to skip to, which leaves half the backlog or half the limit, whichever is less. */
 export function skipTarget({ waiting, stream }: ConsumerState, limits: BacklogLimits): number {
   return stream.lastSeq - Math.floor(Math.min(waiting, limits.maxEvents) / 2);
 }

@@ -22,32 +22,32 @@ import {
 } from '@colonnade/service-kit';
 import { LOG_FORMATS } from './file/line-format.ts';
 
-/** Kubernetes' `--audit-webhook-*`, with its defaults. */
+/** Mirrors the Kubernetes `--audit-webhook-*` flags and their defaults. */
 const webhookSettings = {
   webhookConfigFile: optionalSetting('AUDIT_WEBHOOK_CONFIG_FILE', filePath, {
-    help: 'Kubeconfig file with address and credentials of the webhook. Unset: no webhook',
+    help: "Kubeconfig file with the webhook's address and credentials. Unset: no webhook",
   }),
   webhookPolicyFile: optionalSetting('AUDIT_WEBHOOK_POLICY_FILE', filePath, {
-    help: 'Audit policy for the webhook alone. Unset: everything',
+    help: 'Audit policy that applies only to the webhook. Unset: send everything',
   }),
   webhookInitialBackoffMs: setting('AUDIT_WEBHOOK_INITIAL_BACKOFF_MS', milliseconds(), {
-    help: 'Pause after the first failure, milliseconds. Each further pause is 1.5 times as long, up to five minutes',
+    help: 'Delay after the first failure, in milliseconds. Each later delay is 1.5 times as long, up to five minutes',
     default: '10000',
   }),
   webhookBatchMaxSize: setting('AUDIT_WEBHOOK_BATCH_MAX_SIZE', wholeNumber({ min: 1, max: 4096 }), {
-    help: 'Events in one request',
+    help: 'Maximum number of events per request',
     default: '400',
   }),
   webhookBatchMaxWaitMs: setting('AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS', milliseconds(), {
-    help: 'Longest wait before an incomplete batch is sent, milliseconds',
+    help: 'Maximum wait before a partial batch is sent, in milliseconds',
     default: '30000',
   }),
   webhookThrottleQps: setting('AUDIT_WEBHOOK_BATCH_THROTTLE_QPS', positiveNumber, {
-    help: 'Requests in a second',
+    help: 'Maximum number of requests per second',
     default: '10',
   }),
   webhookThrottleBurst: setting('AUDIT_WEBHOOK_BATCH_THROTTLE_BURST', wholeNumber({ min: 1 }), {
-    help: 'Requests at once, after a pause',
+    help: 'Maximum burst of requests after an idle period',
     default: '15',
   }),
   webhookTruncate: setting('AUDIT_WEBHOOK_TRUNCATE_ENABLED', trueOrFalse, {
@@ -55,23 +55,23 @@ const webhookSettings = {
     default: 'false',
   }),
   webhookMaxEventBytes: setting('AUDIT_WEBHOOK_TRUNCATE_MAX_EVENT_SIZE', byteCount({ min: 1024 }), {
-    help: 'Size above which an event is truncated, bytes',
+    help: 'Size in bytes above which an event is truncated',
     default: '102400',
   }),
   webhookMaxBatchBytes: setting(
     'AUDIT_WEBHOOK_TRUNCATE_MAX_BATCH_SIZE',
     byteCount({ max: 16 * LIMITS.natsPayloadBytes }),
     {
-      help: 'Size of one request, bytes, also without truncating',
+      help: 'Maximum size of a request in bytes, even if truncation is off',
       default: '10485760',
     },
   ),
   webhookMaxBacklog: setting('AUDIT_WEBHOOK_MAX_BACKLOG', wholeNumber({ min: 1 }), {
-    help: 'Events that may wait for the webhook. Beyond that, some are skipped and a gap is recorded',
+    help: 'Maximum number of events waiting for the webhook. Beyond that, the oldest are skipped and a gap is recorded',
     default: '1000000',
   }),
   webhookMaxStreamPercent: setting('AUDIT_WEBHOOK_MAX_STREAM_PERCENT', wholeNumber({ min: 1, max: 100 }), {
-    help: 'Percent of the stream that may be kept for the webhook alone',
+    help: 'Percentage of the stream that may be used for records that only the webhook still needs',
     default: '80',
   }),
 };
@@ -79,56 +79,56 @@ const webhookSettings = {
 /** The endpoint for a kube-apiserver's webhook. */
 const ingestSettings = {
   ingestPort: optionalSetting('INGEST_PORT', portNumber, {
-    help: 'HTTPS port for events of a kube-apiserver. 0: any free port. Unset: none',
+    help: 'HTTPS port that receives events from a kube-apiserver. 0: any free port. Unset: disabled',
   }),
   ingestHost: setting('INGEST_HOST', plainText, {
     help: 'Address on which `INGEST_PORT` listens',
     default: '127.0.0.1',
   }),
   ingestCertFile: optionalSetting('INGEST_TLS_CERT_FILE', filePath, {
-    help: 'Server certificate for `INGEST_PORT`, PEM',
+    help: 'Server certificate for `INGEST_PORT`, in PEM format',
   }),
   ingestKeyFile: optionalSetting('INGEST_TLS_KEY_FILE', filePath, {
-    help: 'Key of `INGEST_TLS_CERT_FILE`, PEM',
+    help: 'Private key for `INGEST_TLS_CERT_FILE`, in PEM format',
   }),
   ingestClientCaFile: optionalSetting('INGEST_CLIENT_CA_FILE', filePath, {
-    help: 'CA of accepted client certificates',
+    help: 'CA that client certificates must be issued by',
   }),
   ingestClientNames: optionalSetting('INGEST_CLIENT_NAMES', listOf(plainText, { min: 1 }), {
-    help: 'Accepted common names, separated by commas. Unset: all of that CA',
+    help: 'Accepted common names, separated by commas. Unset: any certificate from that CA',
   }),
   ingestToken: optionalSecretSetting('INGEST_TOKEN', { help: 'Accepted bearer token' }),
   ingestMaxBytes: setting('INGEST_MAX_BYTES', byteCount(), {
-    help: 'Largest EventList, bytes. A larger one loses request and response objects',
+    help: 'Maximum size of an EventList in bytes. A larger one loses request and response objects',
     default: '33554432',
   }),
 };
 
 export const auditSinkSettings = {
   logPath: setting('AUDIT_LOG_PATH', filePath, {
-    help: 'The log file. `-`: standard output, with each record at least once',
+    help: 'Path of the log file. `-`: standard output, where each record is written at least once',
   }),
   logCopy: setting('AUDIT_LOG_COPY', trueOrFalse, {
-    help: 'Write a second log file, from the reader `copy` and without anchors. `colonnade deploy` creates that reader',
+    help: 'Write the second log file, using the reader `copy` and storing no anchors. `colonnade deploy` creates that reader',
     default: 'false',
   }),
   logFormat: setting('AUDIT_LOG_FORMAT', oneOf(LOG_FORMATS), {
-    help: '`json`: one event a line. `legacy`: the one-line text of Kubernetes',
+    help: '`json`: one event per line. `legacy`: the Kubernetes one-line text format',
     default: 'json',
   }),
   logPolicyFile: optionalSetting('AUDIT_LOG_POLICY_FILE', filePath, {
-    help: 'Audit policy for the log file alone. Unset: everything',
+    help: 'Audit policy that applies only to the log file. Unset: write everything',
   }),
   logMaxAgeDays: setting('AUDIT_LOG_MAXAGE', wholeNumber(), {
-    help: 'Days for which a rotated file is kept. 0: for ever',
+    help: 'Number of days to keep a rotated file. 0: forever',
     default: '366',
   }),
   logMaxBackups: setting('AUDIT_LOG_MAXBACKUP', wholeNumber(), {
-    help: 'Rotated files that are kept. 0: all',
+    help: 'Number of rotated files to keep. 0: all',
     default: '100',
   }),
   logMaxSizeMb: setting('AUDIT_LOG_MAXSIZE', wholeNumber({ min: 1, max: 1_000_000 }), {
-    help: 'Size at which the file is rotated, MiB',
+    help: 'Size in MiB at which the file is rotated',
     default: '100',
   }),
   logCompress: setting('AUDIT_LOG_COMPRESS', trueOrFalse, {
@@ -136,15 +136,15 @@ export const auditSinkSettings = {
     default: 'false',
   }),
   logFsync: setting('AUDIT_LOG_FSYNC', oneOf(['always', 'batch', 'never']), {
-    help: 'When records are synced to the disk. `always`: each one. `batch`: those that came together. `never`: a power failure may lose the end',
+    help: 'When to sync records to disk. `always`: after each record. `batch`: after each batch. `never`: a power failure may lose the latest records',
     default: 'batch',
   }),
   logAcceptGapTo: setting('AUDIT_LOG_ACCEPT_GAP_TO', wholeNumber(), {
-    help: 'Accept that records up to this sequence are missing, and record the gap',
+    help: 'Accept that records up to this sequence number are missing, and record the gap',
     default: '0',
   }),
   anchorMs: setting('AUDIT_ANCHOR_MS', milliseconds({ min: 100 }), {
-    help: 'How often the head of the hash chain is stored in NATS, milliseconds',
+    help: 'How often the head of the hash chain is stored in NATS, in milliseconds',
     default: '10000',
   }),
   ...webhookSettings,
@@ -157,7 +157,7 @@ export const auditSinkSettings = {
 
 export type AuditSinkConfig = ConfigOf<typeof auditSinkSettings>;
 
-/** @throws ColonnadeError `misconfigured` naming every fault */
+/** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readAuditSinkConfig(env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
   const config = readConfig(auditSinkSettings, env);
   const faults = [...webhookFaults(config), ...ingestFaults(config)];
@@ -169,7 +169,7 @@ export function readAuditSinkConfig(env: Readonly<Record<string, string | undefi
   );
 }
 
-/** What each setting alone cannot tell. */
+/** Checks constraints that span several settings. */
 function webhookFaults(config: AuditSinkConfig): string[] {
   const { webhookMaxEventBytes: event, webhookMaxBatchBytes: batch } = config;
   return batch >= event
@@ -183,8 +183,6 @@ function ingestFaults(config: AuditSinkConfig): string[] {
   if (config.ingestCertFile === undefined) faults.push('INGEST_TLS_CERT_FILE is missing');
   if (config.ingestKeyFile === undefined) faults.push('INGEST_TLS_KEY_FILE is missing');
   if (config.ingestClientCaFile === undefined && config.ingestToken === undefined)
-    faults.push(
-      'one of INGEST_CLIENT_CA_FILE and INGEST_TOKEN is needed: without them, no sender can authenticate',
-    );
+    faults.push('one of INGEST_CLIENT_CA_FILE and INGEST_TOKEN is required, or no sender can authenticate');
   return faults;
 }

@@ -17,15 +17,21 @@ import {
 } from '@colonnade/contracts';
 import type { Telemetry } from './telemetry.ts';
 
-/** Stores a message that a backend can never take. @throws ColonnadeError `bus_unavailable`: it is not stored */
+/**
+ * Stores a message that a backend can never accept.
+ * @throws ColonnadeError `bus_unavailable` if it was not stored
+ */
 export type PublishDeadLetter = (
   delivery: Delivery,
   why: {
     reason: DeadLetterReason;
     detail: string;
-    /** When AUDIT was made; with it and the sequence a letter has the same id at every try. */
+    /**
+     * The creation time of AUDIT. Together with the sequence number, it gives a dead letter the same ID on every
+     * attempt.
+     */
     stream: string;
-    /** Which event of its message. */
+    /** The event's index within its message. */
     index: number;
   },
 ) => Promise<void>;
@@ -33,10 +39,10 @@ export type PublishDeadLetter = (
 const BUDGET_MS = 5000;
 
 /**
- * Stores a dead letter with as much of its payload as fits. Every try has the same message id, because a process that
- * dies before the acknowledgement stores it again.
- * @param of the backend that could not take it
- * @throws ColonnadeError `bus_unavailable`: it is not stored
+ * Stores a dead letter with as much of its payload as fits. Every attempt uses the same message ID, because a process
+ * that dies before acknowledging will store it again.
+ * @param of the backend that could not accept it
+ * @throws ColonnadeError `bus_unavailable` if it was not stored
  */
 export async function storeDeadLetter(
   bus: Pick<Bus, 'publishDurable'>,
@@ -67,9 +73,9 @@ export function createDeadLetterPublisher(
 }
 
 /**
- * Makes the function that writes down what a backend is not given: as events of AUDIT, so that the file and the webhook
- * both have them, or among the dead letters when AUDIT is full. It returns when the records are stored.
- * @throws ColonnadeError `bus_unavailable`: it is stored nowhere, so nothing may be skipped
+ * Creates a function that records which messages a backend skipped, and resolves once that is stored. The gap records
+ * go to AUDIT, so that both the file and the webhook get them, or to the dead letters if AUDIT is full.
+ * @throws ColonnadeError `bus_unavailable`: the gap was not recorded anywhere, so nothing may be skipped
  */
 export function createGapRecorder(bus: Bus, backend: AuditBackend, telemetry: Telemetry) {
   return async (skipped: readonly Delivery[], stream: string): Promise<void> => {
@@ -84,7 +90,10 @@ export function createGapRecorder(bus: Bus, backend: AuditBackend, telemetry: Te
 
 type Run = { from: number; to: number; count: number };
 
-/** Messages that come again may come between others: each record is about sequences without a hole. */
+/**
+ * Groups messages into runs of consecutive sequence numbers, one for each gap record. Redelivered messages can break up
+ * a run.
+ */
 export function runsOf(messages: readonly { seq: number; count: number }[]): Run[] {
   const runs: Run[] = [];
   for (const { seq, count } of messages) {

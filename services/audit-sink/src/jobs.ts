@@ -1,4 +1,4 @@
-// Everything that audit-sink does by itself. packages/service-kit/README.md explains the fields.
+// audit-sink's background jobs. packages/service-kit/README.md explains the fields.
 import type { Bus } from '@colonnade/bus';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
 import type { Alerts } from './alerts.ts';
@@ -24,7 +24,7 @@ export function auditSinkJobs({ bus, file, webhook, backlog, alerts, anchorMs, t
     ...feedBackend(backend, bus, telemetry),
   });
   return {
-    // One round waits for the lock `audit.log.lock`, and writes until the lock is lost.
+    // Each run waits for `audit.log.lock`, then writes until the lock is lost.
     writeLog: backendJob(file),
     ...(webhook && { sendToWebhook: backendJob(webhook) }),
     anchorChain: {

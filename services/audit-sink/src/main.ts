@@ -4,7 +4,7 @@ import { createAuditSink } from './service.ts';
 
 void runService({
   name: 'audit-sink',
-  // Standard output belongs to the records when they go there.
+  // Log to standard error when the audit records use standard output.
   logFd: (env) => (env.AUDIT_LOG_PATH === '-' ? 2 : 1),
   start: async (env, logger) => createAuditSink(readAuditSinkConfig(env), { logger }),
 });

@@ -23,10 +23,10 @@ import { excludesRoutine, isFinished, isRoutine, notesOf, revealedBy, summarise 
 export type SearchRequest = ReturnType<typeof auditSearch.request.parse>;
 type SearchAnswer = ReturnType<typeof auditSearch.response.parse>;
 
-/** Some 20 MB. A file has at most one stretch for each of its notable records, and one more. */
+/** About 20 MB. A file has at most one stretch for each notable record, plus one. */
 const MAX_STRETCHES = 40_000;
 
-/** The memory of where the log has only routine records. The writer and the searches share it. */
+/** Creates the cache of log ranges that hold only routine records. The writer and the searches share it. */
 export function createKnownStretches(): KnownStretches {
   return new LRUCache<string, readonly Stretch[]>({
     maxSize: MAX_STRETCHES,
@@ -49,9 +49,9 @@ export function searchRoute(
 }
 
 /**
- * One page of a search.
- * @param known without it, the search reads every record
- * @throws as findNewest
+ * Returns one page of search results.
+ * @param known the cache of routine stretches. Without it, the search reads every record
+ * @throws the same errors as findNewest
  */
 export async function searchLog(
   logPath: string,

@@ -69,7 +69,7 @@ export async function createAuditSink(config: AuditSinkConfig, deps: AuditSinkDe
   const webhook = webhookBackend(config, bus, telemetry, filterOf(config.webhookPolicyFile));
   const backends = webhook === undefined ? [file] : [file, webhook];
   telemetry.beginsAtZero(backends.map(({ name }) => name));
-  // A backend that cannot close has nothing left to lose: its records were synced before they were acknowledged.
+  // A backend that fails to close loses nothing, because its records were synced before they were acknowledged.
   started.defer(async () => void (await Promise.allSettled(backends.map((backend) => backend.shutdown()))));
   const limits = { maxEvents: config.webhookMaxBacklog, maxShare: config.webhookMaxStreamPercent / 100 };
   const backlog = createBacklogWatch(bus, { file, webhook }, limits, telemetry);
@@ -180,7 +180,7 @@ async function ingestServer(
   );
 }
 
-/** SIGHUP, as log rotation from outside sends it. */
+/** Handles SIGHUP, which external log rotation sends. */
 function onHangup(act: () => void): Disposable {
   process.on('SIGHUP', act);
   return { [Symbol.dispose]: () => process.removeListener('SIGHUP', act) };

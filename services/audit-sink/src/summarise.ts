@@ -21,20 +21,23 @@ export function isFinished({ stage }: ParsedEvent): boolean {
   return FINISHED.has(stage);
 }
 
-/** Whether no search for notable requests or for reveals can want the event. The writer asks too, so it never throws. */
+/**
+ * Whether the event is irrelevant to searches for notable requests or reveals. The writer calls this too, so it must
+ * never throw.
+ */
 export function isRoutine(event: ParsedEvent): boolean {
   return !isFinished(event) || (kindOf(event) === 'read' && !REVEALS.has(resourceOf(event)));
 }
 
-/** Whether a search with this filter wants no routine event. */
+/** Whether a search with this filter can ignore all routine events. */
 export function excludesRoutine(kind: string | undefined, resource: string | undefined): boolean {
   return (kind ?? 'read') !== 'read' || REVEALS.has(resource ?? '');
 }
 
-/** Records also come from Kubernetes, so no field is trusted to have its type. */
+/** Summarizes an event. Records also come from Kubernetes, so no field is assumed to have the right type. */
 export function summarise(event: ParsedEvent): AuditEntry {
   const { objectRef: object } = event;
-  // A request that creates something has its id only in the answer.
+  // The ID of a newly created object appears only in the response.
   const created = unescapePath(textOf(event.annotations, 'colonnade/location').split('/').at(-1) ?? '');
   return {
     audit_id: textOf(event, 'auditID'),
@@ -53,7 +56,7 @@ export function summarise(event: ParsedEvent): AuditEntry {
   };
 }
 
-/** What a write did, and why. */
+/** Returns the annotations that say what a write did and why. */
 export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
   return {
     summary: textOf(annotations, AUDIT_SUMMARY),
@@ -62,7 +65,7 @@ export function notesOf({ annotations }: ParsedEvent): AuditEntry['notes'] {
   };
 }
 
-/** What a reveal has shown, if its record says so. */
+/** Returns the version and fields that a reveal showed, if its record has them. */
 export function revealedBy({ annotations }: ParsedEvent): {
   revealed?: { clock: number; fields?: string[] };
 } {
@@ -77,7 +80,7 @@ function kindOf(event: ParsedEvent): AuditEntry['kind'] {
   const isWrite = WRITES.has(textOf(event, 'verb'));
   if (status === 401 || status === 403) return 'refused';
   if (status >= 500 || (status >= 400 && isWrite)) return 'failed';
-  // What a service asks of another over the bus is part of a request that has its own record.
+  // A call between services over the bus is part of a request that has its own record.
   if (!textOf(event, 'requestURI').startsWith('/')) return 'read';
   if (REVEALS.has(resourceOf(event))) return 'reveal';
   return isWrite && !textOf(event.annotations, AUDIT_DRY_RUN) ? 'change' : 'read';

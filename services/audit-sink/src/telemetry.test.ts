@@ -4,7 +4,7 @@ import { createAuditWatch } from '@colonnade/audit';
 import { createLogger, createMetrics } from '@colonnade/service-kit';
 import { createTelemetry } from './telemetry.ts';
 
-test('what alerts look at is there, at 0, before anything happens', async () => {
+test('the series that alerts use start at 0', async () => {
   const logger = createLogger({ service: 'test', level: 'silent' });
   const metrics = createMetrics('audit-sink');
   createAuditWatch(logger, metrics);
@@ -32,7 +32,7 @@ test('what alerts look at is there, at 0, before anything happens', async () => 
   }
 });
 
-test('a backend that is not there has no series', async () => {
+test('an unconfigured backend has no series', async () => {
   const metrics = createMetrics('audit-sink');
   createTelemetry(createLogger({ service: 'test', level: 'silent' }), metrics).beginsAtZero(['file']);
   assert.doesNotMatch(await metrics.render(), /backend="webhook"/u);

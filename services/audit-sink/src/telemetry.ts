@@ -1,18 +1,19 @@
 import { AUDIT_BACKENDS, type ColonnadeError, GAP_REASONS, type Gap } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 
-/** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
+/**
+ * The events that an operator may want to see. Each has one function that writes its log line and updates its metric.
+ */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 const OUTCOMES = ['taken', 'again', 'filtered', 'dead'] as const;
 
-/** The outcomes of events at a backend. */
 type Outcome = (typeof OUTCOMES)[number];
 
 /** Codes whose counters start at zero. Other codes appear when they first occur. */
 const CODES = ['unavailable', 'bus_unavailable', 'internal'] as const;
 
-/** Seconds from the stream's acknowledgement to the backend's: a webhook may be hours behind. */
+/** Seconds between the stream's acknowledgement and the backend's. A webhook may be hours behind. */
 const DELAY_BUCKETS = [0.001, 0.005, 0.025, 0.1, 0.5, 1, 5, 30, 120, 600, 3600, 86_400];
 const SIZE_BUCKETS = [1, 4, 16, 64, 256, 400, 1024, 4096];
 
@@ -25,13 +26,18 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'backend',
     'code',
   ]);
-  const dropped = metrics.counter('audit_sink_dropped_total', 'Events that a backend has missed for good.', [
-    'backend',
-    'reason',
-  ]);
+  const dropped = metrics.counter(
+    'audit_sink_dropped_total',
+    'Events that a backend has permanently missed.',
+    ['backend', 'reason'],
+  );
   const gaps = metrics.counter('audit_sink_gaps_total', 'Gap records written.', ['backend', 'reason']);
-  const lag = metrics.gauge('audit_sink_lag', 'Events in the stream that wait for a backend.', ['backend']);
-  const backlog = metrics.gauge('audit_sink_backlog_ratio', "The backlog's share of its limit.", ['backend']);
+  const lag = metrics.gauge('audit_sink_lag', 'Events in the stream that are waiting for a backend.', [
+    'backend',
+  ]);
+  const backlog = metrics.gauge('audit_sink_backlog_ratio', 'The backlog as a fraction of its limit.', [
+    'backend',
+  ]);
   const sizes = metrics.histogram('audit_sink_batch_events', 'Events in a batch.', ['backend'], SIZE_BUCKETS);
   const delays = metrics.histogram(
     'audit_sink_delay_seconds',
@@ -39,7 +45,9 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     ['backend'],
     DELAY_BUCKETS,
   );
-  const failing = metrics.gauge('audit_sink_failing', '1 while a backend accepts no events.', ['backend']);
+  const failing = metrics.gauge('audit_sink_failing', '1 while a backend is not accepting events.', [
+    'backend',
+  ]);
   const writer = metrics.gauge('audit_sink_file_writer', '1 on the replica that writes the file.', []);
   const rotations = metrics.counter('audit_sink_rotations_total', 'Rotations of the file.', []);
   const requests = metrics.counter(
@@ -72,16 +80,16 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     countBatchFailure: (backend: string, { code }: ColonnadeError) => errors.inc({ backend, code }),
     batchFailed(backend: string, error: ColonnadeError, attempt: number) {
-      logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and is retried');
+      logger.warn({ backend, code: error.code, attempt, err: error }, 'a batch failed and will be retried');
     },
     backendFailing(backend: string, error: unknown) {
       failing.set({ backend }, 1);
       errors.inc({ backend, code: 'unavailable' });
-      logger.error({ backend, err: error }, 'the backend accepts no events');
+      logger.error({ backend, err: error }, 'the backend is not accepting events');
     },
     backendWorks(backend: string) {
       failing.set({ backend }, 0);
-      logger.info({ backend }, 'the backend accepts events again');
+      logger.info({ backend }, 'the backend is accepting events again');
     },
     gapWritten(gap: Gap) {
       gaps.inc({ backend: gap.backend, reason: gap.reason });
@@ -106,7 +114,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     },
     waitingForLock(file: string) {
       writer.set(0);
-      logger.info({ file }, 'another replica writes the file');
+      logger.info({ file }, 'another replica is writing the file');
     },
     lockLost: (file: string) =>
       logger.error({ file }, 'the lock file was removed; audit-sink writes nothing without it'),
@@ -132,9 +140,9 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     alertUnpublished: (error: unknown) =>
       logger.warn({ err: error }, 'an alert cannot be published; trying again'),
     kubeconfigBad: (error: unknown) =>
-      logger.error({ err: error }, 'the kubeconfig of the webhook cannot be used'),
+      logger.error({ err: error }, "the webhook's kubeconfig cannot be used"),
     credentialsInClear: () =>
-      logger.warn({}, 'the credentials of the webhook are sent without TLS: use https:// in its kubeconfig'),
+      logger.warn({}, "the webhook's credentials are sent without TLS: use https:// in its kubeconfig"),
     lagUnknown: (error: unknown) => logger.warn({ err: error }, 'the state of the stream is unknown'),
     webhookAnswered: (answer: string) => requests.inc({ answer }),
     ingestAnswered: (code: number) => ingested.inc({ code: String(code) }),

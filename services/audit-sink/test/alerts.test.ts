@@ -33,7 +33,7 @@ describe('alerts on the bus', () => {
     (await told()).map(({ subject, data }) => `${(data as { alert: string }).alert} ${subject}`);
   const untilTold = (alert: string) => waitFor(alert, async () => (await alerts()).includes(alert), LIMIT);
 
-  test('a dead webhook and its backlog: one each, however many records and replicas, also when EVENTS was away', async () => {
+  test('one alert each for a dead webhook and its backlog, across records and replicas, even if EVENTS was missing', async () => {
     const witness = await sink.bus.witness();
     await witness.request(`$JS.API.STREAM.DELETE.${EVENTS_STREAM}`);
     const changes = { ...WEBHOOK, AUDIT_WEBHOOK_CONFIG_FILE: kubeconfig };
@@ -65,7 +65,7 @@ describe('alerts on the bus', () => {
     await witness.close();
   });
 
-  test('a log that cannot be opened, until it can', async () => {
+  test('an alert while the log cannot be opened', async () => {
     const folder = path.join(sink.dir, 'in-the-way');
     await writeFile(folder, '');
     await using running = await sink.start({ AUDIT_LOG_PATH: path.join(folder, 'audit.log') });
@@ -79,7 +79,7 @@ describe('alerts on the bus', () => {
     await waitFor('the log to be written', async () => (await failing()) === '0', LIMIT);
   });
 
-  test('a log on a full disk', { skip: skipWithoutMount() }, async () => {
+  test("an alert when the log's disk is full", { skip: skipWithoutMount() }, async () => {
     await using own = await prepareSink();
     await using disk = await smallDisk(2);
     await using _sink = await own.start({ AUDIT_LOG_PATH: path.join(disk.path, 'audit.log') });

@@ -31,7 +31,7 @@ describe('the hash chain', () => {
   });
   after(() => sink[Symbol.asyncDispose]());
 
-  /** The log changed by someone, and what is found then. */
+  /** Tampers with a copy of the log and verifies the copy. */
   const tamper = async (change: (log: string[], journal: string[]) => void): Promise<Verification> => {
     const dir = path.join(sink.dir, `tampered-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
@@ -44,7 +44,7 @@ describe('the hash chain', () => {
   };
   const readLinesOf = async (file: string) => (await readFile(file, 'utf8')).trimEnd().split('\n');
 
-  test('an untouched log is whole, and agrees with an anchor for each time it was closed', async () => {
+  test('an untouched log is intact, and matches one anchor for each time it was closed', async () => {
     const result = await verifyLog(sink.logPath, anchors);
     const { begins, ends, ...rest } = result;
     assert.deepEqual(rest, { lines: 100, anchors: 2, olderAnchors: 0, withoutLog: [], fault: undefined });
@@ -52,14 +52,14 @@ describe('the hash chain', () => {
     assert.ok(Date.parse(ends?.time ?? '') > Date.now() - 600_000);
   });
 
-  test('a line that was changed is named', async () => {
+  test('locates a changed line', async () => {
     const { fault } = await tamper((log) => {
       log[41] = (log[41] ?? '').replace('alice', 'mallory');
     });
     assert.deepEqual(fault, { file: 'audit.log', line: 42, seq: 42, what: 'line_changed' });
   });
 
-  test('so is the place of one that was removed, and of two that changed places', async () => {
+  test('locates a removed line and swapped lines', async () => {
     assert.equal((await tamper((log) => log.splice(9, 1))).fault?.line, 10);
     const swapped = await tamper((log) => log.splice(70, 2, log[71] as string, log[70] as string));
     assert.equal(swapped.fault?.line, 71);
@@ -67,7 +67,7 @@ describe('the hash chain', () => {
     assert.deepEqual([cut.fault?.line, cut.fault?.what], [91, 'line_missing']);
   });
 
-  test('who removes a record of the journal as well is found by the next one', async () => {
+  test('detects a line that was removed along with its journal record', async () => {
     const { fault } = await tamper((log, journal) => {
       log.splice(9, 1);
       journal.splice(10, 1);
@@ -75,7 +75,7 @@ describe('the hash chain', () => {
     assert.equal(fault?.line, 10);
   });
 
-  test('who makes journal and chain anew differs from the anchor', async () => {
+  test('detects a rebuilt journal and chain by comparing them with the anchor', async () => {
     const { fault } = await tamper((log, journal) => {
       log[41] = (log[41] ?? '').replace('alice', 'mallory');
       rebuild(log, journal);
@@ -84,7 +84,7 @@ describe('the hash chain', () => {
     assert.equal(fault?.seq, 50);
   });
 
-  test('a line that was put at the end or before the first one is named, and shown by no search', async () => {
+  test('locates a line added at the start or end, and hides it from searches', async () => {
     const forged = JSON.stringify(eventOf('forged'));
     for (const [add, line] of [
       [(log: string[]) => log.push(forged), 101],
@@ -105,7 +105,7 @@ describe('the hash chain', () => {
     }
   });
 
-  test('bytes are compared, not what they decode to', async () => {
+  test('compares raw bytes rather than decoded text', async () => {
     const dir = path.join(sink.dir, 'bytes');
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
     const [log, journal] = ['audit.log', 'audit.log.chain'].map((name) => path.join(dir, name));
@@ -122,13 +122,13 @@ describe('the hash chain', () => {
     assert.equal((await verifyLog(log, [])).fault?.what, 'line_changed');
   });
 
-  test('a journal that is no journal any more is named', async () => {
+  test('reports a corrupt journal', async () => {
     assert.equal((await tamper((_log, journal) => journal.splice(0, 1))).fault?.what, 'journal_broken');
     const garbled = await tamper((_log, journal) => journal.splice(5, 1, 'nonsense'));
     assert.deepEqual([garbled.fault?.what, garbled.fault?.line], ['journal_broken', 4]);
   });
 
-  test('a tail that is cut off log and journal together is behind its anchor', async () => {
+  test('detects from the anchors that both log and journal were truncated', async () => {
     const { fault } = await tamper((log, journal) => {
       log.splice(70);
       journal.splice(71);
@@ -137,14 +137,14 @@ describe('the hash chain', () => {
     assert.equal(fault?.detail, 'the log ends at 70, but an anchor exists for 100');
   });
 
-  test('so is a folder that was emptied', async () => {
+  test('detects from the anchors that the directory was emptied', async () => {
     const dir = path.join(sink.dir, 'emptied');
     await mkdir(dir);
     const { fault } = await verifyLog(path.join(dir, 'audit.log'), anchors);
     assert.deepEqual([fault?.what, fault?.seq], ['anchor_missing', 100]);
   });
 
-  test('numbers that no anchor names, and numbers left out, are no way round the anchors', async () => {
+  test('renumbering or skipping sequence numbers does not evade the anchors', async () => {
     const renumber = (by: (seq: number) => number) => (log: string[], journal: string[]) => {
       log[41] = (log[41] ?? '').replace('alice', 'mallory');
       rebuild(log, journal, by);
@@ -185,7 +185,7 @@ describe('the hash chain over several files', () => {
 
   const rotatedOf = async (dir: string) =>
     (await readdir(dir)).filter((n) => /^audit-.*\.log$/u.test(n)).sort();
-  /** A copy of the folder, changed; what is found then. */
+  /** Changes a copy of the log directory and returns the problem that verification finds. */
   const without = async (change: (dir: string, rotated: string[]) => Promise<void>) => {
     const dir = path.join(sink.dir, `without-${Math.random()}`);
     await cp(path.dirname(sink.logPath), dir, { recursive: true });
@@ -193,7 +193,7 @@ describe('the hash chain over several files', () => {
     return (await verifyLog(path.join(dir, 'audit.log'), anchors)).fault;
   };
 
-  test('the oldest file may go only by the sink, which puts that on record', async () => {
+  test('reports a missing oldest file unless the sink recorded its removal', async () => {
     assert.equal(await without(async () => {}), undefined);
     const [one, both] = [[''], ['', '.chain']].map((ends) =>
       without(async (dir, [oldest]) => {
@@ -203,7 +203,7 @@ describe('the hash chain over several files', () => {
     assert.deepEqual([(await one)?.what, (await both)?.what], ['file_missing', 'beginning_missing']);
   });
 
-  test('a prefix that is cut off one file, with journal and header, is missed', async () => {
+  test('detects that the start of a file was removed, even with a matching journal and header', async () => {
     const fault = await without(async (dir, rotated) => {
       for (const name of rotated.slice(0, 2)) {
         await rm(path.join(dir, name));
@@ -227,7 +227,7 @@ describe('the hash chain over several files', () => {
     assert.equal(fault?.what, 'beginning_missing');
   });
 
-  test('a file without a journal is named, and shown by no search', async () => {
+  test('reports a file without a journal, and hides it from searches', async () => {
     const forged = `${JSON.stringify({ ...eventOf('forged') })}\n`;
     const fault = await without(async (dir) => {
       await writeFile(path.join(dir, 'audit-2020-01-01T00-00-00.000.log'), forged);
@@ -244,7 +244,7 @@ describe('the hash chain over several files', () => {
     assert.equal(bare?.what, 'file_unvouched');
   });
 
-  test('the newest files may not, though nothing of them is left', async () => {
+  test('reports that the newest files were removed, even without a trace', async () => {
     const fault = await without(async (dir, rotated) => {
       for (const name of ['audit.log', rotated.at(-1) ?? '']) {
         await rm(path.join(dir, name));
@@ -254,14 +254,14 @@ describe('the hash chain over several files', () => {
     assert.deepEqual([fault?.what, fault?.seq], ['anchor_missing', 800]);
   });
 
-  test('a log whose journal is still there may not be gone from the middle or the end', async () => {
+  test('reports a missing middle or newest log whose journal remains', async () => {
     const middle = await without((dir, rotated) => rm(path.join(dir, rotated[1] ?? '')));
     assert.equal(middle?.what, 'file_missing');
     const newest = await without((dir) => rm(path.join(dir, 'audit.log')));
     assert.deepEqual([newest?.what, newest?.file], ['file_missing', 'audit.log']);
   });
 
-  test('a file of another stream has to say so', async () => {
+  test('reports a change of stream without a gap record', async () => {
     const fault = await without(async (dir) => {
       const journal = path.join(dir, 'audit.log.chain');
       const text = await readFile(journal, 'utf8');
@@ -270,7 +270,7 @@ describe('the hash chain over several files', () => {
     assert.deepEqual([fault?.what, fault?.line], ['numbering_changed', 1]);
   });
 
-  test('a rotation that was killed between its two renames has lost nothing', async () => {
+  test('a rotation that was killed between its two renames loses nothing', async () => {
     const fault = await without(async (dir) => {
       const log = path.join(dir, 'audit.log');
       await rename(`${log}.chain`, path.join(dir, 'audit-2099-01-01T00-00-00.000.log.chain'));
@@ -278,7 +278,7 @@ describe('the hash chain over several files', () => {
     assert.equal(fault, undefined);
   });
 
-  test('a folder, a log that is not there and a compressed file that is cut are named to who searches', async () => {
+  test('a search names a missing directory, a missing log or a truncated compressed file', async () => {
     const search = (log: string) => Array.fromAsync(findEvents(log, {}));
     const code = 'not_found';
     await assert.rejects(search(path.join(sink.dir, 'none', 'audit.log')), {
@@ -294,7 +294,7 @@ describe('the hash chain over several files', () => {
     });
   });
 
-  test('a compressed file that is cut is named', async () => {
+  test('reports a truncated compressed file', async () => {
     const fault = await without(async (dir, [, name]) => {
       const file = path.join(dir, name ?? '');
       await writeFile(`${file}.gz`, gzipSync(await readFile(file)).subarray(0, 1000));
@@ -304,7 +304,7 @@ describe('the hash chain over several files', () => {
     assert.match(fault?.file ?? '', /^audit-/u);
   });
 
-  test('a range of sequences is found by the journal, over the files', async () => {
+  test('finds a range of sequence numbers across files by their journals', async () => {
     const found = await Array.fromAsync(findEvents(sink.logPath, {}, { range: { from: 390, to: 811 } }));
     assert.equal(found.length, 422);
     const ids = await readIds(sink.logPath);
@@ -314,7 +314,7 @@ describe('the hash chain over several files', () => {
     );
   });
 
-  test('the live log deleted while the sink writes is a fault, and the next file says what was in it', async () => {
+  test('reports an active log that was deleted, and the next file records what was lost', async () => {
     await using running = await sink.start({ AUDIT_LOG_MAXSIZE: '1' });
     await rm(sink.logPath);
     await publishMany(sink.publisher, 'later', 1);
@@ -332,7 +332,7 @@ describe('the hash chain over several files', () => {
   });
 });
 
-/** As someone does it who knows how the chain is made. */
+/** Rebuilds the journal, as someone who knows the chain format would. */
 function rebuild(log: readonly string[], journal: string[], seqOf = (seq: number) => seq): void {
   let head = '0'.repeat(64);
   let end = 0;

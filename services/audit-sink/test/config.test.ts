@@ -4,7 +4,7 @@ import { readAuditSinkConfig } from '../src/index.ts';
 
 const good = { AUDIT_LOG_PATH: '-', NATS_NKEY_SEED: 'x' };
 
-test('defaults of the webhook are those of kube-apiserver', () => {
+test("the webhook's defaults match kube-apiserver's", () => {
   const config = readAuditSinkConfig(good);
   assert.deepEqual(
     {

@@ -21,7 +21,7 @@ describe('while records flow', () => {
     await sink.expectAll(await flow.stop());
   });
 
-  test('nats-server is killed and started anew', async () => {
+  test('nats-server is killed and restarted', async () => {
     await using flow = startFlow(sink, 'nats');
     for (let i = 0; i < 3; i += 1) {
       await flow.more(100);

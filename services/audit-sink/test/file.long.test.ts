@@ -30,7 +30,7 @@ describe('the file', () => {
   });
   after(() => sink[Symbol.asyncDispose]());
 
-  /** A log in a folder of its own, empty of what tests before have stored. */
+  /** Sets up a log in its own directory, without the records of earlier tests. */
   const fresh = async (dir = path.join(sink.dir, `log-${++folders}`)) => {
     const log = path.join(dir, 'audit.log');
     const start = (changes: Record<string, string> = {}) => sink.start({ AUDIT_LOG_PATH: log, ...changes });
@@ -57,7 +57,7 @@ describe('the file', () => {
     assert.deepEqual([...(await readIds(log))].sort(), [...wanted].sort());
   });
 
-  test('a stream that was drained into another file begins with a record of what is not here', async () => {
+  test('starts with a gap record if the stream was drained into another file', async () => {
     const { log, start, has } = await fresh();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'after', 5));
@@ -67,7 +67,7 @@ describe('the file', () => {
     assert.equal(first?.annotations?.['colonnade/gap-from'], '1');
   });
 
-  test('goes on in a new file when its own is moved, deleted, or SIGHUP comes; nothing is lost', async () => {
+  test('continues without losing records after a move, a deletion or SIGHUP', async () => {
     const { log, dir, start, has } = await fresh();
     await using _running = await start();
     const wanted = await publishMany(sink.publisher, 'kept', 50);
@@ -91,7 +91,7 @@ describe('the file', () => {
     assert.equal(verified.withoutLog.length, 2);
   });
 
-  test('a log that is cut from outside says how many records it lost', async () => {
+  test('reports how many records were lost when another program truncates it', async () => {
     const { log, start, has } = await fresh();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'cut', 20));
@@ -107,7 +107,7 @@ describe('the file', () => {
     await waitFor('the next', async () => (await readIds(log)).at(-1) === 'more-0');
   });
 
-  test('rotated every few milliseconds and compressed, it has no torn line and misses nothing', async () => {
+  test('has no partial or missing lines when it is compressed and rotated every few milliseconds', async () => {
     const { log, dir, start, has } = await fresh();
     const wanted = await publishMany(sink.publisher, 'rotated', 6000, 'x'.repeat(2500));
     const running = await start({ AUDIT_LOG_MAXSIZE: '1', AUDIT_LOG_COMPRESS: 'true' });
@@ -128,7 +128,7 @@ describe('the file', () => {
     );
     const journals = async () => (await readdir(dir)).filter((n) => n.endsWith('.chain')).length;
     await waitFor('their journals and the one in use', async () => (await journals()) === 4);
-    // What was removed is on record, so that the log is whole without it.
+    // The removal was recorded, so the log verifies without those files.
     const kept = await verifyLog(log, await sink.anchors());
     assert.equal(kept.fault, undefined);
     assert.ok((kept.begins?.seq ?? 0) > 0);
@@ -136,7 +136,7 @@ describe('the file', () => {
     assert.equal(removals.length, 1);
   });
 
-  test('a full disk stops acknowledging and fails readiness; it goes on by itself', {
+  test('a full disk stops acknowledgements and fails readiness, and the sink recovers on its own', {
     skip: skipWithoutMount(),
   }, async () => {
     await using disk = await smallDisk(6);
@@ -152,7 +152,7 @@ describe('the file', () => {
       await (await fetch(`${running.url}/metrics`)).text(),
       /audit_sink_failing\{backend="file",service="audit-sink"\} 1/u,
     );
-    // Each further try leaves a torn line for a moment.
+    // Each retry briefly leaves a partial line.
     const before = await waitFor('whole lines', () => readIds(log));
     assert.ok(before.length < wanted.length, 'all of it fitted');
     await rm(filler);
@@ -161,7 +161,7 @@ describe('the file', () => {
     assert.equal((await verifyLog(log, await sink.anchors())).fault, undefined);
   });
 
-  test('as a legacy line, and on standard output, where nothing else is written', async () => {
+  test('can use the legacy format, or have standard output to itself', async () => {
     const { log, start } = await fresh();
     {
       await using _running = await start({ AUDIT_LOG_FORMAT: 'legacy' });
@@ -185,7 +185,7 @@ describe('the file', () => {
     try {
       await waitFor('all', () => out.includes(`"${ids.at(-1)}"`), { limitMs: 60_000 });
     } finally {
-      // One that is left behind would take the records of the tests after this one.
+      // A leftover process would consume the records of later tests.
       child.kill('SIGTERM');
       await once(child, 'exit');
     }
@@ -198,7 +198,7 @@ describe('the file', () => {
     );
   });
 
-  test('of two replicas one writes; the other takes over when it ends', async () => {
+  test('only one of two replicas writes, and the other takes over when it stops', async () => {
     const { log, start, has } = await fresh();
     const first = await start();
     const wanted = await publishMany(sink.publisher, 'one', 50);
@@ -214,14 +214,14 @@ describe('the file', () => {
     assert.equal((await readIds(log)).filter((id) => !id.startsWith('gap-')).length, wanted.length);
   });
 
-  test('whoever holds a lock that was removed stops writing; with two, one goes on', async () => {
+  test('a replica stops writing when its lock file is removed, and one of two replicas continues', async () => {
     const { log, start, has } = await fresh();
     await using first = await start();
     const wanted = await publishMany(sink.publisher, 'held', 50);
     await has(wanted);
     await using second = await start();
     for (const round of [1, 2]) {
-      // The lock is checked before a write, not during one. So the last write must be in the journal.
+      // The lock is checked before a write, not during one, so wait until the last write is in the journal.
       await waitFor('the journal', async () => (await verifyLog(log, [])).fault === undefined);
       await rm(`${log}.lock`);
       wanted.push(...(await publishMany(sink.publisher, `removed-${round}`, 200)));
@@ -244,7 +244,7 @@ describe('the file', () => {
     assert.ok(sink.logLines.some((line) => line.includes('the lock file was removed')));
   });
 
-  test('what is no event becomes a dead letter, and nothing behind it waits', async () => {
+  test('an invalid event becomes a dead letter without blocking later ones', async () => {
     const { start, has } = await fresh();
     await using _running = await start();
     const before = (await sink.deadLetters()).length;
@@ -274,7 +274,7 @@ describe('the file', () => {
     );
   });
 
-  test('records that came in one message are lines of their own, once each', async () => {
+  test('writes each record of a batched message once, on its own line', async () => {
     const { log, start, has } = await fresh();
     await using _running = await start({ AUDIT_LOG_MAXSIZE: '1' });
     const wanted: string[] = [];
@@ -292,7 +292,7 @@ describe('the file', () => {
     assert.ok(lines >= wanted.length);
   });
 
-  test('line ends and separators in every text stay within one line, and come back as they were', async () => {
+  test('keeps strings with line breaks and separators on one line, and preserves them exactly', async () => {
     const { log, start, has } = await fresh();
     await using _running = await start();
     const nasty = 'a\nb\r\nc\u2028d\u2029e\u0085f\u0000g\t"\\ü😀<&>';
@@ -327,7 +327,7 @@ describe('the file', () => {
     assert.equal(JSON.parse(lines[1] ?? '').auditID, 'pretty');
   });
 
-  test('the stream keeps nothing that the file has', async () => {
+  test('the stream drops records once the file has them', async () => {
     const { start, has } = await fresh();
     await using _running = await start();
     await has(await publishMany(sink.publisher, 'trim', 30));

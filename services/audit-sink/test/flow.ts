@@ -6,11 +6,11 @@ import { startWebhook, writeKubeconfig } from '../../../test/support/fake-webhoo
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { eventOf, type PreparedSink, prepareSink, publish, readIds } from './support.ts';
 
-/** 1 MB is the smallest file there is: with these events it is rotated after a few hundred of them. */
+/** The minimum file size is 1 MB, so with this padding the log rotates every few hundred events. */
 const PADDING = 'p'.repeat(3000);
 const LIMIT = { limitMs: 30_000, everyMs: 200 };
 
-/** Publishes steadily until it is stopped; what the stream acknowledged is what counts. */
+/** Publishes steadily until it is stopped. Only records that the stream acknowledged count. */
 export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
   const acknowledged: string[] = [];
   let running = true;
@@ -19,7 +19,7 @@ export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
     while (running) {
       number += 1;
       const id = `${prefix}-${number}`;
-      // A publish that is not acknowledged is tried as another record: it may be stored, and may not.
+      // An unacknowledged record may or may not be stored, so the next attempt uses a new one.
       const stored = await publish(sink.publisher, eventOf(id, { userAgent: PADDING })).catch(
         () => undefined,
       );
@@ -36,7 +36,7 @@ export function startFlow(sink: PreparedSink, prefix: string, atOnce = 8) {
   return {
     acknowledged,
     stop,
-    /** Returns when so many more are acknowledged. */
+    /** Resolves once `count` more records are acknowledged. */
     async more(count: number) {
       const before = acknowledged.length;
       await waitFor('some more', () => acknowledged.length > before + count, { limitMs: 30_000 });
@@ -51,14 +51,14 @@ export type FlowSink = PreparedSink & {
   service: ServiceProcess;
   webhook: Awaited<ReturnType<typeof startWebhook>>;
   /**
-   * Waits until every one of these stands in the file and has come to the webhook, and asserts that it stands there once, and that
-   * the chain is whole.
-   * @param putBack brings back what was taken away from the log, as often as there is more
+   * Waits until all these records have reached the file and the webhook, then asserts that each is in the file once and
+   * that the chain is intact.
+   * @param putBack restores files that were taken from the log, and may be called repeatedly
    */
   expectAll(wanted: readonly string[], putBack?: () => Promise<void>): Promise<void>;
 };
 
-/** A sink of its own process that writes to a file and a webhook, rotates and compresses, on a real bus. */
+/** Starts a sink in its own process on a real bus. It writes to a webhook and to a rotated, compressed file. */
 export async function startFlowSink(changes: Record<string, string> = {}): Promise<FlowSink> {
   const stack = new AsyncDisposableStack();
   const sink = stack.use(

@@ -16,7 +16,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { normalise, parseLoosely } from '../src/ingest/parse-list.ts';
 import { eventOf, type PreparedSink, prepareSink, readLines } from './support.ts';
 
-/** Every level, and the stages of long-running requests. */
+/** Covers every level, and the stages of long-running requests. */
 const POLICY = `
 apiVersion: audit.k8s.io/v1
 kind: Policy
@@ -32,7 +32,7 @@ rules:
   - level: Metadata
 `;
 
-/** What clients do: writes of every kind, refusals, a watch, bodies that are hard to keep. */
+/** Simulates clients with every kind of write, refused requests, a watch, and bodies that are hard to preserve. */
 async function useKube(kube: Kube): Promise<void> {
   const configmap = (name: string, data: Record<string, string>) => ({
     apiVersion: 'v1',
@@ -55,7 +55,7 @@ async function useKube(kube: Kube): Promise<void> {
   await kube.call('GET', '/version', { token: null });
   await kube.call('POST', at, { body: '{"apiVersion":"v1", oops' });
   const patch = { type: 'application/merge-patch+json' };
-  // What a client may send and a strict parser refuses: a repeated key, a lone surrogate, a number beyond 64 bits.
+  // A client may send JSON that a strict parser rejects: a duplicate key, a lone surrogate, or a number beyond 64 bits.
   await kube.call('PATCH', `${at}/c1`, { ...patch, body: '{"data":{"a":"1","a":"2","b":"\\ud800"}}' });
   await kube.call('PATCH', `${at}/c2`, {
     ...patch,
@@ -134,7 +134,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   };
   const find = async (...args: string[]) => (await cli.pipe(['audit', 'find', ...args, '--json'])).stdout;
 
-  test('its own log and what it hands to our endpoint agree, event by event', async () => {
+  test('its own log matches what it sends to the ingest endpoint, event by event', async () => {
     await useKube(kube);
     await (await kubectlFor(kube))('kubectl get --raw /version --as=impersonated');
     await waitFor('all of their events', requireEqualLogs, LIMIT);
@@ -148,12 +148,12 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
     assert.deepEqual(await sink.deadLetters(), []);
   });
 
-  test('find knows the cluster, and the user behind an impersonation', async () => {
+  test('find filters by cluster, and shows the user behind an impersonation', async () => {
     assert.match(await find('--cluster', 'prod', '--user', 'impersonated'), /"username":"admin"/u);
     assert.equal(await find('--cluster', 'staging'), '');
   });
 
-  test('what it drops while the ingest is away is complete after an import', async () => {
+  test('an import restores the events that it dropped while the ingest endpoint was down', async () => {
     await running[Symbol.asyncDispose]();
     const create = (name: string) =>
       kube.call('POST', '/api/v1/namespaces/audited/configmaps', { body: { metadata: { name } } });
@@ -221,7 +221,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
       assert.match((await importing(file)).stderr, fault);
   });
 
-  test('an event that does not reach the log is not called added', async () => {
+  test('an event that does not reach the log is not counted as added', async () => {
     const huge = eventOf('huge', { userAgent: 'x'.repeat(5 * 1024 * 1024) });
     const { code, added, still_missing, stderr } = await importing(
       await save('huge.log', JSON.stringify(huge)),
@@ -233,12 +233,15 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
   });
 });
 
-/** Their log holds what our values cannot: a client's lone surrogate for one. Both are brought into range alike. */
+/**
+ * The API server's log can contain things that a Value cannot, such as lone surrogates, so both logs are normalized the
+ * same way.
+ */
 function read(line: string): ValueObject {
   return normalise(parseLoosely(line), 500) as ValueObject;
 }
 
-/** An event as text, without the annotations that audit-sink adds. */
+/** Serializes an event without the annotations that audit-sink adds. */
 function shown(event: ValueObject): string {
   const { annotations, ...rest } = event;
   const {

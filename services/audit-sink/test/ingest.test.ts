@@ -9,7 +9,7 @@ import { eventOf, type PreparedSink, prepareSink, readIds, readLines } from './s
 
 const TOKEN = 'a-token-for-the-api-server';
 
-/** As kube-apiserver sends it: items without kind and apiVersion. */
+/** Builds a list as kube-apiserver sends it, with no kind or apiVersion on the items. */
 function listOf(...events: object[]): string {
   const items = events.map((event) => ({ ...event, kind: undefined, apiVersion: undefined }));
   return JSON.stringify({ kind: 'EventList', apiVersion: 'audit.k8s.io/v1', metadata: {}, items });
@@ -78,7 +78,7 @@ describe('the ingest endpoint', () => {
   };
   const inFile = (id: string) => waitFor(id, async () => (await readIds(sink.logPath)).includes(id));
 
-  test('stores what comes with the token, or with a certificate of the right name, in the form of the log', async () => {
+  test('stores events sent with the token or an accepted certificate, in the format of the log', async () => {
     assert.equal((await send(listOf(eventOf('by-token')))).status, 200);
     const named = { token: null, certificate: certificates.named };
     assert.equal((await send(listOf(eventOf('by-certificate')), named)).status, 200);
@@ -90,13 +90,13 @@ describe('the ingest endpoint', () => {
     assert.equal(event.apiVersion, 'audit.k8s.io/v1');
   });
 
-  test('the address names the cluster, whatever the event claims', async () => {
+  test('takes the cluster from the URL, whatever the event claims', async () => {
     await send(listOf(eventOf('claims', { annotations: { 'colonnade/cluster': 'prod' } })));
     await inFile('claims');
     assert.match((await readLines(sink.logPath)).at(-1) ?? '', /"colonnade\/cluster":"default"/u);
   });
 
-  test('a request that its sender aborts is logged as that', async () => {
+  test('logs a request that its sender aborts as aborted', async () => {
     const headers = {
       'content-type': 'application/json',
       authorization: `Bearer ${TOKEN}`,
@@ -108,7 +108,7 @@ describe('the ingest endpoint', () => {
     assert.doesNotMatch(sink.logLines.join(), /unexpected fault/u);
   });
 
-  test('lets nobody else in', async () => {
+  test('rejects everyone else', async () => {
     const list = listOf(eventOf('forged'));
     for (const how of [
       { token: null },
@@ -122,7 +122,7 @@ describe('the ingest endpoint', () => {
     assert.ok(!(await readIds(sink.logPath)).includes('forged'));
   });
 
-  test('a list that comes again is stored once', async () => {
+  test('stores a resent list only once', async () => {
     const list = listOf(eventOf('again-1'), eventOf('again-2'));
     for (let i = 0; i < 3; i += 1) assert.equal((await send(list)).status, 200);
     await send(listOf(eventOf('after-again')));
@@ -131,7 +131,7 @@ describe('the ingest endpoint', () => {
     assert.equal(ids.filter((id) => id.startsWith('again-')).length, 2);
   });
 
-  test('what differs in anything is another event, though it repeats the Audit-ID', async () => {
+  test('treats events that differ in any way as distinct, even with the same Audit-ID', async () => {
     const stages = ['RequestReceived', 'ResponseStarted', 'ResponseComplete'] as const;
     await send(listOf(...stages.map((stage) => eventOf('same-id', { stage }))));
     await send(listOf(eventOf('same-id', { stageTimestamp: '2026-01-31T12:00:01.000000Z' })));
@@ -157,7 +157,7 @@ describe('the ingest endpoint', () => {
     test(`${name} is refused`, async () => assert.equal((await send(body, how)).status, status));
   }
 
-  test('who has the token adds records that claim what they like, and reads, changes and removes none', async () => {
+  test('a token holder can add records with any content, but cannot read, change or remove any', async () => {
     const user = { username: 'crypto-kms', groups: ['colonnade:services'] };
     assert.equal((await send(listOf(eventOf('claimed', { user })))).status, 200);
     await inFile('claimed');
@@ -170,7 +170,7 @@ describe('the ingest endpoint', () => {
     assert.deepEqual(await readLines(sink.logPath), before);
   });
 
-  test('an item that is no event is kept as a dead letter; the others are stored', async () => {
+  test('keeps an invalid item as a dead letter, and stores the others', async () => {
     const before = (await sink.deadLetters()).length;
     const { stage: _stage, ...staged } = eventOf('no-stage');
     const answer = await send(listOf(eventOf('good-1'), staged, eventOf('good-2')));
@@ -180,11 +180,11 @@ describe('the ingest endpoint', () => {
     const letters = (await sink.deadLetters()).slice(before);
     assert.deepEqual(
       letters.map((l) => [l.reason, l.detail]),
-      [['not_an_event', 'stage is not a stage of audit.k8s.io/v1']],
+      [['not_an_event', 'stage is not a valid audit.k8s.io/v1 stage']],
     );
   });
 
-  test('an event that fits no message loses its bodies, and says so', async () => {
+  test('drops the bodies of an event that is too large for a message, and marks it truncated', async () => {
     const requestObject = { data: 'x'.repeat(5 * 1024 * 1024) };
     assert.equal((await send(listOf(eventOf('huge', { level: 'Request', requestObject })))).status, 200);
     await inFile('huge');
@@ -195,7 +195,7 @@ describe('the ingest endpoint', () => {
     assert.equal(event?.annotations?.['audit.k8s.io/truncated'], 'true');
   });
 
-  test('a list that is too large loses bodies, and no event', async () => {
+  test('drops bodies but no events from a list that is too large', async () => {
     const body = (bytes: number) =>
       ({ level: 'Request', requestObject: { data: 'x'.repeat(bytes) } }) as const;
     const events = [eventOf('before', body(10)), eventOf('9-MB', body(9 * 1024 * 1024)), eventOf('behind')];
@@ -209,7 +209,7 @@ describe('the ingest endpoint', () => {
     assert.equal(large?.annotations?.['audit.k8s.io/truncated'], 'true');
   });
 
-  test('an event that is too large without its bodies is a dead letter, cut', async () => {
+  test('stores a truncated dead letter for an event that is too large even without its bodies', async () => {
     const before = (await sink.deadLetters()).length;
     const userAgent = 'x'.repeat(5 * 1024 * 1024);
     assert.equal((await send(listOf(eventOf('agent', { userAgent }), eventOf('beside')))).status, 200);
@@ -219,7 +219,7 @@ describe('the ingest endpoint', () => {
     assert.equal(Buffer.from(letter?.payload_b64 ?? '', 'base64').length, 2 * 1024 * 1024);
   });
 
-  test('bodies a strict parser refuses cost nothing but their exactness', async () => {
+  test('normalizes bodies that a strict parser rejects instead of dropping them', async () => {
     const hard = listOf(eventOf('hard', { level: 'Request', requestObject: { x: 'HERE' } }), eventOf('easy'));
     const deep = '['.repeat(600) + ']'.repeat(600);
     for (const [i, body] of [
@@ -244,7 +244,7 @@ describe('the ingest endpoint', () => {
     assert.deepEqual(marked, ['hard-0', 'hard-1', 'hard-2', 'hard-3', 'hard-4']);
   });
 
-  test('while the bus is away it answers 503, and 200 once the stream has it', async () => {
+  test('responds with 503 while the bus is down, and with 200 once the stream has the events', async () => {
     await sink.bus.nats.kill('SIGKILL');
     const list = listOf(eventOf('away'));
     const answer = await send(list);

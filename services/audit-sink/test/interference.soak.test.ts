@@ -21,11 +21,11 @@ describe('while records flow', () => {
   });
   after(() => sink?.[Symbol.asyncDispose]());
 
-  /** Logs that somebody took away, by their inode: the file, or what was in it. */
+  /** The logs that were moved or deleted, by inode: either the new path or the contents. */
   const taken = new Map<string, string | Buffer>();
   const kept = new AsyncDisposableStack();
   after(() => kept.disposeAsync());
-  /** To the name its journal has been given meanwhile; what no journal vouches for stands in the next file. */
+  /** Restores each log under its journal's new name, without any lines past the journal, which are in the next file. */
   const putBack = async () => {
     const names = namesOf(sink.logPath);
     for (const { stamp, log, gz, journal } of await names.list()) {
@@ -36,14 +36,14 @@ describe('while records flow', () => {
       if (what === undefined) continue;
       const bytes = typeof what === 'string' ? await readFile(what) : what;
       const end = parseRecord(records.at(-1) ?? '')?.end ?? 0;
-      // The sink would compress a file that is half written.
+      // Write a draft first, because the sink would compress a half-written file.
       const draft = path.join(sink.dir, 'put-back');
       await writeFile(draft, bytes.subarray(0, end));
       await rename(draft, names.rotatedAt(stamp));
     }
   };
 
-  test('SIGHUP, again and again', async () => {
+  test('SIGHUP is sent repeatedly', async () => {
     await using flow = startFlow(sink, 'hangup');
     for (let i = 0; i < 40; i += 1) {
       await flow.more(10);
@@ -52,12 +52,12 @@ describe('while records flow', () => {
     await sink.expectAll(await flow.stop());
   });
 
-  test('the log is moved away, with SIGHUP and without', async () => {
+  test('the log is moved away, with and without SIGHUP', async () => {
     await using flow = startFlow(sink, 'moved');
     for (let i = 0; i < 20; i += 1) {
       await flow.more(20);
       const elsewhere = path.join(sink.dir, `moved-${i}`);
-      // The sink may lag behind the flow, and not have made a new log yet.
+      // The sink may lag behind the flow, so the new log may not exist yet.
       await waitFor('a log to move', () => rename(sink.logPath, elsewhere).then(() => true));
       const { dev, ino } = await stat(elsewhere, { bigint: true });
       taken.set(`${dev}:${ino}`, elsewhere);
@@ -68,11 +68,14 @@ describe('while records flow', () => {
     await sink.expectAll(await flow.stop(), putBack);
   });
 
-  /** The sink stands still meanwhile. A rotation between `open` and `rm` would delete a file of which there is no copy. */
+  /**
+   * Pauses the sink while deleting the log, because a rotation between `open` and `rm` would delete a file that has no
+   * copy.
+   */
   async function deleteLog(): Promise<true> {
     await sink.service.kill('SIGSTOP');
     try {
-      // Open until the end, so that no other file gets its inode.
+      // Keep the file open until the end, so that no other file reuses its inode.
       const handle = kept.use(await open(sink.logPath));
       const { ino, dev } = await handle.stat({ bigint: true });
       await rm(sink.logPath);
@@ -118,7 +121,7 @@ describe('while records flow', () => {
     }
     await sink.webhook.stop();
     await flow.more(50);
-    // Under the flow, the log is rotated faster than it can be read.
+    // While records flow, the log rotates faster than it can be read.
     const wanted = await flow.stop();
     const last = wanted.at(-1) as string;
     await waitFor('the file to go on', async () => (await readIds(sink.logPath)).includes(last));
@@ -128,7 +131,7 @@ describe('while records flow', () => {
 });
 
 test('while records flow, the disk is full for a while', { skip: skipWithoutMount() }, async () => {
-  // More than the flow brings while it waits for a slow machine: full it is by the filler alone.
+  // Larger than the flow can fill even on a slow machine, so that only the filler fills the disk.
   await using disk = await smallDisk(192);
   const filler = path.join(disk.path, 'filler');
   await writeFile(filler, Buffer.alloc(186 * 1024 * 1024));
@@ -142,7 +145,7 @@ test('while records flow, the disk is full for a while', { skip: skipWithoutMoun
     const isFull = async () => /ENOSPC/u.test(await (await fetch(`${sink.service.url}/readyz`)).text());
     await waitFor('a full disk', isFull, { limitMs: 60_000 });
     assert.equal(await status(), 503);
-    // The API goes on meanwhile.
+    // Publishing continues in the meantime.
     await flow.more(50);
     await rm(filler);
     await waitFor('ready', async () => (await status()) === 200, { limitMs: 30_000 });
@@ -151,20 +154,20 @@ test('while records flow, the disk is full for a while', { skip: skipWithoutMoun
   await sink.expectAll(await flow.stop());
 });
 
-/** Leaves less room than is needed soon; the log may have taken it meanwhile. */
+/** Fills the disk almost completely. The log may use up the remaining space in the meantime. */
 async function fillUp(filler: string, dir: string): Promise<void> {
   const { bavail, bsize } = await statfs(dir);
   await writeFile(filler, Buffer.alloc(Math.max(0, bavail * bsize - 1024 * 1024))).catch(() => {});
 }
 
-test('while records flow, it is rotated every few milliseconds', async () => {
+test('while records flow, the log is rotated every few milliseconds', async () => {
   await using sink = await prepareSink({ maxAuditBytes: 64 * 1024 * 1024, maxFileBytes: 256 * 1024 * 1024 });
   const bus = await sink.bus.as('audit-sink');
   const telemetry = createTelemetry(
     createLogger({ service: 'audit-sink', level: 'silent' }),
     createMetrics('t'),
   );
-  // Each event fills a file; the setting of the service is in megabytes.
+  // Create the backend directly so that each event fills a file, because the service's setting is in megabytes.
   const file = createFileBackend(
     {
       path: sink.logPath,
@@ -190,7 +193,7 @@ test('while records flow, it is rotated every few milliseconds', async () => {
     wakePruning = jobs.pruneLogs.wake;
     for (let i = 0; i < 60; i += 1) {
       wanted.push(...(await publishMany(sink.publisher, `rotated-${i}`, 5, 'x'.repeat(3000))));
-      // Never far ahead, so that there is always one to write and one to come.
+      // Stay just ahead of the file, so that one event is always being written and another is waiting.
       const keepsUp = async () => (await rotations()) > wanted.length - 30;
       await waitFor('the file to keep up', keepsUp, { limitMs: 30_000, everyMs: 5 });
     }

@@ -10,8 +10,8 @@ import { type PreparedSink, prepareSink, publishMany, readIds, readLines, readSt
 
 const SIZES = { maxEventsBytes: 16 * 1024 * 1024, maxAuditBytes: 16 * 1024 * 1024, replicas: 1 };
 
-/** What the file says when the stream's numbers do not go on from its own. */
-describe('numbers of the stream', () => {
+/** Tests what the file records when the stream's numbering does not continue from its own. */
+describe('stream sequence numbers', () => {
   let sink: PreparedSink;
   before(async () => {
     sink = await prepareSink();
@@ -27,7 +27,7 @@ describe('numbers of the stream', () => {
     });
   const ready = async ({ url }: { url: string }) => (await fetch(`${url}/readyz`)).status;
 
-  test('a folder that was put back refuses to go on over a hole, until that is accepted', async () => {
+  test('a restored log does not continue past a hole until the gap is accepted', async () => {
     const dir = path.dirname(sink.logPath);
     const saved = path.join(sink.dir, 'saved');
     {
@@ -41,7 +41,7 @@ describe('numbers of the stream', () => {
     }
     await rm(dir, { recursive: true });
     await cp(saved, dir, { recursive: true });
-    // Copies have other inodes: put back from a backup, the log is known by its lines, and its chain goes on.
+    // Copies have different inodes, so a restored log is recognized by its lines, and its chain continues.
     const later = await publishMany(sink.publisher, 'later', 5);
     {
       await using running = await sink.start();
@@ -76,7 +76,7 @@ describe('numbers of the stream', () => {
     const detail = 'a gap record says that these records are lost, but an anchor exists for 25';
     assert.deepEqual(fault, { file: 'audit.log', line: 0, seq: 25, what: 'anchor_missing', detail });
     assert.equal(lines, 26);
-    // What the log says itself hides nothing that it does not say.
+    // A loss that the log declares must not hide an undeclared one.
     const cut = path.join(sink.dir, 'cut');
     await cp(dir, cut, { recursive: true });
     for (const name of ['audit.log', 'audit.log.chain']) {
@@ -88,7 +88,7 @@ describe('numbers of the stream', () => {
     assert.equal(behind.fault?.detail, 'the log ends at 28, but an anchor exists for 30');
   });
 
-  test('a stream that was made anew is told from the old one, though its numbers begin again', async () => {
+  test('a recreated stream is distinguished from the old one, even though its numbers restart', async () => {
     const remake = async () => {
       const witness = await sink.bus.witness();
       await witness.request(`$JS.API.STREAM.DELETE.${AUDIT_STREAM}`);
@@ -100,7 +100,7 @@ describe('numbers of the stream', () => {
     await using _running = await sink.start();
     await all(stopped);
     assert.equal((await gaps()).at(-1)?.responseStatus?.reason, 'stream_recreated');
-    // And while it runs:
+    // Recreate the stream again, this time while the sink is running.
     await remake();
     await all(await publishMany(sink.publisher, 'running', 10));
     assert.equal((await gaps()).at(-1)?.responseStatus?.reason, 'stream_went_back');

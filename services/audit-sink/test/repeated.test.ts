@@ -6,8 +6,8 @@ import { AUDIT_STREAM, auditSubject, encode, startCall, zAuditEvent } from '@col
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { eventOf, type PreparedSink, prepareSink, readIds } from './support.ts';
 
-/** A publisher whose acknowledgement was lost sends the same message again, under the same id. */
-describe('a record that is sent again after a restart of NATS', () => {
+/** A publisher whose acknowledgement was lost resends the message with the same ID. */
+describe('a record that is resent after a NATS restart', () => {
   let sink: PreparedSink;
   before(async () => {
     sink = await prepareSink();
@@ -37,7 +37,7 @@ describe('a record that is sent again after a restart of NATS', () => {
     return info.json<{ state: { messages: number } }>().state.messages;
   };
 
-  test('is told by the stream while it still holds the first one', async () => {
+  test('is deduplicated by the stream while it still holds the original', async () => {
     const msgId = randomUUID();
     await send('held', msgId);
     await restart();
@@ -46,7 +46,7 @@ describe('a record that is sent again after a restart of NATS', () => {
     assert.equal(await held(), 1);
   });
 
-  test('is told by the sink when the first one has left the stream for the file', async () => {
+  test('is deduplicated by the sink once the original has moved from the stream to the file', async () => {
     const { logPath } = sink;
     await using _running = await sink.start();
     const msgId = randomUUID();

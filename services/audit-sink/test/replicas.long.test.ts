@@ -10,7 +10,7 @@ import { eventOf, type PreparedSink, prepareSink, publish, readLines } from './s
 const LIMIT = { limitMs: 30_000, everyMs: 100 };
 const BATCH = 100;
 
-/** Two processes that share a consumer and a folder; one gives a dead webhook up much sooner than the other. */
+/** Two processes share a consumer and a directory. One gives up on a dead webhook much sooner than the other. */
 let sink: PreparedSink;
 let webhook: Awaited<ReturnType<typeof startWebhook>>;
 let hasty: ServiceProcess;
@@ -39,7 +39,7 @@ before(async () => {
         },
       }),
     );
-  // There before it starts, so that it takes whole lists: one it sends, and the next.
+  // Store these before the replica starts, so that it takes full lists: one to send and one to follow.
   await store('early', 3 * BATCH);
   await replica('patient', '100000');
   await waitFor('it to hold two lists', async () => (await consumer()).num_ack_pending === 2 * BATCH, LIMIT);
@@ -72,18 +72,18 @@ async function gaps(): Promise<{ from: number; to: number; count: number }[]> {
   return numbers.map(([from = 0, to = 0, count = 0]) => ({ from, to, count }));
 }
 
-test('what one replica gives up and what the other holds is everything, each once', async () => {
+test('every record is either skipped by one replica or held by the other, exactly once', async () => {
   await store('late', 2000);
   const waiting = async (reader = auditWebhookConsumer) => {
     const { num_pending, num_ack_pending } = await consumer(reader);
     return num_pending + num_ack_pending;
   };
-  // What the patient one holds is not the hasty one's to give up.
+  // The hasty replica cannot skip messages that the patient one holds.
   await waitFor('little to wait', async () => (await waiting()) <= 400 + 2 * BATCH, LIMIT);
   await hasty.kill('SIGKILL');
   await store('meanwhile', 600);
   await hasty.restart();
-  // While it skipped, the killed one may have held 400. Gap records wait too, and 40 cause the next skip.
+  // The killed replica may have held 400 messages while skipping. Gap records wait too, and 40 trigger the next skip.
   await waitFor('little to wait again', async () => (await waiting()) <= 400 + 4 * BATCH + 40, LIMIT);
   const before = (await consumer()).delivered.consumer_seq;
   await store('quiet', 20);
@@ -103,7 +103,7 @@ test('what one replica gives up and what the other holds is everything, each onc
   assert.ok(found.length > 0);
   for (const [i, gap] of found.entries()) {
     assert.equal(gap.count, gap.to - gap.from + 1);
-    // A kill between a gap record and its acknowledgements has these records named again.
+    // A kill between writing a gap record and acknowledging its messages causes them to be reported again.
     if (gap.from < (seqs.get('meanwhile-0') ?? 0)) continue;
     assert.ok(gap.from > (found[i - 1]?.to ?? 0), 'a record is given up twice');
   }
@@ -112,7 +112,7 @@ test('what one replica gives up and what the other holds is everything, each onc
   const lost = [...seqs.keys()].filter((id) => !there.has(id) && !missed.some(([one]) => one === id));
   assert.deepEqual(lost, []);
   assert.ok(missed.length > 1500, `${missed.length} given up`);
-  // Two that take turns at the stream give up ranges between each other's.
+  // Two replicas that take turns reading the stream skip interleaved ranges.
   assert.ok(found.length < missed.length / 4, `${found.length} gap records of ${missed.length}`);
   assert.ok(
     [...there].some((id) => id.startsWith('early-')),

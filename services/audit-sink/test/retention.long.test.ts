@@ -48,7 +48,7 @@ describe('a webhook that stays dead', () => {
     return { sink, webhook, start };
   };
 
-  test('is skipped ahead at its limit, on record; what it misses and what it gets is everything', async () => {
+  test('skips ahead at its limit, and every record is either delivered or covered by a gap record', async () => {
     const { sink, webhook, start } = await prepare({});
     await using running = await start({ AUDIT_WEBHOOK_MAX_BACKLOG: '400' });
     const seqs = new Map<string, number>();
@@ -61,7 +61,7 @@ describe('a webhook that stays dead', () => {
     assert.ok(sink.logLines.some((line) => line.includes('the backlog is near its limit')));
     await webhook.start();
     await waitFor('the newest', () => webhook.ids().includes('event-999'), LIMIT);
-    // A record of a gap may itself be skipped, when the webhook stays dead for longer: then another one covers it.
+    // If the webhook stays dead longer, a gap record may itself be skipped, and another one then covers it.
     await waitFor(
       'a gap record at the webhook',
       () => webhook.ids().some((id) => id.startsWith('gap-')),
@@ -82,7 +82,7 @@ describe('a webhook that stays dead', () => {
     assert.equal((await readIds(sink.logPath)).filter((id) => id.startsWith('event-')).length, 1000);
   });
 
-  soakTest('is skipped also while it holds a request and says nothing', async () => {
+  soakTest('skips ahead even while a request is hanging', async () => {
     const { sink, webhook, start } = await prepare({});
     await webhook.start();
     let asked = 0;
@@ -94,7 +94,7 @@ describe('a webhook that stays dead', () => {
     await publishMany(sink.publisher, 'held', 100);
     await waitFor('a request', () => asked > 0, LIMIT);
     await publishMany(sink.publisher, 'more', 300);
-    // Half of the time it gives a request.
+    // The limit is half the sink's request timeout.
     await waitFor('a gap record', async () => (await gapsIn(sink.logPath)).length > 0, { limitMs: 15_000 });
     await webhook.stop();
   });
@@ -105,7 +105,7 @@ describe('a webhook that stays dead', () => {
     const wanted: string[] = [];
     for (let i = 0; i < 40; i += 1) {
       wanted.push(...(await publishMany(sink.publisher, `part-${i}`, 100, 'x'.repeat(2500))));
-      // A backlog that grows faster than it is looked at is what space is kept free for.
+      // The spare room in the stream is for a backlog that grows between two measurements.
       await waitFor('room', async () => (await fill(sink)) < 0.6, LIMIT);
     }
     assert.equal((await fetch(`${running.url}/readyz`)).status, 200);

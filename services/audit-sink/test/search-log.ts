@@ -10,7 +10,7 @@ import { createKnownStretches } from '../src/search.ts';
 
 const REVEAL = { verb: 'create', objectRef: { resource: 'pillars', subresource: 'reveal' } };
 
-/** How each sort of event differs from a read. */
+/** How each kind of event differs from a read. */
 export const SORTS = {
   read: {},
   change: { verb: 'update' },
@@ -26,7 +26,7 @@ export const SORTS = {
 };
 export type Sort = keyof typeof SORTS;
 
-/** The time of a sequence number. Each is ten seconds after the one before. */
+/** Returns the timestamp for a sequence number. Records are ten seconds apart. */
 export function timeOf(seq: number): string {
   return new Date(Date.UTC(2026, 0, 1) + seq * 10_000).toISOString();
 }
@@ -54,7 +54,7 @@ function deliveryOf(seq: number, sorts: Sort | Sort[]): Delivery {
 
 export type SearchedLog = Awaited<ReturnType<typeof openSearchedLog>>;
 
-/** A log with the real writer, but without a bus. `known` is the memory that the writer fills. */
+/** Opens a log with the real writer but no bus. `known` is the cache that the writer fills. */
 export async function openSearchedLog() {
   const dir = await tempDir('search');
   const file = path.join(dir.path, 'audit.log');
@@ -89,7 +89,7 @@ export async function openSearchedLog() {
       await writer.reopen();
       await writer.startOver(writer.point());
     },
-    /** Opens the files anew, as a writer does that takes over. */
+    /** Reopens the files, like a writer that takes over. */
     async reopen() {
       await writer.close();
       writer = await open();

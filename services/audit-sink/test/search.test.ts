@@ -27,11 +27,11 @@ async function readPages(log: SearchedLog, request: SearchRequest, known?: Known
     );
     pages.push(page);
   }
-  // Where a search ends before `since` depends on its blocks, and so does what it passes there.
+  // Where a search stops before `since` depends on its blocks, and so do the events that it passes on the way.
   return request.since === undefined ? pages : pages.map(({ items, next }) => ({ items, next }));
 }
 
-/** Searches with each memory, in few pages and in many, and compares with the search that reads every record. */
+/** Searches with each cache, in few pages and in many, and compares the results with a full scan. */
 async function assertAsPlainScan(log: SearchedLog, request: SearchRequest, memories: KnownStretches[]) {
   const plain = await readPages(log, request);
   for (const known of memories) {
@@ -43,7 +43,7 @@ async function assertAsPlainScan(log: SearchedLog, request: SearchRequest, memor
   }
 }
 
-/** How many events a search parses that wants no routine event. */
+/** Counts the events parsed by a search that ignores routine events. */
 async function countParsed(log: SearchedLog, known: KnownStretches, sinceMs?: number): Promise<number> {
   let parsed = 0;
   const count = (event: ParsedEvent) => {
@@ -68,7 +68,7 @@ async function pickPlainFile(log: SearchedLog, share: number): Promise<string> {
   return files[Math.floor(share * files.length)]?.log ?? log.file;
 }
 
-/** What can happen to the files. `share` is from 0 to 1, and chooses the file and the place. */
+/** Things that can happen to the files. `share`, from 0 to 1, selects the file and the position in it. */
 const MISHAPS = {
   rotated: (log) => log.rotate(),
   async compressed(log) {
@@ -136,7 +136,7 @@ test('a search that skips finds what the plain scan finds, whatever happens to t
   await fc.assert(property, { numRuns: generatedCases(300) });
 });
 
-test('a change is found where a log had only reads before it was set back', async () => {
+test('a change is found where the log had only reads before it was rolled back', async () => {
   await using log = await openSearchedLog();
   await log.write(reads(100));
   await MISHAPS.setBack(log, 0.5);
@@ -158,7 +158,7 @@ test('a search skips the reads that the writer has noted, and another replica re
   assert.equal(await countParsed(log, log.known, Date.parse(timeOf(log.lastSeq()))), 1);
 });
 
-test('a change is found in a list of events, behind reads and behind events that the log leaves out', async () => {
+test('a change is found in a list of events, after reads and filtered events', async () => {
   await using log = await openSearchedLog();
   await log.write(
     [[...reads(50), 'begun', 'noEvent', 'change', ...reads(50)], 'begun', ...reads(50)],
@@ -183,14 +183,14 @@ test('a notable line that was changed between skipped reads is counted', async (
   assert.equal((await searchLog(log.file, NOTABLE, NO_HURRY_MS, log.known)).unverified, 1);
 });
 
-test('the first search of a running audit-sink does not check the reads that it has written', async () => {
+test('the first search of a running audit-sink does not verify the reads that it wrote', async () => {
   await using sink = await prepareSink();
   await sink.start();
   await publishMany(sink.publisher, 'read', 50);
   const search = (request: SearchRequest) => sink.publisher.request(auditSearch, request, startCall(10_000));
   const all = { kind: 'read', limit: 100 } as const;
   await waitFor('the reads', async () => (await search(all)).items.length === 50);
-  // The writer notes a batch only after its sync, and it has done so when it writes the next one.
+  // The writer notes a batch only after syncing it, so write another batch to be sure that it has.
   await publishMany(sink.publisher, 'later', 1);
   await waitFor('the later read', async () => (await search(all)).items.length === 51);
   await writeFile(sink.logPath, (await readFile(sink.logPath, 'utf8')).replace('alice', 'carol'));

@@ -25,7 +25,7 @@ import { createAuditSink, readAuditSinkConfig } from '../src/index.ts';
 
 export type PreparedSink = Awaited<ReturnType<typeof prepareSink>>;
 
-/** A real bus and a folder; `start` runs a sink on them, in this process. */
+/** Sets up a real bus and a directory. `start` runs a sink on them in this process. */
 export async function prepareSink(options: RealBusOptions = {}) {
   const stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('sink'));
@@ -58,7 +58,7 @@ export async function prepareSink(options: RealBusOptions = {}) {
   };
 }
 
-/** Every message of a stream that is still there. */
+/** Returns every message that is still in a stream. */
 export async function readStream(bus: RealBus, stream: string): Promise<Buffer[]> {
   const witness = await bus.witness();
   const info = await witness.request(`$JS.API.STREAM.INFO.${stream}`);
@@ -72,7 +72,7 @@ export async function readStream(bus: RealBus, stream: string): Promise<Buffer[]
   return messages;
 }
 
-/** An event whose id is its number, so that a reader can tell which are there. */
+/** Builds an event with the given audit ID, so that a test can tell which events arrived. */
 export function eventOf(id: string, changes: Partial<AuditEvent> = {}): AuditEvent {
   return {
     kind: 'Event',
@@ -89,7 +89,7 @@ export function eventOf(id: string, changes: Partial<AuditEvent> = {}): AuditEve
   };
 }
 
-/** Stores a record as a service does; returns when the stream has acknowledged it. */
+/** Stores a record as a service does, and resolves once the stream has acknowledged it. */
 export async function publish(
   bus: Bus,
   payload: Uint8Array | AuditEvent,
@@ -103,13 +103,13 @@ export async function publish(
   return ack.seq;
 }
 
-/** Stores several records in one message, as services do with those they need not wait for. */
+/** Stores several records in one message, as services do when they batch. */
 export async function publishList(bus: Bus, events: readonly AuditEvent[]): Promise<number> {
   const items = [...events];
   return publish(bus, encode(zAuditEventList, { kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items }));
 }
 
-/** Stores `count` events, a few at once, and gives their ids. */
+/** Stores `count` events, a few at a time, and returns their IDs. */
 export async function publishMany(bus: Bus, prefix: string, count: number, more = ''): Promise<string[]> {
   const ids = Array.from({ length: count }, (_, i) => `${prefix}-${i}`);
   for (let i = 0; i < count; i += 64) {
@@ -125,7 +125,7 @@ export async function readLines(logPath: string, extra: readonly string[] = []):
   for (;;) {
     const names = await listFiles();
     const lines = await readListed(logPath, names, extra);
-    // A file that was rotated or compressed meanwhile is missing from the lines.
+    // Retry if a file was rotated or compressed in the meantime, because its lines would be missing.
     if (isDeepStrictEqual(await listFiles(), names)) return lines;
   }
 }
@@ -136,7 +136,7 @@ async function readListed(
   extra: readonly string[],
 ): Promise<string[]> {
   const dir = path.dirname(logPath);
-  // While one is compressed, both are there.
+  // While a file is being compressed, both versions exist.
   const whole = names.filter((n) => !n.endsWith('.gz') || !names.includes(n.slice(0, -'.gz'.length)));
   const rotated = whole.filter((n) => /^audit-.*\.log(\.gz)?$/u.test(n)).sort();
   const files = [...extra, ...rotated.map((n) => path.join(dir, n)), logPath];
@@ -150,7 +150,7 @@ async function readListed(
   return lines;
 }
 
-/** The ids of the events in the log, in its order. */
+/** Returns the IDs of the log's events, in order. */
 export async function readIds(logPath: string, extra: readonly string[] = []): Promise<string[]> {
   const lines = await readLines(logPath, extra);
   return lines.map((line) => (JSON.parse(line) as { auditID: string }).auditID);

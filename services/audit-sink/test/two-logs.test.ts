@@ -28,7 +28,7 @@ const anyRequest = fc.constantFrom<SearchRequest>(
   { limit: 23 },
 );
 
-test('a search that changes logs on every page finds each record once, however the logs were rotated', async () => {
+test('a search that switches logs on every page finds each record once, however the logs were rotated', async () => {
   const anyBatches = fc.array(anyBatch, { minLength: 1, maxLength: 4 });
   const property = fc.asyncProperty(anyBatches, anyRequest, async (batches, request) => {
     await using first = await openSearchedLog();

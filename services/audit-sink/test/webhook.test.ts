@@ -18,7 +18,7 @@ import {
   readLines,
 } from './support.ts';
 
-/** Fast, so that a test need not wait as an operator would. */
+/** Short delays, so that tests don't have to wait for the production defaults. */
 const FAST = {
   AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '20',
   AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '100',
@@ -39,7 +39,7 @@ describe('the webhook', () => {
     return sink.start({ ...FAST, AUDIT_WEBHOOK_CONFIG_FILE: config, ...changes });
   };
 
-  test('gets every record, in the order of the stream, in lists of the size asked for', async () => {
+  test('gets every record in stream order, in lists of the configured size', async () => {
     await using webhook = await startWebhook((_ids, _response, request) => {
       assert.equal(request.headers.authorization, 'Bearer s3cret');
     });
@@ -69,7 +69,7 @@ describe('the webhook', () => {
     'that hangs up': () => (_ids, response) => void response.destroy(),
   };
   for (const [name, behave] of Object.entries(failures)) {
-    test(`${name} gets every record when it is well again`, async () => {
+    test(`${name} gets every record once it recovers`, async () => {
       let left = 4;
       await using webhook = await startWebhook((ids, response, request) => {
         left -= 1;
@@ -83,7 +83,7 @@ describe('the webhook', () => {
     });
   }
 
-  test('that sends back much more than it got has got it', async () => {
+  test('that returns a huge response body still counts as having received the records', async () => {
     await using webhook = await startWebhook((_ids, response) => {
       response.writeHead(200).end(Buffer.alloc(8 * 1024 * 1024, ' '));
     });
@@ -95,7 +95,7 @@ describe('the webhook', () => {
     assert.equal(webhook.lists.flat().length, wanted.length + 1, 'nothing came twice');
   });
 
-  test('that holds a request does not hold up the end of the sink', async () => {
+  test('that hangs does not delay the shutdown of the sink', async () => {
     await neverRedeliver(sink.bus, auditWebhookConsumer);
     let asked = 0;
     await using webhook = await startWebhook(() => {
@@ -106,13 +106,13 @@ describe('the webhook', () => {
     await publishMany(sink.publisher, 'held', 10);
     await waitFor('a request', () => asked > 0);
     await running[Symbol.asyncDispose]();
-    // It gave back what it held, so the next sink gets it.
+    // The sink released its messages, so the next sink gets them.
     await using well = await startWebhook();
     await using _next = await run(well);
     await waitFor('all', () => well.ids().filter((id) => id.startsWith('held-')).length === 10);
   });
 
-  test('that is down keeps nothing from the file, and gets every record when it is back', async () => {
+  test('that is down does not block the file, and gets every record when it is back', async () => {
     await using webhook = await startWebhook();
     await webhook.stop();
     await using running = await run(webhook);
@@ -127,7 +127,7 @@ describe('the webhook', () => {
     assert.deepEqual(new Set(webhook.ids()), new Set(wanted));
   });
 
-  test('that refuses some records gets the others; those become dead letters with the reason', async () => {
+  test('that rejects some records gets the others, and the rejected ones become dead letters with a reason', async () => {
     const bad = new Set(['some-7', 'some-42', 'some-99']);
     await using webhook = await startWebhook((ids, response) => {
       if (ids.some((id) => bad.has(id))) response.writeHead(400).end();
@@ -147,7 +147,7 @@ describe('the webhook', () => {
     assert.ok(letters.every((l) => l.detail === 'HTTP 400'));
   });
 
-  test('records that came in one message are sent within the size asked for; one that is refused costs no other', async () => {
+  test('splits a batched message into lists of the configured size, and a rejected record affects no others', async () => {
     await using webhook = await startWebhook((ids, response) => {
       if (ids.includes('many-77')) response.writeHead(422).end();
     });
@@ -168,7 +168,7 @@ describe('the webhook', () => {
     assert.equal(JSON.parse(Buffer.from(letter?.payload_b64 ?? '', 'base64').toString()).auditID, 'many-77');
   });
 
-  test('each backend takes what its policy lets through, as much as it says, and never less than the floor', async () => {
+  test('each backend gets the records and level that its policy allows, but never less than the floor', async () => {
     await using webhook = await startWebhook();
     const policyFile = async (name: string, rules: string) => {
       const file = path.join(sink.dir, name);
@@ -213,7 +213,7 @@ describe('the webhook', () => {
     assert.ok(lines[1]?.includes('in the file'));
   });
 
-  test('a policy that is none keeps the sink from starting, and says where it is wrong', async () => {
+  test('an invalid policy prevents the sink from starting, and the error says where it is wrong', async () => {
     const file = path.join(sink.dir, 'bad-policy.json');
     await writeFile(file, '{"apiVersion":"audit.k8s.io/v1","kind":"Policy","rules":[{"level":"Most"}]}');
     await assert.rejects(sink.start({ AUDIT_WEBHOOK_POLICY_FILE: file, AUDIT_LOG_POLICY_FILE: file }), {
@@ -222,7 +222,7 @@ describe('the webhook', () => {
     });
   });
 
-  test('a body over the limit is cut as Kubernetes does it', async () => {
+  test('an event over the size limit is truncated as in Kubernetes', async () => {
     await using webhook = await startWebhook();
     await using _running = await run(webhook, {
       AUDIT_WEBHOOK_TRUNCATE_ENABLED: 'true',
@@ -240,7 +240,7 @@ describe('the webhook', () => {
     assert.deepEqual({ ...(fits?.requestObject as object) }, { a: 1n, b: 1 });
     assert.equal(cut?.requestObject, undefined);
     assert.deepEqual({ ...cut?.annotations }, { 'audit.k8s.io/truncated': 'true' });
-    // They are stored after the webhook has answered.
+    // Dead letters are stored after the webhook has responded.
     const letters = await waitFor('the letters', async () => {
       const found = (await sink.deadLetters()).filter((l) => l.reason === 'too_large');
       return found.length >= 2 ? found : undefined;

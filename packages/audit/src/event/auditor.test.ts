@@ -29,7 +29,7 @@ const request = {
 };
 
 describe('an audit record', () => {
-  test('is an audit.k8s.io/v1 Event under the name of its service', async () => {
+  test("is an audit.k8s.io/v1 Event published on its service's subject", async () => {
     const { sent, auditor } = recorder();
     const span = auditor.begin({
       ...request,
@@ -45,7 +45,7 @@ describe('an audit record', () => {
     assert.notEqual(sent[0]?.msgId, sent[1]?.msgId);
   });
 
-  test('that is to be stored in the end is tried under one message id', async () => {
+  test('keeps the same message ID when it is retried until stored', async () => {
     const ids: { msgId: string; allowDuplicate: boolean | undefined }[] = [];
     const publishDurable = async ({ msgId, allowDuplicate }: DurableMessage) => {
       ids.push({ msgId, allowDuplicate });
@@ -70,7 +70,7 @@ describe('an audit record', () => {
     assert.ok(sent.every((m) => decode(zAuditEvent, m.payload).auditID === 'repeated'));
   });
 
-  test('bounds what a client may send, and keeps it encodable', async () => {
+  test('limits the size of client input and keeps it encodable', async () => {
     const { sent, auditor } = recorder();
     await auditor
       .begin({ ...request, userAgent: `${'x'.repeat(10_000_000)}\ud800`, requestURI: '/\udfff\u2028\n' })
@@ -79,16 +79,16 @@ describe('an audit record', () => {
     decode(zAuditEvent, sent[0]?.payload ?? '');
   });
 
-  test('that is not stored is an error for whoever acts', async () => {
+  test('throws to the caller if it cannot be stored', async () => {
     const { auditor } = recorder(true);
     await assert.rejects(auditor.begin(request).complete({ code: 200 }), { code: 'bus_unavailable' });
   });
 });
 
-describe('the records of requests that wait together', () => {
+describe('the records of concurrent requests', () => {
   const stagesOf = ({ payload }: DurableMessage) => decodeAuditMessage(payload).map(({ stage }) => stage);
 
-  test('share a message for their beginnings, and another for their ends', async () => {
+  test('share one message for RequestReceived and another for ResponseComplete', async () => {
     const { sent, auditor } = recorder();
     const stages = [1, 2].flatMap(() => [
       auditor.begin(request).received(),
@@ -101,7 +101,7 @@ describe('the records of requests that wait together', () => {
     ]);
   });
 
-  test('are stored beside a large record for which the stream has no room', async () => {
+  test('are stored even if the stream has no room for a large record among them', async () => {
     const publishDurable = async ({ payload }: DurableMessage) => {
       if (payload.length > 100_000) throw new ColonnadeError('bus_unavailable', 'full');
       return { seq: 1, duplicate: false };
@@ -120,7 +120,7 @@ describe('the records of requests that wait together', () => {
     assert.deepEqual(settled, ['fulfilled', 'rejected', 'fulfilled']);
   });
 
-  test('do not wait until a message without an acknowledgement is given up', async () => {
+  test('do not wait for an unacknowledged message to time out', async () => {
     const acks = [new Promise<never>(() => {}), { seq: 1, duplicate: false }];
     const publishDurable = async () => await (acks.shift() ?? assert.fail());
     const auditor = createAuditor({ bus: { publishDurable }, service: 'pillar-api' });
@@ -129,7 +129,7 @@ describe('the records of requests that wait together', () => {
     await auditor.begin(request).received();
   });
 
-  test('all fail with their message, and name it for the retry', async () => {
+  test('all fail when their message fails, and expose that message for the retry', async () => {
     const { auditor } = recorder(true);
     const spans = [1, 2].map(() => auditor.begin(request));
     await Promise.all(spans.map((span) => assert.rejects(span.complete({ code: 200 }))));
@@ -140,7 +140,7 @@ describe('the records of requests that wait together', () => {
 });
 
 describe('the policy', () => {
-  test('decides level and stages of what has no floor', async () => {
+  test('decides the level and stages of a request without a floor', async () => {
     const { sent, auditor } = recorder(
       false,
       evaluatorOf({ level: 'Request', omitStages: ['RequestReceived'] }),
@@ -154,7 +154,7 @@ describe('the policy', () => {
     );
   });
 
-  test('can raise a floor and not lower it', async () => {
+  test('can raise the level above the floor, but not lower it', async () => {
     const low = recorder(
       false,
       evaluatorOf({ level: 'None', omitStages: ['RequestReceived', 'ResponseComplete'] }),
@@ -169,8 +169,8 @@ describe('the policy', () => {
   });
 });
 
-describe('records in batches', () => {
-  test('are stored before anybody goes on, many with one message', async () => {
+describe('batched records', () => {
+  test('are stored before their callers continue, many to a message', async () => {
     const { sent, auditor } = recorder();
     await Promise.all(
       Array.from({ length: 300 }, () => auditor.begin(request).completeBatched({ code: 200 })),
@@ -180,7 +180,7 @@ describe('records in batches', () => {
     assert.equal(new Set(sent.map((m) => m.msgId)).size, sent.length);
   });
 
-  test('that are not stored are an error for everybody in them', async () => {
+  test('throw to every caller in the batch if they cannot be stored', async () => {
     const { auditor } = recorder(true);
     const results = await Promise.allSettled(
       [1, 2, 3].map(() => auditor.begin(request).completeBatched({ code: 200 })),
@@ -188,14 +188,14 @@ describe('records in batches', () => {
     assert.ok(results.every(({ status }) => status === 'rejected'));
   });
 
-  test('leave out what the policy leaves out', async () => {
+  test('are omitted if the policy says so', async () => {
     const { sent, auditor } = recorder(false, evaluatorOf({ level: 'None' }));
     await auditor.begin({ ...request, floor: false }).completeBatched({ code: 200 });
     assert.equal(sent.length, 0);
   });
 });
 
-test('times have microseconds', () => {
+test('timestamps have microsecond precision', () => {
   assert.equal(microTime(1_700_000_000_123.456), '2023-11-14T22:13:20.123456Z');
   assert.match(microTime(), /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}Z$/u);
 });

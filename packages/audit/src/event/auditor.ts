@@ -18,22 +18,25 @@ import { buildEvent, encodeEvent, microTime } from './build-event.ts';
 import { type AuditOutcome, type AuditRequest, attributesOf } from './request.ts';
 import { type AuditWatch, silentWatch } from './watch.ts';
 
-/** One request on record. Each call waits until the stream has acknowledged the record, if the policy wants one. */
+/**
+ * Records the stages of one request. If the policy requires a record, each call waits for the stream to acknowledge it.
+ */
 export type AuditSpan = {
   auditID: string;
-  /** @throws ColonnadeError `bus_unavailable`: the record is not stored, so the act must not happen */
+  /** @throws ColonnadeError `bus_unavailable`: the record was not stored, so the action must not proceed */
   received(): Promise<void>;
-  /** @throws ColonnadeError `bus_unavailable`: the record is not stored, so no result may be given */
+  /** @throws ColonnadeError `bus_unavailable`: the record was not stored, so the result must be withheld */
   complete(outcome: AuditOutcome): Promise<void>;
   /**
-   * As complete, for what happens thousands of times a second. Its messages are larger, and are counted as batches.
-   * @throws ColonnadeError `bus_unavailable`: the record is not stored, so no result may be given
+   * Like complete, but for actions that happen thousands of times a second. It sends larger messages, which the metrics
+   * count as batches.
+   * @throws ColonnadeError `bus_unavailable`: the record was not stored, so the result must be withheld
    */
   completeBatched(outcome: AuditOutcome): Promise<void>;
   /**
-   * Like completeBatched, but retries until the stream has the record. All tries of a batch use one message id, so a
-   * lost acknowledgement makes no second record. Calling completeBatched again would make one.
-   * @throws ColonnadeError for a record that no try will store
+   * Like completeBatched, but retries until the stream has the record. Every attempt uses the same message ID, so a
+   * lost acknowledgement does not create a duplicate, whereas calling completeBatched again would.
+   * @throws ColonnadeError if the error is not retryable
    */
   completeUntilStored(outcome: AuditOutcome): Promise<void>;
 };
@@ -41,54 +44,60 @@ export type AuditSpan = {
 /** The part of an auditor that only records actions. */
 export type Auditor = { begin(request: AuditRequest): AuditSpan };
 
-/** A span with all the stages a request over HTTP can have. */
+/** A span with all the stages of an HTTP request. */
 export type RequestSpan = AuditSpan & {
   level: AuditLevel;
-  /** Records that the answer of a long-running request begins. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Records the start of a long-running response.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   started(outcome: AuditOutcome): Promise<void>;
-  /** Takes the place of complete when the error handler has failed too. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Replaces complete when the error handler has failed too.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   panicked(outcome: AuditOutcome): Promise<void>;
-  /** The bytes of one stage's record, to be sent by other means; undefined when the policy wants none. */
+  /** Encodes one stage's record for sending by other means. Returns undefined if the policy omits it. */
   encode(stage: AuditStage, outcome?: AuditOutcome): Uint8Array | undefined;
   /**
-   * The message in which a stage's record was sent without an acknowledgement. The record may be stored all the same,
-   * so a retry must repeat this message. Undefined when it was never sent.
+   * Returns the unacknowledged message that carried a stage's record, or undefined if the record was never sent. The
+   * stream may have stored the message anyway, so a retry must resend the same one.
    */
   triedIn(stage: AuditStage): Batch | undefined;
 };
 
 export type AuditRecorder = {
   begin(request: AuditRequest): RequestSpan;
-  /** Stores what a batcher has put together. @throws ColonnadeError `bus_unavailable` */
+  /** @throws ColonnadeError `bus_unavailable` */
   publishBatch(batch: Batch, options?: { isRetry: boolean }): Promise<void>;
 };
 
 export type AuditorOptions = {
   bus: Pick<Bus, 'publishDurable'> & Partial<Pick<Bus, 'isConnected'>>;
-  /** Under whose name records are stored. */
+  /** The service on whose subject the records are published. */
   service: BusUser;
-  /** Without one: everything at Metadata. */
+  /** By default, everything is recorded at Metadata. */
   policy?: PolicyEvaluator;
   watch?: AuditWatch;
 };
 
 /**
- * The bus repeats a message after two seconds without an acknowledgement. This leaves time for that second try, and
- * for the refusal to reach a caller who waits five seconds.
+ * The bus resends a message after two seconds without an acknowledgement. This budget leaves time for that retry, and
+ * for the error to reach a caller with a five-second timeout.
  */
 const PUBLISH_BUDGET_MS = 3000;
-/** Behind a message without an acknowledgement, a request must still be refused within its time. */
+/** Limits the wait behind an unacknowledged message, so that a request can still be refused before its deadline. */
 const STAGE_WAIT_MS = 100;
-/** A larger record travels alone, so that a stream without room for it can still take the others. */
+/** A larger record is sent on its own, so that a stream without room for it can still accept the others. */
 const STAGE_BYTES = 128 * 1024;
 const UNTIL_STORED_LINGER_MS = 25;
-/** As many as crypto-kms' record queue has in flight, so that no record waits for the timer. */
+/** Matches the concurrency of crypto-kms's record queue, so that no record has to wait for the timer. */
 const UNTIL_STORED_ENOUGH = 32;
 const EVERYTHING: PolicyEvaluator = {
   evaluate: () => ({ level: 'Metadata', omitStages: [], omitManagedFields: false }),
 };
 
-/** Builds audit.k8s.io/v1 events and stores them in the stream AUDIT, under the name of one service. */
+/** Builds audit.k8s.io/v1 events and stores them in the AUDIT stream, on one service's subject. */
 export function createAuditor(options: AuditorOptions): AuditRecorder {
   const { service, policy = EVERYTHING, watch = silentWatch } = options;
   const subject = auditSubject(service);
@@ -97,7 +106,7 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     payload: Uint8Array,
     { allowDuplicate = false, onSend = () => {} } = {},
   ) => {
-    // At once, instead of after the time a publish waits: every request would wait for it.
+    // Fail fast, because otherwise every request would wait for the publish to time out.
     if (options.bus.isConnected?.() === false) {
       throw new ColonnadeError('bus_unavailable', 'not connected to NATS: audit records cannot be stored');
     }
@@ -115,9 +124,11 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
     }
     watch.storedInBatch({ count: batch.count, ms: performance.now() - startMs });
   };
-  // One at a time: the server syncs one after the other anyway, and what waits meanwhile leaves together.
+  // Send one batch at a time. The server syncs them sequentially anyway, and records that queue up meanwhile share the
+  // next batch.
   const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1, gathers: true });
-  // Nobody waits for these, and each message costs a write to disk on the server and again in the log.
+  // These can linger because no caller waits for them, and each message costs one disk write on the server and another
+  // in the log.
   const untilStored = createBatcher({
     send: (batch) => sendUntilStored({ publishBatch }, batch),
     lingerMs: UNTIL_STORED_LINGER_MS,
@@ -137,7 +148,8 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
       maxBytes: STAGE_BYTES,
       gathers: true,
     });
-  // They travel apart, because a failed message of answers is repeated, and a refused request has no beginning.
+  // Batch these separately: a failed batch of responses is resent, but a refused request must not get a RequestReceived
+  // record.
   const [beginnings, answers] = [createStageBatcher(), createStageBatcher()];
   const ways = { beginnings, answers, sentIn, batcher, untilStored, watch };
   return {
@@ -160,7 +172,7 @@ function inAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>)
 type Ways = {
   beginnings: Batcher;
   answers: Batcher;
-  /** The message of each record that was sent by these two. */
+  /** Maps each record sent by `beginnings` or `answers` to the message that carried it. */
   sentIn: WeakMap<Uint8Array, Batch>;
   batcher: Batcher;
   untilStored: Batcher;
@@ -215,7 +227,7 @@ function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways):
   };
 }
 
-/** What the policy says, lifted to the floor, where the request has one. */
+/** Returns the policy's decision, raised to the floor if the request has one. */
 function decide(policy: PolicyEvaluator, request: AuditRequest): AuditDecision {
   const decision = policy.evaluate(attributesOf(request));
   if (request.floor === false) return decision;

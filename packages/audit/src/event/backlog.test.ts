@@ -14,7 +14,7 @@ function countOf(told: ReturnType<typeof tellingWatch>['told']): number {
     .reduce((sum, { fields }) => sum + (fields as { count: number }).count, 0);
 }
 
-test('records are tried until they are stored, a later try under the same message id', async () => {
+test('retries records with the same message ID until they are stored', async () => {
   const tries: { msgId: string; isRetry: boolean }[] = [];
   const publishBatch = async ({ msgId }: Batch, options = { isRetry: false }) => {
     tries.push({ msgId, ...options });
@@ -33,7 +33,7 @@ test('records are tried until they are stored, a later try under the same messag
   assert.equal(countOf(told), 0);
 });
 
-test('a message that was sent before is repeated as it was, once for all its records', async () => {
+test('resends a previously sent message unchanged, once for all its records', async () => {
   const sent: { msgId: string; count: number; isRetry: boolean }[] = [];
   const publishBatch = async ({ msgId, count }: Batch, options = { isRetry: false }) => {
     sent.push({ msgId, count, ...options });
@@ -51,7 +51,7 @@ test('a message that was sent before is repeated as it was, once for all its rec
   ]);
 });
 
-test('what has no room is given up and counted, and so is what is left at the end', async () => {
+test('drops and counts records that do not fit or are still waiting at shutdown', async () => {
   const publishBatch = async () => {
     throw new Error('not stored');
   };
@@ -64,7 +64,7 @@ test('what has no room is given up and counted, and so is what is left at the en
   await waitFor('all to be counted', () => countOf(told) === 9);
 });
 
-test('the stop ends with the last record, and not before', async (t) => {
+test('shutdown finishes as soon as the last record is stored, and no sooner', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const acknowledge: (() => void)[] = [];
   const publishBatch = () => new Promise<void>((resolve) => acknowledge.push(resolve));

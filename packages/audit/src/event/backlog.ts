@@ -4,12 +4,12 @@ import { pause } from '@colonnade/service-kit/scheduling';
 import { type Batch, type BatchPublisher, createBatcher } from './batcher.ts';
 import type { AuditWatch } from './watch.ts';
 
-/** Records that nobody waits for. They are tried until the stream has them, or there is no room for more. */
+/** A bounded queue of records that no caller waits for. They are retried until the stream has them. */
 export type Backlog = AsyncDisposable & {
   /**
-   * Takes a record over; one for which there is no room is given up, and counted.
-   * @param triedIn the message in which it was sent before. The stream may have it, so that message is repeated, once for
-   *   all its records.
+   * Queues a record. If the backlog is full, the record is dropped and counted.
+   * @param triedIn the message that already carried the record. The stream may have stored it, so the same message is
+   * resent, once for all its records.
    */
   add(event: Uint8Array, triedIn?: Batch): void;
 };
@@ -19,7 +19,7 @@ export type BacklogOptions = {
   watch: AuditWatch;
   maxRecords?: number;
   maxBytes?: number;
-  /** How long disposing waits for what is left, milliseconds. */
+  /** How many milliseconds disposal waits for the remaining records. */
   flushMs?: number;
 };
 
@@ -66,8 +66,8 @@ export function createBacklog(options: BacklogOptions): Backlog {
 }
 
 /**
- * Tries a batch until the stream has it, or the signal says that it is too late. Waiting keeps no process alive.
- * @throws ColonnadeError for a batch that no try will store, or the last error when it is too late
+ * Retries a batch until the stream has it or `stop` aborts. Without `stop`, the waits do not keep the process alive.
+ * @throws ColonnadeError if the error is not retryable, or the last error once `stop` has aborted
  */
 export async function sendUntilStored(
   auditor: BatchPublisher,
@@ -77,7 +77,7 @@ export async function sendUntilStored(
 ): Promise<void> {
   for (let tries = triesBefore; ; tries += 1) {
     try {
-      // A try whose acknowledgement was lost is stored: the stream then knows the message id.
+      // If only the acknowledgement was lost, the batch is already stored and the stream recognizes its message ID.
       return await auditor.publishBatch(batch, { isRetry: tries > 0 });
     } catch (thrown) {
       if (stop?.aborted || (thrown instanceof ColonnadeError && !thrown.retryable)) throw thrown;

@@ -19,7 +19,7 @@ function eventOf(auditID: string): Uint8Array {
   });
 }
 
-/** Batches that end when the test says so. */
+/** Returns a `send` function whose batches stay in flight until the test settles them. */
 function holding() {
   const sent: { batch: Batch; done: PromiseWithResolvers<void> }[] = [];
   const send = (batch: Batch) => {
@@ -32,8 +32,8 @@ function holding() {
   return { sent, send, idsOf };
 }
 
-describe('records sent together', () => {
-  test('the first leaves at once and alone, what comes meanwhile leaves together', async () => {
+describe('the batcher', () => {
+  test('sends the first record immediately, and batches those that arrive in the meantime', async () => {
     const { sent, send, idsOf } = holding();
     const batcher = createBatcher({ send, maxInFlight: 1 });
     const all = ['a', 'b', 'c', 'd'].map((id) => batcher.add(eventOf(id)));
@@ -46,7 +46,7 @@ describe('records sent together', () => {
     assert.notEqual(sent[0]?.batch.msgId, sent[1]?.batch.msgId);
   });
 
-  test('where nobody waits, the first waits for others, until they are enough or the time is over', async () => {
+  test('with lingerMs, holds records until there are enough or the time is up', async () => {
     const { sent, send, idsOf } = holding();
     const batcher = createBatcher({ send, lingerMs: 60_000, enough: 3 });
     const enough = ['a', 'b', 'c'].map((id) => batcher.add(eventOf(id)));
@@ -62,7 +62,7 @@ describe('records sent together', () => {
     await Promise.all(late);
   });
 
-  test('a batch that fails fails for those in it, and for nobody else', async () => {
+  test('rejects only the records of the batch that failed', async () => {
     const { sent, send } = holding();
     const batcher = createBatcher({ send, maxInFlight: 1 });
     const results = Promise.allSettled(['a', 'b', 'c'].map((id) => batcher.add(eventOf(id))));
@@ -75,7 +75,7 @@ describe('records sent together', () => {
     );
   });
 
-  test('every record is in one batch, in its order, and no batch is over its bounds', async () => {
+  test('puts each record in exactly one batch, in order and within the limits', async () => {
     const bounds = fc.record({
       count: fc.integer({ min: 1, max: 60 }),
       maxRecords: fc.integer({ min: 1, max: 9 }),

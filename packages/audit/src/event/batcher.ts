@@ -1,30 +1,34 @@
 import { randomUUID } from 'node:crypto';
 import { LIMITS } from '@colonnade/contracts';
 
-/** Sends records together. Resolves when the stream has them, and rejects when it is not known to. */
+/** Sends records in batches. `add` resolves once the stream has the record, and rejects if that is not confirmed. */
 export type Batcher = {
-  /** @param event the bytes of one Event */
+  /** @param event one encoded Event */
   add(event: Uint8Array): Promise<void>;
 };
 
 export type Batch = { msgId: string; payload: Uint8Array; count: number };
 
-/** Stores a batch with one acknowledgement. `isRetry`: an earlier try may have stored it under the same id. */
+/**
+ * Stores a batch with one acknowledgement. `isRetry` means that an earlier attempt may have stored it under the same
+ * ID.
+ */
 export type BatchPublisher = { publishBatch(batch: Batch, options?: { isRetry: boolean }): Promise<void> };
 
 export type BatcherOptions = {
   send: (batch: Batch, events: readonly Uint8Array[]) => Promise<void>;
   maxRecords?: number;
   maxBytes?: number;
-  /** Batches on their way at once. */
   maxInFlight?: number;
-  /** After so many milliseconds, records no longer wait for the batches in flight. Default: no limit. */
+  /** After this many milliseconds, records stop waiting for the batches in flight. By default there is no limit. */
   maxWaitMs?: number;
-  /** When nothing is in flight, a record still waits for those that the same synchronous code adds. */
+  /**
+   * Defers sending by a microtask, so that records added synchronously share a batch even when nothing is in flight.
+   */
   gathers?: boolean;
   /**
-   * For records that no caller waits for: how long the first waits for others, in milliseconds, and how many are enough
-   * to leave sooner. 0: no record waits for a timer.
+   * For records that no caller waits for: the first record waits up to this many milliseconds for others, or until
+   * `enough` are queued. 0 disables the wait.
    */
   lingerMs?: number;
   enough?: number;
@@ -37,9 +41,9 @@ const TAIL = Buffer.from('],"kind":"EventList","metadata":{}}');
 const COMMA = Buffer.from(',');
 
 /**
- * Commits in groups. When nothing is in flight, a record leaves at once. Records that come meanwhile leave together as
- * one EventList, with one acknowledgement. So none waits for a timer, and under load the stream writes once for
- * hundreds of records.
+ * Implements group commit. When nothing is in flight, a record is sent immediately. Records that arrive in the meantime
+ * are sent together as one EventList, with one acknowledgement. No record waits for a timer, and under load the stream
+ * stores hundreds of records per write.
  */
 export function createBatcher(options: BatcherOptions): Batcher {
   const { send, maxRecords = 500, maxBytes = LIMITS.natsPayloadBytes, maxInFlight = 2 } = options;
@@ -111,7 +115,7 @@ function takeBatch(queue: readonly Waiting[], maxRecords: number, maxBytes: numb
   return batch;
 }
 
-/** One event as it is, several as an EventList: canonical, since its parts are. */
+/** Returns a single event unchanged, and wraps several in an EventList, which is canonical because its parts are. */
 function joinEvents(events: readonly Uint8Array[]): Uint8Array {
   const [first] = events;
   if (first !== undefined && events.length === 1) return first;

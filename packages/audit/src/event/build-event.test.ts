@@ -35,7 +35,7 @@ const anyOutcome: fc.Arbitrary<AuditOutcome> = fc.record({
 });
 
 describe('an event', () => {
-  test('fits a message and can be read again, whatever a client sends', () => {
+  test('fits in a message and can be decoded, whatever the client sends', () => {
     fc.assert(
       fc.property(anyRequest, anyOutcome, (request, outcome) => {
         const bytes = encodeEvent(buildEvent(request, { ...facts, outcome }));
@@ -51,7 +51,7 @@ describe('an event', () => {
     );
   });
 
-  test('holds no token that a client put where none belongs', () => {
+  test('hides tokens that a client put in the wrong place', () => {
     const secret = 'S'.repeat(43);
     const token = `col_0123456789abcdef_${secret}`;
     const once = `cole_01234567-89ab-cdef_${secret}`;
@@ -73,7 +73,7 @@ describe('an event', () => {
       assert.equal(event.requestURI, `/tokens/${hidden}?token=${hidden}`);
       assert.equal(event.objectRef?.name, hidden);
     }
-    // Where it is cut it is still hidden.
+    // A token stays hidden even where the string is truncated.
     const long = buildEvent(
       { verb: 'get', requestURI: `/${'x'.repeat(2000)}${token}`, user: { username: 'a', groups: [] } },
       { ...facts, outcome: undefined },
@@ -81,7 +81,7 @@ describe('an event', () => {
     assert.ok(!long.requestURI.includes('SS'));
   });
 
-  test('without bodies is written as its schema writes it', () => {
+  test('without bodies is encoded exactly as its schema would encode it', () => {
     fc.assert(
       fc.property(
         anyRequest,
@@ -106,7 +106,7 @@ describe('an event', () => {
     assert.ok(Object.hasOwn(read?.annotations ?? {}, '__proto__'), 'a name that every object has is kept');
   });
 
-  test('without its bodies stays far below what a message carries', () => {
+  test('without bodies stays far below the message size limit', () => {
     const long = '\u2028'.repeat(10_000);
     const many = Array(1000).fill(long);
     const request = {
@@ -130,7 +130,7 @@ describe('an event', () => {
     assert.ok(bytes.length < MAX_EVENT_BYTES / 2, `${bytes.length}`);
   });
 
-  test('of no resource has no bodies', () => {
+  test('has no bodies if it is not about a resource', () => {
     const request = { verb: 'get', requestURI: '/metrics', user: { username: 'a', groups: [] } };
     const event = buildEvent(request, {
       ...facts,

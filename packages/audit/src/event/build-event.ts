@@ -16,10 +16,10 @@ import { canonicalText } from '@colonnade/value';
 import { type AuditLevel, isAtLeast } from '../policy/types.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
 
-/** The text of a second is made once: a merge asks for the time three times. */
+/** Caches the formatted second, because each merge asks for the time three times. */
 let last = { second: Number.NaN, text: '' };
 
-/** Now as RFC 3339 with microseconds, the form of Kubernetes' MicroTime. */
+/** Formats a time (by default, now) as RFC 3339 with microseconds, like Kubernetes' MicroTime. */
 export function microTime(epochMs: number = performance.timeOrigin + performance.now()): string {
   const micros = Math.floor(epochMs * 1000);
   const second = Math.floor(micros / 1_000_000);
@@ -31,20 +31,23 @@ type EventFacts = {
   level: AuditLevel;
   auditID: string;
   stage: AuditStage;
-  /** As microTime gives it. */
+  /** Formatted by microTime. */
   receivedAt: string;
   outcome: AuditOutcome | undefined;
 };
 
-/** Bounds on what a client sends, so that a record without its bodies always fits one message. */
+/** Limits on client input, so that a record without its bodies always fits in one message. */
 const MAX_TEXT = 2048;
 const MAX_USER_AGENT = 1024;
 const MAX_LIST = 64;
 
-/** Bytes a record may have in a message: what NATS carries, less room for an EventList around it. */
+/** The NATS payload limit, minus room for the enclosing EventList. */
 export const MAX_EVENT_BYTES = LIMITS.natsPayloadBytes - 1024;
 
-/** One stage of a request as an audit.k8s.io/v1 Event. Lone surrogates, which cannot be encoded, become U+FFFD. */
+/**
+ * Builds the audit.k8s.io/v1 Event for one stage of a request. Lone surrogates cannot be encoded, so they become
+ * U+FFFD.
+ */
 export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent {
   const { level, outcome } = facts;
   const isResource = request.objectRef?.resource !== undefined;
@@ -70,8 +73,7 @@ export function buildEvent(request: AuditRequest, facts: EventFacts): AuditEvent
 }
 
 /**
- * The bytes of an event. One that is too large loses its bodies, as in Kubernetes; the event itself is never lost.
- * @param maxBytes what a message carries
+ * Encodes an event. As in Kubernetes, an event over `maxBytes` loses its bodies, but the event itself is never dropped.
  */
 export function encodeEvent(event: AuditEvent, maxBytes = MAX_EVENT_BYTES): Uint8Array {
   const hasBody = event.requestObject !== undefined || event.responseObject !== undefined;
@@ -82,8 +84,9 @@ export function encodeEvent(event: AuditEvent, maxBytes = MAX_EVENT_BYTES): Uint
 }
 
 /**
- * Writes an event without bodies as the schema's encoder does, but much faster: each merge makes two events.
- * JSON.stringify is canonical here, because all texts are well formed (clipText) and the only number is an integer.
+ * Encodes an event without bodies exactly as the schema does, but much faster, because each merge creates two events.
+ * JSON.stringify is canonical here, because all strings are well formed (see clipText) and the only number is an
+ * integer.
  */
 function canonicalOf({ annotations, objectRef, responseStatus, user, ...event }: AuditEvent): string {
   const rest = JSON.stringify({
@@ -130,12 +133,12 @@ function completeRef(ref: ObjectRef): ObjectRef {
   return complete;
 }
 
-/** A client may put its token into a URL or a name, and the token stays valid when the request is refused. */
+/** Hides tokens, because a client may put one in a URL or a name, and it stays valid even if the request is refused. */
 function clip(text: string, max = MAX_TEXT): string {
   return clipText(hideTokens(text), max);
 }
 
-/** As kube-apiserver does. */
+/** Truncates the user agent the way kube-apiserver does. */
 function clipUserAgent(given: string): string {
   const text = hideTokens(given);
   return (

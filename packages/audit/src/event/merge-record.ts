@@ -1,4 +1,4 @@
-// pillar-merger records a merge without secrets, and crypto-kms one with secrets: both write the same record.
+// pillar-merger records merges without secrets, and crypto-kms records those with secrets. Both write the same record.
 import type { Auditor } from './auditor.ts';
 import { type AuditRequest, mergeRef } from './request.ts';
 
@@ -7,7 +7,7 @@ export const MAX_PILLARENV_CHARS = 1024;
 
 type Merge = Pick<AuditRequest, 'receivedAtMs'> & { master: string; minionId: string | undefined };
 
-/** A merge as an audit record and a policy see it: the master reads the pillar of one of its minions. */
+/** Describes a merge for audit records and policies: the master reads the pillar of one of its minions. */
 export function mergeRequest({ master, minionId, receivedAtMs }: Merge) {
   return {
     verb: 'get',
@@ -18,17 +18,16 @@ export function mergeRequest({ master, minionId, receivedAtMs }: Merge) {
   } satisfies AuditRequest;
 }
 
-/** One merge that is to be put on record. */
 export type MergeRecord = {
   /**
-   * Stores what is about to be given: counts and names, never a value. All merges that wait at the same moment share one
+   * Records what is about to be returned, as counts and names but never values. Concurrent merges share one
    * acknowledgement.
-   * @throws ColonnadeError `bus_unavailable`: there is no record, so nothing may be given
+   * @throws ColonnadeError `bus_unavailable`: the record was not stored, so the pillar must be withheld
    */
   store(given: { clock: number; secrets: number; generation?: string }): Promise<void>;
 };
 
-/** Begins the record of a merge that succeeds. */
+/** Begins the record of a successful merge. */
 export function beginMergeRecord(
   auditor: Auditor,
   request: Merge & { minionId: string; pillarenv: string },

@@ -7,38 +7,41 @@ export type AuditUser = { username: string; groups: readonly string[] };
 /** The facts known when a request arrives: its user, verb and object. */
 export type AuditRequest = {
   verb: string;
-  /** As the client sent it; on the bus `nats:` and the subject. Without an objectRef its path is what policies see. */
+  /**
+   * The URI that the client sent, or `nats:` plus the subject on the bus. Without an objectRef, policies match on its
+   * path.
+   */
   requestURI: string;
   user: AuditUser;
   sourceIPs?: readonly string[];
   userAgent?: string;
-  /** Present: a request for a resource. The API group is `colonnade` unless it says otherwise. */
+  /** Present if the request is for a resource. The API group defaults to `colonnade`. */
   objectRef?: ObjectRef;
-  /** The client's Audit-ID, when it sent a well-formed one; never used as message id. */
+  /** The client's Audit-ID, if it sent a well-formed one. Never used as the message ID. */
   auditID?: string;
   /**
-   * Recorded at Metadata at least and at every stage, whatever the policy says. True unless said otherwise: what a
-   * service records by hand is a reveal, a key operation or a merge.
+   * Records every stage at Metadata or higher, whatever the policy says. Defaults to true, because the actions that
+   * services record explicitly are reveals, key operations and merges.
    */
   floor?: boolean;
-  /** Milliseconds since 1970, by the clock of `performance`. Default: when the record is begun. */
+  /** Epoch milliseconds on the `performance` clock. Defaults to the time when the record is begun. */
   receivedAtMs?: number;
-  /** On the record of every stage. */
+  /** Added to the record of every stage. */
   annotations?: Readonly<Record<string, string>>;
 };
 
 export type AuditOutcome = {
-  /** As an HTTP status. */
+  /** An HTTP status code. */
   code: number;
   reason?: string;
   message?: string;
   annotations?: Readonly<Record<string, string>>;
-  /** Recorded only where the level asks for them; secrets are already masked. */
+  /** Recorded only if the level includes bodies. Secrets must already be masked. */
   requestObject?: Value;
   responseObject?: Value;
 };
 
-/** A request as a policy sees it. */
+/** Extracts the attributes that a policy matches on. */
 export function attributesOf(request: AuditRequest): AuditAttributes {
   const { verb, user, objectRef, requestURI } = request;
   const isResource = objectRef?.resource !== undefined;
@@ -55,19 +58,19 @@ export function attributesOf(request: AuditRequest): AuditAttributes {
   };
 }
 
-/** What names a pillar: its target as far as it is known, its name, its id. */
+/** The known parts of a pillar's identity: its target, name and pid. */
 export type PillarFacts = { tgtType?: string; tgtId?: string; name?: string; pid?: string };
 
 /**
- * A pillar in a record: its namespace is the kind of its target (`root`, `minion`), for a collection
- * `collection:<id>`; its name is the pillar's, its uid the pid.
+ * Builds a pillar's objectRef. The namespace is the target type (`root`, `minion`), or `collection:<id>` for a
+ * collection. The name is the pillar's name, and the uid is its pid.
  */
 export function pillarRef({ tgtType, tgtId, name, pid }: PillarFacts, subresource?: string): ObjectRef {
   const namespace = tgtType === 'collection' && tgtId !== undefined ? `collection:${tgtId}` : tgtType;
   return { resource: 'pillars', namespace, name: name ?? pid, uid: pid, subresource };
 }
 
-/** The merged pillar of a minion: what a merge reads. */
+/** Builds the objectRef of a minion's merged pillar. */
 export function mergeRef(master: string, minionId: string | undefined): ObjectRef {
   return { resource: 'minions', subresource: 'pillar', namespace: master, name: minionId };
 }

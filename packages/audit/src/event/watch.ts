@@ -2,20 +2,23 @@ import { AUDIT_STAGES, type AuditStage } from '@colonnade/contracts';
 import type { Logger, Metrics } from '@colonnade/service-kit';
 import type { AuditLevel } from '../policy/types.ts';
 
-/** Told of everything that happens to records. Every service logs and counts it alike, with `createAuditWatch`. */
+/**
+ * Observes everything that happens to audit records. Services use `createAuditWatch`, so that they all log and count it
+ * the same way.
+ */
 export type AuditWatch = {
-  /** Acknowledged by the stream, `ms` after it was sent. */
+  /** The stream acknowledged a record `ms` milliseconds after it was sent. */
   stored(e: { stage: AuditStage; level: AuditLevel; ms: number }): void;
   storedInBatch(e: { count: number; ms: number }): void;
   failed(e: { stage: AuditStage | 'batch'; error: unknown }): void;
-  /** Not recorded for good: no room, or the process had to end. */
+  /** Records were lost permanently, because the backlog was full or the process had to exit. */
   dropped(e: { count: number }): void;
-  /** Records that wait to be sent in the background. */
+  /** Reports how many records are waiting to be sent in the background. */
   waiting(e: { count: number }): void;
-  /** Refused, or an answer withheld, because there was no record. */
+  /** A request was refused, or its response withheld, because its record could not be stored. */
   rejected(e: { auditID: string; error: unknown }): void;
   policyLoaded(e: { rules: number; warnings: readonly string[] }): void;
-  /** A policy that cannot be used; the one before it stays. */
+  /** A policy was invalid, so the previous one stays in use. */
   policyRefused(e: { error: unknown }): void;
 };
 
@@ -30,7 +33,7 @@ export const silentWatch: AuditWatch = {
   policyRefused() {},
 };
 
-/** Metrics `colonnade_audit_*` and a log line for whatever is wrong. */
+/** Updates the `colonnade_audit_*` metrics and logs every problem. */
 export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
   const events = metrics.counter('audit_events_total', 'Audit records stored', ['stage', 'level']);
   const seconds = metrics.histogram('audit_store_seconds', 'Time until a record is acknowledged', []);

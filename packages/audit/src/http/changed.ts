@@ -3,15 +3,15 @@ import type { AuditRecorder } from '../event/auditor.ts';
 import type { Backlog } from '../event/backlog.ts';
 import type { AuditRequest } from '../event/request.ts';
 
-/** One of the many objects that a request has changed. */
+/** One of the objects that a batch request changed. */
 export type Changed = { verb: string; objectRef: ObjectRef; annotations?: Readonly<Record<string, string>> };
 
 const AT_ONCE = 500;
 const DONE = { code: 200 };
 
 /**
- * Stores a record for each change of a request. Each has an audit id of its own, because receivers drop repeated ids.
- * If the stream takes no more, the rest goes to the backlog.
+ * Stores a record for each change that a request made. Each gets its own audit ID, because receivers drop duplicate
+ * IDs. If the stream stops accepting records, the rest go to the backlog.
  */
 export async function recordChanged(
   auditor: AuditRecorder,

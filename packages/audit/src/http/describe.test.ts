@@ -83,7 +83,7 @@ const TABLE: readonly (readonly [
 const params = { pid: 'P', id: 'I', tpl_id: 'I', task_id: 'I', name: 'I', master: 'M', jti: 'J' };
 const query = { master: 'M', minion_id: 'W' };
 
-describe('what a request of our API is to a policy', () => {
+describe('how API requests appear to a policy', () => {
   for (const [method, route, verb, object] of TABLE) {
     test(`${method} ${route}: ${verb} ${JSON.stringify(object)}`, () => {
       const described = describeRequest({ method, route, params, query });
@@ -92,7 +92,7 @@ describe('what a request of our API is to a policy', () => {
     });
   }
 
-  test('a preview is about the minion its body names', () => {
+  test('a preview refers to the minion named in its body', () => {
     const ref = explainRefOfBody({ master: 'M', minion_id: 'W', changes: [] });
     assert.deepEqual(defined(ref), {
       resource: 'minions',
@@ -103,7 +103,7 @@ describe('what a request of our API is to a policy', () => {
     assert.deepEqual(defined(explainRefOfBody([7])), { resource: 'minions', subresource: 'explain' });
   });
 
-  test('a pillar lives in the kind of its target, or in its collection', () => {
+  test("a pillar's namespace is its target type or its collection", () => {
     assert.equal(pillarRef({ tgtType: 'root', tgtId: 'root', name: 'a' }).namespace, 'root');
     assert.equal(pillarRef({ tgtType: 'minion', tgtId: 'web-1' }).namespace, 'minion');
     assert.equal(pillarRef({ tgtType: 'collection', tgtId: 'root' }).namespace, 'collection:root');
@@ -114,7 +114,7 @@ describe('what a request of our API is to a policy', () => {
     }
   });
 
-  test('attributes: our group where there is an object, the path without its query where there is none', () => {
+  test('attributes have the colonnade group for a resource, and otherwise the path without its query', () => {
     const user = { username: 'a', groups: ['g'] };
     const merge = attributesOf({ verb: 'get', requestURI: '/x', user, objectRef: mergeRef('m1', 'web-1') });
     assert.deepEqual(merge, {
@@ -133,7 +133,7 @@ describe('what a request of our API is to a policy', () => {
   });
 });
 
-/** What would be written: fields that are there. */
+/** Drops undefined fields, as encoding would. */
 function defined(ref: object | undefined): object | undefined {
   return ref === undefined
     ? ref

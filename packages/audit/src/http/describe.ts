@@ -1,18 +1,18 @@
 import { type ObjectRef, OPERATIONS, type Operation } from '@colonnade/contracts';
 import { pillarRef } from '../event/request.ts';
 
-/** What a request is, as Kubernetes would call it. */
+/** A request's verb and object, in Kubernetes terms. */
 export type Described = { verb: string; objectRef: ObjectRef | undefined };
 
 export type RouteFacts = {
   method: string;
-  /** The route's pattern, `/pillars/:pid/reveal`; undefined when no route took the request. */
+  /** The route pattern, such as `/pillars/:pid/reveal`. Undefined if no route matched. */
   route: string | undefined;
   params: Readonly<Record<string, string>>;
   query: Readonly<Record<string, unknown>>;
 };
 
-/** Resources that live in another one, which is their namespace. */
+/** Resources that are nested under another resource, which serves as their namespace. */
 const NESTED: ReadonlySet<string> = new Set(['minions']);
 const VERBS: Readonly<Record<string, string>> = {
   POST: 'create',
@@ -23,10 +23,10 @@ const VERBS: Readonly<Record<string, string>> = {
 const BY_NAME = new Map<string, Operation>(OPERATIONS.map((operation) => [operation.name, operation]));
 
 /**
- * Maps a request of our API to verb and object; pure. `GET /masters/m1/minions/web-1` is `get` of the minion `web-1`
- * in the namespace `m1`, `POST /pillars/{pid}/reveal` is `create` of the pillar's subresource `reveal`. Where the path
- * does not say it, the operation does. What is no operation has no object: its verb is the method in lower case, and
- * policies match its URL.
+ * Maps an API request to a verb and an object. `GET /masters/m1/minions/web-1` is a `get` of the minion `web-1` in the
+ * namespace `m1`, and `POST /pillars/{pid}/reveal` is a `create` of the pillar's `reveal` subresource. An operation can
+ * override what its path implies. A request that matches no operation has no object: its verb is the lowercase method,
+ * and policies match its URL.
  */
 export function describeRequest({ method, route, params, query }: RouteFacts): Described {
   const operation = BY_NAME.get(`${method === 'HEAD' ? 'GET' : method} ${route}`);
@@ -46,7 +46,10 @@ export function describeRequest({ method, route, params, query }: RouteFacts): D
   };
 }
 
-/** As the path has it: what it begins with, the first id in it, and the first word after those. */
+/**
+ * Takes the resource from the first path segment, the name from the first ID, and the subresource from the next literal
+ * segment.
+ */
 function objectOf(segments: readonly string[], params: Readonly<Record<string, string>>): ObjectRef {
   const [resource = '', ...rest] = segments;
   const ids = rest.filter((one) => one.startsWith(':')).map((one) => params[one.slice(1)]);
@@ -57,13 +60,13 @@ function objectOf(segments: readonly string[], params: Readonly<Record<string, s
   return { resource, name: ids[0], subresource: word };
 }
 
-/** A pillar's URL has its pid. */
+/** A pillar's URL contains its pid rather than its name. */
 function asPillar(ref: ObjectRef): ObjectRef {
   if (ref.resource !== 'pillars') return ref;
   return pillarRef(ref.name === undefined ? {} : { pid: ref.name }, ref.subresource);
 }
 
-/** `GET /explain` is about one minion. */
+/** `GET /explain` refers to one minion. */
 function explainRef(fields: Readonly<Record<string, unknown>>): ObjectRef {
   return {
     resource: 'minions',
@@ -73,12 +76,12 @@ function explainRef(fields: Readonly<Record<string, unknown>>): ObjectRef {
   };
 }
 
-/** The minion a body of `POST /explain/preview` is about; the body is as it came, unchecked. */
+/** Returns the minion that the unvalidated body of `POST /explain/preview` refers to. */
 export function explainRefOfBody(body: unknown): ObjectRef {
   return explainRef(fieldsOf(body));
 }
 
-/** The event a body of `POST /events` is, in the namespace of its service; the body is as it came, unchecked. */
+/** Returns the event in the unvalidated body of `POST /events`, with its service as the namespace. */
 export function eventRefOfBody(body: unknown, service: string | undefined): ObjectRef {
   const { type, id } = fieldsOf(body);
   return { resource: 'events', namespace: service, name: textOf(type), uid: textOf(id) };
@@ -88,7 +91,7 @@ function fieldsOf(body: unknown): Readonly<Record<string, unknown>> {
   return (typeof body === 'object' && body !== null ? body : {}) as Record<string, unknown>;
 }
 
-/** The pillar a body of `POST /pillars` or `POST /pillars/list` is about; the body is as it came, unchecked. */
+/** Returns the pillar that the unvalidated body of `POST /pillars` or `POST /pillars/list` refers to. */
 export function pillarRefOfBody(body: unknown, subresource?: string): ObjectRef {
   const fields = fieldsOf(body);
   const tgtType = textOf(fields.tgt_type);

@@ -30,10 +30,10 @@ const shown = (schema: z.ZodType, body: object, accepted = true) => {
 };
 const MASK = '*******';
 
-describe('secrets of our own bodies', () => {
+describe('masking secrets in API bodies', () => {
   const create = { tgt_type: 'root', name: 'password', value: 'x' };
 
-  test('a pillar that says it is one; its name says nothing', () => {
+  test('masks a pillar that is marked secret, and ignores its name', () => {
     assert.deepEqual(shown(zPillarCreate, { ...create, is_secret: true }), {
       ...create,
       is_secret: true,
@@ -42,12 +42,12 @@ describe('secrets of our own bodies', () => {
     assert.deepEqual(shown(zPillarCreate, create), create);
   });
 
-  test('a refused update, which may have been meant for a secret', () => {
+  test('masks a refused update, which may have been meant for a secret', () => {
     assert.deepEqual(shown(zPillarUpdate, { value: 1 }), { value: 1 });
     assert.deepEqual(shown(zPillarUpdate, { value: 1 }, false), { value: MASK });
   });
 
-  test('whatever else was refused, which may have been meant for a secret that is there', () => {
+  test('masks other refused writes, which may have been meant for an existing secret', () => {
     assert.deepEqual(shown(zPillarCreate, create, false), { ...create, value: MASK });
     const pillars = [{ name: 'n', value: 'x' }];
     const masked = [{ name: 'n', value: MASK }];
@@ -56,7 +56,7 @@ describe('secrets of our own bodies', () => {
     assert.deepEqual(shown(zTaskCreate, { tpl_id: 't', pillars }, false), { tpl_id: 't', pillars: masked });
   });
 
-  test('a secret that is none from now on: its record stays as long as the log does', () => {
+  test('masks a secret that is being made plain, because the record lasts as long as the log', () => {
     const time = '2024-01-01T00:00:00.000Z';
     const view = {
       pid: 'p',
@@ -76,7 +76,7 @@ describe('secrets of our own bodies', () => {
     assert.deepEqual(shown(zPillarUnsealed, view), { ...view, value: MASK });
   });
 
-  test('what is shown once: revealed values, tokens, passwords', () => {
+  test('masks values that are shown only once: reveals, tokens and passwords', () => {
     assert.deepEqual(shown(zPillarReveal, { pid: 'p', name: 'n', value: { a: 1 }, clock: 1 }), {
       pid: 'p',
       name: 'n',
@@ -112,7 +112,7 @@ describe('secrets of our own bodies', () => {
     });
   });
 
-  test('rows of a list and of a history, each by its own mark', () => {
+  test('masks each row of a list or history according to its own flag', () => {
     const row = (is_secret: boolean) => ({
       op: 'create',
       tgt_type: 'root',
@@ -135,14 +135,14 @@ describe('secrets of our own bodies', () => {
     assert.deepEqual(shown(zPillarPage, { items: [], next_cursor: null }), { items: [], next_cursor: null });
   });
 
-  test('a body that is not of its schema is not shown at all', () => {
+  test('omits a body that does not match its schema', () => {
     for (const body of [{ ...create, is_secret: 'true' }, { ...create, more: 1 }, [create], null as never]) {
       assert.equal(shown(zPillarCreate, body), undefined);
     }
   });
 });
 
-test('what stands under free keys, behind a default or in what this does not know is hidden as well', () => {
+test('masks secrets under arbitrary keys, behind defaults and in unknown schema types', () => {
   const zSecret = z.strictObject({ token: secretField(z.string()), note: z.string() });
   const one = { token: 'hunter2', note: 'n' };
   const hidden = { token: MASK, note: 'n' };
@@ -161,7 +161,7 @@ test('what stands under free keys, behind a default or in what this does not kno
   assert.deepEqual(shown(zUnknown, { pair: [one], both: one }), { pair: MASK, both: MASK });
 });
 
-test('what a hook wrote, what is looked for, and what is only supposed', () => {
+test('masks hook output, search terms and previewed values', () => {
   const result = { hook: 'h', status: 'ok', reason: 'exit code 0', duration_ms: 1, message: 'hunter2' };
   const tried = {
     event: 'e',
@@ -193,7 +193,7 @@ test('what a hook wrote, what is looked for, and what is only supposed', () => {
   });
 });
 
-test('a value marked secret is never in the masked body, wherever it stands', () => {
+test('never leaks a value marked secret, wherever it appears', () => {
   const zInner = z.strictObject({ open: zValue, closed: secretField(zValue) });
   const zOuter = z.strictObject({
     list: z.array(zInner.nullable()),
@@ -213,14 +213,14 @@ test('a value marked secret is never in the masked body, wherever it stands', ()
       assert.ok(masked !== undefined);
       const text = canonicalText(masked);
       assert.doesNotMatch(text, /top-secret/u);
-      // And nothing else is lost.
+      // Nothing else is removed.
       assert.equal(text.split('"open":').length, canonicalText(marked).split('"open":').length);
     }),
     { numRuns: 200 },
   );
 });
 
-/** Puts a text to look for into every field that is marked. */
+/** Puts a sentinel string into every secret field. */
 function mark(node: Value): Value {
   if (Array.isArray(node)) return node.map(mark);
   if (typeof node !== 'object' || node === null) return node;

@@ -8,11 +8,11 @@ import { type AuditLevel, isAtLeast } from '../policy/types.ts';
 type Bodies = {
   level: AuditLevel;
   status: number;
-  /** Parsed; undefined when there was none, none that could be parsed, or it goes by as it is read. */
+  /** The parsed body. Undefined if it was absent, unparsable or streamed. */
   request: Value | undefined;
-  /** There was one, whether it was parsed or not. */
+  /** Whether the request had a body, parsed or not. */
   hasRequest: boolean;
-  /** As it is sent; anything but text and bytes is not recorded. */
+  /** The payload as sent. Only strings and bytes are recorded. */
   response: unknown;
   requestSchema: z.ZodType | undefined;
   responseSchema: z.ZodType | undefined;
@@ -20,10 +20,10 @@ type Bodies = {
 
 type Part = Pick<AuditOutcome, 'requestObject' | 'responseObject' | 'annotations'>;
 
-/** Why a body is missing from a record, instead of it. */
+/** The annotations that explain why a body is missing from a record. */
 const OMITTED = { request: 'colonnade/request-body', response: 'colonnade/response-body' } as const;
 
-/** The bodies a level asks for, without their secrets. */
+/** Returns the bodies that the level requires, with their secrets masked. */
 export function recordBodies(bodies: Bodies): Part {
   const { level, status } = bodies;
   if (!isAtLeast(level, 'Request')) return {};
@@ -70,9 +70,9 @@ function omitted(which: keyof typeof OMITTED, schema: z.ZodType | undefined): Pa
 type Parent = Readonly<Record<string, unknown>>;
 
 /**
- * A body without its secrets. The route's schema marks the secret fields, whatever their names.
+ * Masks the secrets in a body. The route's schema marks the secret fields, whatever their names.
  * @param accepted whether the request succeeded
- * @returns undefined for a body that does not fit its schema, since its secrets cannot be found
+ * @returns undefined if the body does not match its schema, because its secrets cannot be located
  */
 export function maskBody(schema: z.ZodType, body: Value, accepted: boolean): Value | undefined {
   if (!z.safeDecode(schema, body as never).success) return undefined;
@@ -91,7 +91,7 @@ function mask(schema: z.ZodType, node: Value, parent: Parent, accepted: boolean)
     return node.map((item) => mask(schema.element as z.ZodType, item, {}, accepted));
   }
   const fieldOf = fieldsOf(schema);
-  // An unknown kind may hold a secret anywhere, so all of it is masked.
+  // An unknown schema type could hold a secret anywhere, so mask the whole value.
   if (fieldOf === undefined) return SECRET_MASK;
   const entries = Object.entries(node).map(([key, value]) => {
     const field = fieldOf(key);
@@ -100,7 +100,7 @@ function mask(schema: z.ZodType, node: Value, parent: Parent, accepted: boolean)
   return Object.assign(Object.create(null), Object.fromEntries(entries)) as Value;
 }
 
-/** The schema inside a wrapper that only makes it optional or transforms it. Masking works on the wire form. */
+/** Returns the schema inside an optional or transforming wrapper. Masking works on the wire format. */
 function unwrap(schema: z.ZodType): z.ZodType | undefined {
   if (schema instanceof z.ZodArray) return undefined;
   if (schema instanceof z.ZodPipe) {
@@ -109,19 +109,19 @@ function unwrap(schema: z.ZodType): z.ZodType | undefined {
   return (schema as { unwrap?: () => z.ZodType }).unwrap?.();
 }
 
-/** A value of any form: it is shown or hidden as a whole. */
+/** A free-form value is shown or masked as a whole. */
 function isFree(schema: z.ZodType): boolean {
   return schema instanceof z.ZodCustom;
 }
 
-/** The schema of each key; undefined for what is no object. */
+/** Returns a lookup from key to schema, or undefined if the schema is not an object or a record. */
 function fieldsOf(schema: z.ZodType): ((key: string) => z.ZodType | undefined) | undefined {
   if (schema instanceof z.ZodRecord) return () => schema.valueType as z.ZodType;
   if (schema instanceof z.ZodObject) return (key) => schema.shape[key] as z.ZodType | undefined;
   return undefined;
 }
 
-/** Masks by the first alternative that the body fits. */
+/** Masks a value according to the first alternative that it matches. */
 function maskUnion(schema: z.ZodUnion, node: Value, parent: Parent, accepted: boolean): Value {
   const options = schema.options as readonly z.ZodType[];
   const found = options.find((option) => z.safeDecode(option, node as never).success);

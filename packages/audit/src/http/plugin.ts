@@ -19,25 +19,31 @@ import {
   userAgentOf,
 } from './record.ts';
 
-/** What a route tells of itself, in its `config.audit`. */
+/** A route's audit options, set in its `config.audit`. */
 export type RouteAudit = {
-  /** The schemas of the bodies. A body without a schema is not recorded, since its secrets cannot be found. */
+  /** The body schemas. A body without a schema is not recorded, because its secrets cannot be located. */
   request?: z.ZodType;
   response?: z.ZodType;
-  /** A change, a reveal, a whole estate: at least Metadata, every stage, and no answer without the record of its end. */
+  /**
+   * Set for changes, reveals and reads of the whole estate. Every stage is recorded at Metadata or higher, and the
+   * response waits for the final record.
+   */
   floor?: boolean;
-  /** Its answer goes on: ResponseStarted when it begins, ResponseComplete when the connection ends. */
+  /**
+   * The response stays open. ResponseStarted is recorded when it begins, and ResponseComplete when the connection
+   * closes.
+   */
   longRunning?: boolean;
 };
 
 type RequestState = {
   auditID: string;
   record: RequestRecord | undefined;
-  /** The error handler has failed too. */
+  /** Whether the error handler failed too. */
   panicked: boolean;
-  /** The end of an answer that goes on after its head was sent. */
+  /** The outcome to record when a streaming response ends. */
   pending: AuditOutcome | undefined;
-  /** What the handler has changed beside the object of the request. */
+  /** The objects that the handler changed besides the request's own. */
   changed: Changed[];
 };
 
@@ -53,30 +59,33 @@ declare module 'fastify' {
 export type AuditPluginOptions = {
   auditor: AuditRecorder;
   watch: AuditWatch;
-  /** AUDIT_MODE; undefined: strict for writes, batch for reads. */
+  /** AUDIT_MODE. If undefined, writes are strict and reads are batched. */
   mode: AuditMode | undefined;
   userOf: (request: FastifyRequest) => AuditUser;
-  /** The body as it was parsed. */
+  /** Returns the parsed request body. */
   bodyOf: (request: FastifyRequest) => Value | undefined;
-  /** What the URL does not say of an object, asked before the handler runs, or at a 403 before it; undefined: nothing more is known. */
+  /**
+   * Looks up details of the object that the URL lacks, or returns undefined. Called before the handler runs, or on a
+   * 403 that prevents it from running.
+   */
   locate?: (request: FastifyRequest, described: Described) => Promise<ObjectRef | undefined>;
-  /** What the service adds to the record of an end. */
+  /** Returns the service's additions to the final record. */
   outcomeOf?: (request: FastifyRequest, reply: FastifyReply) => Pick<AuditOutcome, 'reason' | 'annotations'>;
-  /** Requests that leave no record at all, such as those of an anonymous caller over its limit of denials. */
+  /** Selects requests that leave no record at all, such as those from an anonymous caller over the denial limit. */
   isUnrecorded?: (request: FastifyRequest, reply: FastifyReply) => boolean;
-  /** Turns a reply into an error answer and returns its body. */
+  /** Turns a reply into an error response and returns its body. */
   writeError: (reply: FastifyReply, error: ColonnadeError, request: FastifyRequest) => string;
 };
 
-/** Put between authentication and authorisation. Disposing stores what waits. */
+/** Register this between authentication and authorization. Disposing it flushes the backlog. */
 export type AuditPlugin = AsyncDisposable & {
   register(app: FastifyInstance): void;
   /**
    * Begins the record of a request that was refused before its handler, for a route that reacts to the refusal.
-   * @throws ColonnadeError when it has a floor and cannot be recorded
+   * @throws ColonnadeError if the request has a floor and cannot be recorded
    */
   begin(request: FastifyRequest, reply: FastifyReply): Promise<void>;
-  /** Wraps an error handler: when it throws itself, the request ends as a Panic. */
+  /** Wraps an error handler, so that the request is recorded as a Panic if the handler itself throws. */
   errorHandler<H extends ErrorHandler>(handler: H): H;
 };
 
@@ -87,7 +96,7 @@ type ErrorHandler = (
   reply: FastifyReply,
 ) => unknown;
 
-/** Every request on record, as kube-apiserver's WithAudit does; routes know nothing of it. */
+/** Records every request, like kube-apiserver's WithAudit, so that handlers don't have to. */
 export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
   const backlog = createBacklog({ auditor: options.auditor, watch: options.watch });
   const begin = (request: FastifyRequest, described: Described, denied: boolean) => {
@@ -120,7 +129,8 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
         reply.header('audit-id', state.auditID);
         if (state.record === undefined) {
           if (options.isUnrecorded?.(request, reply) === true) return payload;
-          // A search by name must find who was forbidden. A caller without a token causes no lookup.
+          // Locate the object on a 403, so that a search by name shows who was denied. A caller without a token
+          // triggers no lookup.
           const described = reply.statusCode === 403 ? await locate(options, request) : describe(request);
           state.record = begin(request, described, isDenied(reply));
         }
@@ -172,7 +182,7 @@ function auditRequest(
   const userAgent = userAgentOf(request);
   return {
     verb,
-    // As it was sent: the service may have had it routed elsewhere.
+    // Use the original URL, because the service may have rewritten it.
     requestURI: request.originalUrl,
     user: options.userOf(request),
     sourceIPs: sourceIPsOf(request),
@@ -187,7 +197,7 @@ function isDenied(reply: FastifyReply): boolean {
   return reply.statusCode === 401 || reply.statusCode === 403;
 }
 
-/** Ends the record before the answer leaves. For a streamed answer, it ends the record when the stream ends. */
+/** Finishes the record before the response is sent or, for a streamed response, when the stream ends. */
 async function end(
   options: AuditPluginOptions,
   record: RequestRecord,
@@ -210,15 +220,15 @@ async function end(
     await record.finish({ ...outcome, ...bodies, annotations }, { panicked: state.panicked });
     return payload;
   } catch (thrown) {
-    // The stream will not be read now, and its producer waits for it to end.
+    // Destroy the stream, because nothing will read it now and its producer is waiting for it to end.
     if (isStream(payload)) (payload as { destroy?: () => void }).destroy?.();
     return options.writeError(reply, thrown as ColonnadeError, request);
   }
 }
 
 /**
- * Ends the record where no hook runs: after a stream, and after a reply that was taken over (`hijack`). If the client
- * has gone while the handler still works, the record ends later.
+ * Finishes the record when no hook will: after a streamed or hijacked reply. If the client disconnects while the
+ * handler is still running, the record is finished later.
  */
 function finishOnClose(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
   reply.raw.once('close', () => {
@@ -229,7 +239,7 @@ function finishOnClose(state: RequestState, record: RequestRecord, reply: Fastif
 function finishClosed(state: RequestState, record: RequestRecord, reply: FastifyReply): void {
   const outcome = state.pending ?? { code: reply.raw.statusCode };
   const message = reply.raw.writableFinished ? {} : { message: 'the connection was closed early' };
-  // The watch has been told of the missing record, and there is no answer left to withhold.
+  // The watch already knows about the missing record, and it is too late to withhold the response.
   record.finish({ ...outcome, ...message }, { panicked: state.panicked }).catch(() => {});
 }
 

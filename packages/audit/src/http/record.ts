@@ -7,24 +7,23 @@ import type { Backlog } from '../event/backlog.ts';
 import type { AuditOutcome } from '../event/request.ts';
 import type { AuditWatch } from '../event/watch.ts';
 
-/** How a request waits for its records, as kube-apiserver's `--audit-log-mode`. */
+/** How a request waits for its records, like kube-apiserver's `--audit-log-mode`. */
 export const AUDIT_MODES = ['blocking-strict', 'blocking', 'batch'] as const;
 export type AuditMode = (typeof AUDIT_MODES)[number];
 
 const READS: ReadonlySet<string> = new Set(['get', 'list', 'watch', 'head', 'options']);
 
 type ModeFacts = {
-  /** AUDIT_MODE, when it is set. */
+  /** AUDIT_MODE, if it is set. */
   asked: AuditMode | undefined;
   verb: string;
-  /** A change, a reveal, a key operation or a merge. */
+  /** True for changes, reveals, key operations and merges. */
   floor: boolean;
   denied: boolean;
 };
 
 /**
- * Unless told otherwise, what changes something and what is denied is `blocking-strict`, and what reads is `batch`. A
- * floor is strict whatever was said.
+ * By default, writes and denials use `blocking-strict` and reads use `batch`. A request with a floor is always strict.
  */
 export function modeOf({ asked, verb, floor, denied }: ModeFacts): AuditMode {
   if (floor) return 'blocking-strict';
@@ -32,13 +31,16 @@ export function modeOf({ asked, verb, floor, denied }: ModeFacts): AuditMode {
   return READS.has(verb) && !denied ? 'batch' : 'blocking-strict';
 }
 
-/** The client's Audit-ID; undefined for what is none. */
+/** Returns the client's Audit-ID, or undefined if it is missing, malformed or contains a token. */
 export function auditIdOf(request: FastifyRequest): string | undefined {
   const given = request.headers['audit-id'];
   return isAuditId(given) && hideTokens(given) === given ? given : undefined;
 }
 
-/** Header bytes reach us as Latin-1; what is valid UTF-8 was meant as that. Undefined: none was sent. */
+/**
+ * Returns the User-Agent header, if any. Node.js decodes headers as Latin-1, so bytes that are valid UTF-8 are decoded
+ * again.
+ */
 export function userAgentOf({ headers }: FastifyRequest): string | undefined {
   const given = headers['user-agent'];
   if (given === undefined || !/[^\x00-\x7f]/u.test(given)) return given;
@@ -47,21 +49,24 @@ export function userAgentOf({ headers }: FastifyRequest): string | undefined {
 }
 
 /**
- * Where a request came from: first the client, then each proxy, and last the one that connected to us. X-Forwarded-For
- * counts only as far as Fastify's `trustProxy` trusts its writer.
+ * Returns the addresses that a request came through, from the client to the direct peer. X-Forwarded-For entries count
+ * only if Fastify's `trustProxy` trusts the proxy that added them.
  */
 export function sourceIPsOf(request: FastifyRequest): string[] {
   const hops = (request.ips ?? [request.ip]).filter((hop) => isIP(hop) !== 0);
   return hops.toReversed();
 }
 
-/** The records of one request, each stored as its mode says. */
+/** The records of one request, stored according to its audit mode. */
 export type RequestRecord = {
   level: RequestSpan['level'];
   /** @throws ColonnadeError `audit_unavailable`: the request must not be carried out */
   received(): Promise<void>;
   started(outcome: AuditOutcome): Promise<void>;
-  /** The end, told once: later calls change nothing. @throws ColonnadeError `audit_unavailable`: withhold the answer */
+  /**
+   * Records the end of the request. Later calls do nothing.
+   * @throws ColonnadeError `audit_unavailable`: the response must be withheld
+   */
   finish(outcome: AuditOutcome, options: { panicked: boolean }): Promise<void>;
 };
 
@@ -70,7 +75,7 @@ type RecordOptions = {
   backlog: Backlog;
   watch: AuditWatch;
   mode: AuditMode;
-  /** The answer may not leave without the record of its end. */
+  /** Whether to withhold the response if the final record cannot be stored. */
   hold: boolean;
 };
 
@@ -79,7 +84,7 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
   let refused = false;
   let finished = false;
 
-  /** What could not be stored now is stored later, as long as this process lives. */
+  /** Queues a record in the backlog, which retries for as long as this process runs. */
   const storeLater = (stage: AuditStage, outcome?: AuditOutcome) => {
     const event = span.encode(stage, outcome);
     if (event !== undefined) backlog.add(event, span.triedIn(stage));
@@ -125,5 +130,5 @@ export function createRequestRecord(options: RecordOptions): RequestRecord {
 
 function withheld({ code }: AuditOutcome): string {
   const done = code < 400 ? 'the request was carried out, but its result' : 'the result of the request';
-  return `${done} could not be recorded in the audit log; the answer is withheld`;
+  return `${done} could not be recorded in the audit log, so the response is withheld`;
 }

@@ -1,18 +1,19 @@
 import { type Node, policyError, quote } from './read-document.ts';
 
-/** Where a decoder is, and what it has found to be suspicious. */
+/** The path being decoded, and the warnings collected so far. */
 type Place = { faults: Set<string>; path: string };
 
-/** Decodes as Go does, into a value that is there already: `null` leaves most of them as they are. */
+/** Decodes into an existing value, as Go does. For most types, `null` leaves that value unchanged. */
 export type Decoder<T> = { zero: () => T; decode: (at: Place, node: Node, into: T) => T };
 
 const MAX_FAULTS = 100;
 
 /**
- * Decodes as Kubernetes' JSON decoder: names are case-sensitive, what is not there is empty, and a field that stands there
- * twice is decoded twice **into the same value**, so that lists of structs are merged element by element.
- * @returns the value, and as Kubernetes' strict decoder tells them its faults: `unknown field "rules[0].levle"`
- * @throws ColonnadeError `misconfigured` naming the field that has the wrong type
+ * Decodes like the Kubernetes JSON decoder: names are case-sensitive, missing fields are empty, and a duplicate field
+ * is decoded twice **into the same value**, so lists of structs are merged element by element.
+ * @returns the value and its warnings, worded like those of the strict Kubernetes decoder: `unknown field
+ * "rules[0].levle"`
+ * @throws ColonnadeError `misconfigured`, naming the field that has the wrong type
  */
 export function decodeAll<T>(type: Decoder<T>, node: Node): { value: T; faults: readonly string[] } {
   const faults = new Set<string>();
@@ -28,7 +29,7 @@ function scalar<T>(zero: T, wanted: string, read: (node: Node) => T | undefined)
   return { zero: () => zero, decode };
 }
 
-export const text = scalar('', 'a text', (node) => (node.kind === 'string' ? node.value : undefined));
+export const text = scalar('', 'a string', (node) => (node.kind === 'string' ? node.value : undefined));
 export const flag = scalar(false, 'true or false', (node) => (node.kind === 'bool' ? node.value : undefined));
 export const int64 = scalar(0n, 'a whole number', (node) => {
   if (node.kind !== 'number' || !/^-?[0-9]+$/u.test(node.text)) return undefined;
@@ -40,7 +41,7 @@ export const time = scalar('', 'an RFC 3339 time', (node) =>
 );
 export const anything = scalar<unknown>(undefined, '', (node) => node);
 
-/** A pointer of Go: `null` makes it undefined again. */
+/** Behaves like a Go pointer: `null` resets it to undefined. */
 export function optional<T>(of: Decoder<T>): Decoder<T | undefined> {
   return {
     zero: () => undefined,
@@ -48,7 +49,10 @@ export function optional<T>(of: Decoder<T>): Decoder<T | undefined> {
   };
 }
 
-/** The items of a list's backing array beyond its end. Go decodes into them again. */
+/**
+ * Each list's backing array, including items past the list's end, because Go reuses those when it decodes the list
+ * again.
+ */
 const arrays = new WeakMap<object, unknown[]>();
 
 export function list<T>(of: Decoder<T>): Decoder<readonly T[]> {
@@ -100,7 +104,10 @@ export function struct<T extends object>(fields: { readonly [K in keyof T]: Deco
   };
 }
 
-/** The fields of a map in their order. Notes those that nobody knows, which are left out, and those that stand there twice. */
+/**
+ * Yields the fields of a map in order. Unknown fields are reported and skipped, and duplicates are reported but still
+ * yielded.
+ */
 function* fieldsOf(
   at: Place,
   node: Node,

@@ -1,12 +1,15 @@
 import { AUDIT_STAGES } from '@colonnade/contracts';
 import type { AuditAttributes, AuditDecision, AuditPolicy, GroupResources, PolicyRule } from './types.ts';
 
-/** Bit n stands for rule n. */
+/** A bit set in which bit n represents rule n. */
 type Row = Int32Array;
-/** For one attribute: the rules that ask for a text or for none, and those that ask for none. */
+/**
+ * The index for one attribute. `byText` has the rules that accept each value, and `rest` has those that accept any
+ * value.
+ */
 type Column = { byText: ReadonlyMap<string, Row>; rest: Row };
 
-/** Makes a function that gives the position of the first rule that matches, from 0; or -1 if none matches. */
+/** Compiles a function that returns the index of the first matching rule, or -1 if none matches. */
 export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: AuditAttributes) => number {
   const matchers = rules.map(compileRule);
   const words = Math.ceil(rules.length / 32);
@@ -45,26 +48,26 @@ export function compileRuleFinder(rules: readonly PolicyRule[]): (attributes: Au
   };
 }
 
-/** The API groups a rule can match; none when it asks for no resources, or for those of every group. */
+/** The API groups that a rule matches. Empty means any: the rule lists no resources, or uses the group `*`. */
 function groupsOf(rule: PolicyRule): readonly string[] {
   const groups = rule.resources.map(({ group }) => group);
   return groups.includes('*') ? [] : groups;
 }
 
-/** The resources a rule can match; none when it takes all of a group, or has a `*`. */
+/** The resources that a rule matches. Empty means any: the rule covers a whole group, or uses a `*`. */
 function resourcesOf(rule: PolicyRule): readonly string[] {
   const lists = rule.resources.map(({ resources }) => resources);
   const isOpen = lists.some((list) => list.length === 0 || list.some((text) => text.includes('*')));
   return isOpen ? [] : lists.flat();
 }
 
-/** The names a rule can match; none when some of its entries ask for none. */
+/** The names that a rule matches. Empty means any: at least one of its entries lists no names. */
 function namesOf(rule: PolicyRule): readonly string[] {
   const lists = rule.resources.map(({ resourceNames }) => resourceNames);
   return lists.some((list) => list.length === 0) ? [] : lists.flat();
 }
 
-/** A resource as policies name it: `pillars`, `pillars/reveal`. */
+/** Formats a resource the way policies name it, such as `pillars` or `pillars/reveal`. */
 function combined({ resource, subresource }: AuditAttributes): string {
   return subresource === '' ? resource : `${resource}/${subresource}`;
 }
@@ -94,7 +97,7 @@ function rowFor(column: Column, text: string): Row {
   return column.byText.size === 0 ? column.rest : (column.byText.get(text) ?? column.rest);
 }
 
-/** A user is in several groups; one that a rule asks for is enough. */
+/** A rule matches if it lists any one of the user's groups. */
 function groupBits(column: Column, groups: readonly string[], word: number): number {
   let bits = bit(column.rest, word);
   for (const group of groups) bits |= bit(rowFor(column, group), word);
@@ -105,15 +108,16 @@ function bit(row: Row, word: number): number {
   return row[word] ?? 0;
 }
 
-/** A policy made ready for use. */
+/** A compiled policy. */
 export type PolicyEvaluator = {
-  /** The first rule that matches decides; with none, nothing is recorded. */
+  /** The first matching rule wins. If no rule matches, nothing is recorded. */
   evaluate(attributes: AuditAttributes): AuditDecision;
 };
 
 /**
- * Compiles a policy. Rules are first sifted, a word of bits at a time, by the attributes that are looked up; only the
- * few left over are matched in full. Decisions are made once per rule, so that evaluating allocates nothing.
+ * Compiles a policy. Evaluation first narrows the rules with bit sets of the indexed attributes, 32 rules at a time,
+ * and fully matches only the few that remain. Each rule's decision is precomputed to avoid allocating it for every
+ * request.
  */
 export function compilePolicy(policy: AuditPolicy): PolicyEvaluator {
   const decisions = policy.rules.map((rule) => decisionOf(policy, rule));
@@ -133,7 +137,10 @@ function decisionOf(policy: AuditPolicy, rule: PolicyRule | undefined): AuditDec
 
 type Matcher = (attributes: AuditAttributes) => boolean;
 
-/** The part of a rule that the index leaves open; users, groups, verbs and namespaces are decided there. */
+/**
+ * Matches the parts of a rule that the index can't decide. The index already covers users, groups, verbs and
+ * namespaces.
+ */
 function compileRule(rule: PolicyRule): Matcher {
   if (rule.resources.length > 0) {
     const entries = rule.resources.map(compileResources);

@@ -16,7 +16,7 @@ function refused(text: string): string {
   throw new Error(`accepted: ${text}`);
 }
 
-describe('a policy is refused, with the place', () => {
+describe('an invalid policy is rejected with the location of the error', () => {
   const rule = (fields: string) => `${head}rules:\n- level: Metadata\n  ${fields}\n`;
   const table: readonly (readonly [what: string, text: string, place: RegExp])[] = [
     ['no rules', `${head}rules: []`, /^rules: /u],
@@ -24,16 +24,12 @@ describe('a policy is refused, with the place', () => {
     ['an empty file', '', /^the policy: /u],
     ['a list', '- level: None', /^the policy: /u],
     ['no apiVersion', 'kind: Policy\nrules: [{level: None}]', /^apiVersion: /u],
-    ['another apiVersion', 'apiVersion: audit.k8s.io/v2\nrules: [{level: None}]', /^apiVersion: /u],
-    ['another kind', 'apiVersion: audit.k8s.io/v1\nkind: Event\nrules: [{level: None}]', /^kind: /u],
+    ['the wrong apiVersion', 'apiVersion: audit.k8s.io/v2\nrules: [{level: None}]', /^apiVersion: /u],
+    ['the wrong kind', 'apiVersion: audit.k8s.io/v1\nkind: Event\nrules: [{level: None}]', /^kind: /u],
     ['a rule without a level', `${head}rules: [{users: [a]}]`, /^rules\[0\]\.level: /u],
-    ['a level that is none', `${head}rules: [{level: None}, {level: none}]`, /^rules\[1\]\.level: /u],
-    ['a stage that is none', rule('omitStages: [Panic, Begin]'), /^rules\[0\]\.omitStages\[1\]: /u],
-    [
-      'a stage of the policy that is none',
-      `${head}omitStages: [x]\nrules: [{level: None}]`,
-      /^omitStages\[0\]: /u,
-    ],
+    ['an invalid level', `${head}rules: [{level: None}, {level: none}]`, /^rules\[1\]\.level: /u],
+    ['an invalid stage in a rule', rule('omitStages: [Panic, Begin]'), /^rules\[0\]\.omitStages\[1\]: /u],
+    ['an invalid policy-wide stage', `${head}omitStages: [x]\nrules: [{level: None}]`, /^omitStages\[0\]: /u],
     [
       'a group with a version',
       rule('resources: [{}, {group: apps/v1}]'),
@@ -45,15 +41,19 @@ describe('a policy is refused, with the place', () => {
       /^rules\[0\]\.resources\[0\]\.resourceNames: /u,
     ],
     ['a relative URL', rule('nonResourceURLs: [api]'), /^rules\[0\]\.nonResourceURLs\[0\]: /u],
-    ['a wildcard inside', rule('nonResourceURLs: ["/a*b"]'), /^rules\[0\]\.nonResourceURLs\[0\]: /u],
+    [
+      'a wildcard in the middle of a URL',
+      rule('nonResourceURLs: ["/a*b"]'),
+      /^rules\[0\]\.nonResourceURLs\[0\]: /u,
+    ],
     [
       'URLs and namespaces',
       rule('namespaces: [a]\n  nonResourceURLs: ["/a"]'),
       /^rules\[0\]\.nonResourceURLs: /u,
     ],
-    ['a number for a user', rule('users: [1]'), /^rules\[0\]\.users\[0\]: /u],
-    ['yes for a user, which is true', rule('users: [yes]'), /^rules\[0\]\.users\[0\]: /u],
-    ['a text for a list', rule('verbs: get'), /^rules\[0\]\.verbs: /u],
+    ['a number as a user', rule('users: [1]'), /^rules\[0\]\.users\[0\]: /u],
+    ['yes as a user, which YAML reads as true', rule('users: [yes]'), /^rules\[0\]\.users\[0\]: /u],
+    ['a string instead of a list', rule('verbs: get'), /^rules\[0\]\.verbs: /u],
     ['broken YAML', `${head}rules: [`, /^line 3 column \d+: /u],
     ['broken JSON', '{"apiVersion": }', /^line 1 column 16: /u],
     ['a tab as indentation', `${head}rules:\n\t- level: None`, /^line 4 column \d+: /u],
@@ -63,7 +63,7 @@ describe('a policy is refused, with the place', () => {
   ];
   for (const [what, text, place] of table) test(what, () => assert.match(refused(text), place));
 
-  test('every fault at once', () => {
+  test('reports all errors at once', () => {
     const message = refused(`${head}rules:\n- level: x\n  omitStages: [begin]\n- nonResourceURLs: [z]\n`);
     const places = message.split('; ').map((fault) => fault.split(': ')[0]);
     assert.deepEqual(places, [
@@ -74,14 +74,14 @@ describe('a policy is refused, with the place', () => {
     ]);
   });
 
-  test('bytes that are not UTF-8, and more than can be meant', () => {
+  test('invalid UTF-8, an oversized file and excessive nesting', () => {
     assert.throws(() => loadPolicy(Buffer.from([0x61, 0xff]), { strict: false }), { code: 'misconfigured' });
     assert.throws(() => load(`#${' '.repeat(5_000_000)}`), { code: 'misconfigured' });
     const deep = `${head}x: ${'['.repeat(2000)}${']'.repeat(2000)}\nrules: [{level: None}]`;
     assert.throws(() => load(deep), { code: 'misconfigured' });
   });
 
-  test('aliases that multiply', () => {
+  test('aliases that expand exponentially', () => {
     const levels = Array.from(
       { length: 12 },
       (_, i) => `a${i}: &a${i} [${Array(9).fill(i ? `*a${i - 1}` : 'x')}]`,
@@ -91,7 +91,7 @@ describe('a policy is refused, with the place', () => {
   });
 });
 
-describe('a policy is accepted with a warning, and refused when strict', () => {
+describe('a questionable policy is accepted with a warning, but rejected in strict mode', () => {
   const table: readonly (readonly [what: string, text: string, warnings: readonly string[]])[] = [
     [
       'unknown fields',
@@ -116,7 +116,7 @@ describe('a policy is accepted with a warning, and refused when strict', () => {
     [
       'v1beta1',
       'apiVersion: audit.k8s.io/v1beta1\nkind: Policy\nrules:\n- level: Request',
-      ['apiVersion audit.k8s.io/v1beta1 is old and read as audit.k8s.io/v1'],
+      ['apiVersion audit.k8s.io/v1beta1 is outdated and is read as audit.k8s.io/v1'],
     ],
     [
       'a second document',
@@ -127,11 +127,11 @@ describe('a policy is accepted with a warning, and refused when strict', () => {
   for (const [what, text, warnings] of table) {
     test(what, () => {
       assert.deepEqual(load(text).warnings, warnings);
-      assert.throws(() => load(text, true), { code: 'misconfigured', message: /strictly/u });
+      assert.throws(() => load(text, true), { code: 'misconfigured', message: /strict mode/u });
     });
   }
 
-  test('the last of two equal keys counts in YAML; in JSON the second list is decoded into the first', () => {
+  test('the last duplicate key wins in YAML, but in JSON the second list is decoded into the first', () => {
     const yaml = `${head}rules: [{level: None, users: [a]}]\nrules: [{level: Request}]`;
     assert.deepEqual(load(yaml).policy.rules[0]?.users, []);
     const json =
@@ -141,7 +141,7 @@ describe('a policy is accepted with a warning, and refused when strict', () => {
   });
 });
 
-test('JSON and YAML, a missing kind, anchors and merge keys are read alike', () => {
+test('JSON and YAML give the same policy, even with a missing kind, anchors and merge keys', () => {
   const texts = [
     '{"apiVersion":"audit.k8s.io/v1","rules":[{"level":"Request","users":["a"]},{"level":"Request","users":["b"]}]}',
     'apiVersion: audit.k8s.io/v1\nrules:\n- &r {level: Request, users: [a]}\n- <<: *r\n  users: [b]\n',

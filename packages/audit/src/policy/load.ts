@@ -5,12 +5,12 @@ import { type Node, policyError, quote, readJson, readYaml } from './read-docume
 
 import type { AuditPolicy } from './types.ts';
 
-/** What is wrong with a policy, and where: `rules[3].resources[0].group`. */
+/** An error in a policy and its location, such as `rules[3].resources[0].group`. */
 type PolicyFault = { place: string; why: string };
 type Report = (place: string, why: string) => void;
 type RawRule = RawPolicy['rules'][number];
 
-/** Checks what decoding leaves open, as k8s.io/apiserver/pkg/apis/audit/validation does. @returns every fault */
+/** Validates a decoded policy like k8s.io/apiserver/pkg/apis/audit/validation, and returns every error. */
 function faultsOf({ omitStages, rules }: RawPolicy): readonly PolicyFault[] {
   const faults: PolicyFault[] = [];
   const report: Report = (place, why) => void faults.push({ place, why });
@@ -36,7 +36,7 @@ function checkRule(rule: RawRule, place: string, report: Report): void {
   for (const [i, entry] of resources.entries()) checkResources(entry, `${place}.resources[${i}]`, report);
   checkStages(rule.omitStages, `${place}.omitStages`, report);
   if (resources.length + namespaces.length > 0 && urls.length > 0)
-    report(`${place}.nonResourceURLs`, 'a rule cannot be for resources and for non-resource URLs');
+    report(`${place}.nonResourceURLs`, 'a rule cannot apply to both resources and non-resource URLs');
 }
 
 const SUBDOMAIN = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/;
@@ -48,7 +48,7 @@ function checkResources(entry: RawRule['resources'][number], place: string, repo
   if (!isGroup)
     report(
       `${place}.group`,
-      `${quote(group)} is not an API group: write a DNS name in lower case, without a version`,
+      `${quote(group)} is not an API group: use a lowercase DNS name without a version`,
     );
   if (resourceNames.length > 0 && resources.length === 0)
     report(`${place}.resourceNames`, 'names need at least one resource');
@@ -62,7 +62,7 @@ function checkStages(stages: readonly string[], place: string, report: Report): 
 
 export type LoadedPolicy = {
   policy: AuditPolicy;
-  /** What is suspicious and accepted all the same: unknown fields, fields given twice, an old apiVersion. */
+  /** Problems that don't invalidate the policy, such as unknown fields, duplicate fields or an old apiVersion. */
   warnings: readonly string[];
 };
 
@@ -72,23 +72,21 @@ const OLD_VERSION = `${GROUP}/v1beta1`;
 const MAX_BYTES = LIMITS.natsPayloadBytes;
 
 /**
- * Loads an audit policy from YAML or JSON. What Kubernetes 1.37 refuses is refused; what it accepts with a
- * warning is accepted with that warning. Beyond Kubernetes, `audit.k8s.io/v1beta1` is read as v1, which it equals.
- * @param options.strict refuse what would be a warning
- * @throws ColonnadeError `misconfigured` naming every place that is at fault
+ * Loads an audit policy from YAML or JSON. It rejects what Kubernetes 1.37 rejects, and gives the same warnings. Unlike
+ * Kubernetes, it also reads `audit.k8s.io/v1beta1`, which is identical to v1.
+ * @param options.strict treat warnings as errors
+ * @throws ColonnadeError `misconfigured`, with the location of every error
  */
 export function loadPolicy(input: string | Uint8Array, options: { strict: boolean }): LoadedPolicy {
   const { node, warnings } = read(input);
   const version = checkKind(node);
-  if (version !== VERSION) warnings.push(`apiVersion ${version} is old and read as ${VERSION}`);
+  if (version !== VERSION) warnings.push(`apiVersion ${version} is outdated and is read as ${VERSION}`);
   const { value, faults: suspicious } = decodeAll(policyType, node);
   warnings.push(...suspicious);
   const faults = faultsOf(value);
   if (faults.length > 0) throw refusal(faults);
   if (options.strict && warnings.length > 0) {
-    throw policyError(
-      `refused because it is read strictly, which treats warnings as errors: ${warnings.join('; ')}`,
-    );
+    throw policyError(`rejected because strict mode treats warnings as errors: ${warnings.join('; ')}`);
   }
   const { rules, omitStages, omitManagedFields } = value as AuditPolicy;
   return { policy: { rules, omitStages, omitManagedFields }, warnings };
@@ -100,17 +98,23 @@ function read(input: string | Uint8Array): { node: Node; warnings: string[] } {
   const text = Buffer.from(bytes).toString('utf8');
   if (/^\s*\{/u.test(text) && !text.startsWith('\ufeff')) return { node: readJson(text), warnings: [] };
   if (!Buffer.from(text).equals(bytes)) throw policyError('not valid UTF-8');
-  // What YAML's character set leaves out; the parser would let it pass.
+  // YAML forbids these characters, but the parser would accept them.
   const control = text.search(/[\0-\x08\x0b\x0c\x0e-\x1f\x7f\x80-\x84\x86-\x9f\ufffe\uffff]|(?!^)\ufeff/u);
   if (control >= 0)
-    throw policyError('a control character', `line ${text.slice(0, control).split('\n').length}`);
+    throw policyError(
+      'control characters are not allowed',
+      `line ${text.slice(0, control).split('\n').length}`,
+    );
   const { node, duplicates, ignoredDocuments } = readYaml(text);
   const warnings = duplicates.length === 0 ? [] : [['yaml: unmarshal errors:', ...duplicates].join('\n  ')];
   if (ignoredDocuments > 0) warnings.push('only the first YAML document is read');
   return { node, warnings };
 }
 
-/** The apiVersion of a Policy. Kubernetes takes a missing kind for a Policy, and looks for both names in any case. */
+/**
+ * Checks the kind and returns the apiVersion. Kubernetes treats a missing kind as Policy, and matches both field names
+ * case-insensitively.
+ */
 function checkKind(node: Node): string {
   if (node.kind !== 'map') throw policyError('a policy must be a mapping', 'the policy');
   const version = fieldOf(node, 'apiVersion') ?? '';
@@ -127,7 +131,7 @@ function fieldOf(node: Node & { kind: 'map' }, name: string): string | undefined
   for (const [key, value] of node.entries) {
     if (fold(key) !== fold(name)) continue;
     if (value.kind === 'string') found = value.value;
-    else if (value.kind !== 'null') throw policyError('must be a text', key);
+    else if (value.kind !== 'null') throw policyError('must be a string', key);
   }
   return found;
 }

@@ -4,7 +4,7 @@ import { compilePolicy } from './evaluate.ts';
 import { loadPolicy } from './load.ts';
 import type { AuditAttributes } from './types.ts';
 
-/** 99 rules of three kinds, none of which is for everybody, and one for the rest. */
+/** Builds a policy with 99 specific rules of three kinds, and one catch-all rule. */
 function hundredRules(): string {
   const rules = Array.from({ length: 33 }, (_, i) => [
     { level: 'Request', users: [`user-${i}`], verbs: ['get', 'list'] },

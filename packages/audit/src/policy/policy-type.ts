@@ -2,7 +2,7 @@ import { anything, type Decoder, flag, int64, list, mapOf, optional, struct, tex
 
 const texts = list(text);
 
-/** metav1.ObjectMeta: nothing of it is used, but what does not fit it is refused, as Kubernetes does. */
+/** metav1.ObjectMeta. It is never used, but invalid metadata is rejected, as in Kubernetes. */
 const objectMeta = struct({
   name: text,
   generateName: text,
@@ -62,5 +62,5 @@ export const policyType = struct({
   omitManagedFields: flag,
 });
 
-/** A Policy as it is decoded: its texts may be anything. */
+/** A decoded Policy whose strings have not been validated yet. */
 export type RawPolicy = typeof policyType extends Decoder<infer T> ? T : never;

@@ -16,20 +16,23 @@ import {
 } from 'yaml';
 import { resolveScalar } from './scalar.ts';
 
-/** A parsed text before it has a type. Maps keep every entry, also those with one key, in their order. */
+/** An untyped parsed document. Maps keep all their entries in order, including duplicate keys. */
 export type Node =
   | { kind: 'null' }
   | { kind: 'bool'; value: boolean }
-  /** As written, in JSON's notation. */
+  /** A number, kept as a string in JSON notation. */
   | { kind: 'number'; text: string }
   | { kind: 'string'; value: string }
   | { kind: 'list'; items: readonly Node[] }
   | { kind: 'map'; entries: readonly (readonly [key: string, value: Node])[] };
 
-/** Levels of lists and maps in a policy file; far more than a policy has, far less than the stack bears. */
+/** The nesting limit for a policy file: far more than a policy needs, and far less than the stack can handle. */
 const MAX_DEPTH = 500;
 
-/** The error of a policy that is refused. @param place a path such as `rules[0].level`, or a line and column */
+/**
+ * Builds the error for an invalid policy.
+ * @param place a path such as `rules[0].level`, or a line and column
+ */
 export function policyError(why: string, place?: string, cause?: unknown): ColonnadeError {
   return new ColonnadeError('misconfigured', place === undefined ? why : `${place}: ${why}`, {
     ...(place === undefined ? {} : { field: place }),
@@ -37,7 +40,7 @@ export function policyError(why: string, place?: string, cause?: unknown): Colon
   });
 }
 
-/** A text in double quotes, with what does not print escaped. */
+/** Double-quotes a string and escapes its unprintable characters. */
 export function quote(text: string): string {
   return JSON.stringify(text.toWellFormed()).replace(
     /[\u007f-\u00a0\u00ad\u2028\u2029\ufeff]/gu,
@@ -47,9 +50,9 @@ export function quote(text: string): string {
 
 type YamlReading = {
   node: Node;
-  /** Keys that a map has twice, as go-yaml tells it: `line 7: key "level" already set in map`. */
+  /** Duplicate keys, in go-yaml's wording: `line 7: key "level" already set in map`. */
   duplicates: readonly string[];
-  /** Documents after the first, which Kubernetes never looks at. */
+  /** The number of documents after the first, which Kubernetes ignores. */
   ignoredDocuments: number;
 };
 
@@ -64,9 +67,9 @@ type Reading = {
 };
 
 /**
- * Reads the first YAML document as Kubernetes does: go-yaml 2, then JSON. A repeated key keeps its last value, keys
- * come out sorted, `yes` is true, and merge keys are merged where they stand.
- * @throws ColonnadeError `misconfigured` with line and column
+ * Reads the first YAML document as Kubernetes does, with go-yaml 2 followed by a conversion to JSON. A duplicate key
+ * keeps its last value, keys are sorted, `yes` is true, and merge keys apply where they appear.
+ * @throws ColonnadeError `misconfigured`, with the line and column
  */
 export function readYaml(text: string): YamlReading {
   const lines = new LineCounter();
@@ -100,9 +103,9 @@ export function readYaml(text: string): YamlReading {
 }
 
 /**
- * Reads JSON as Go does: one key may stand in a map several times, which the decoder has to see, and half a surrogate
- * pair becomes U+FFFD. `JSON.parse` says whether the text is JSON at all; all JSON is YAML, so its nodes come from there.
- * @throws ColonnadeError `misconfigured` with the place of the fault
+ * Reads JSON as Go does: duplicate keys are kept, because the decoder has to see them, and a lone surrogate becomes
+ * U+FFFD. `JSON.parse` only checks the syntax. The nodes come from the YAML parser, since all JSON is YAML.
+ * @throws ColonnadeError `misconfigured`, with the location of the error
  */
 export function readJson(text: string): Node {
   try {
@@ -113,12 +116,12 @@ export function readJson(text: string): Node {
   const options = { schema: 'failsafe', uniqueKeys: false, prettyErrors: false, logLevel: 'silent' } as const;
   const { contents, errors } = parseDocument(text, options);
   if (errors.some(({ code }) => code === 'RESOURCE_EXHAUSTION'))
-    throw policyError(`more than ${MAX_DEPTH} levels`);
+    throw policyError(`nested more than ${MAX_DEPTH} levels deep`);
   return jsonNode(contents, 0);
 }
 
 function jsonNode(node: unknown, depth: number): Node {
-  if (depth > MAX_DEPTH) throw policyError(`more than ${MAX_DEPTH} levels`);
+  if (depth > MAX_DEPTH) throw policyError(`nested more than ${MAX_DEPTH} levels deep`);
   if (isSeq(node)) return { kind: 'list', items: node.items.map((item) => jsonNode(item, depth + 1)) };
   if (isMap(node)) {
     const entries = node.items.map(({ key, value }) => [textOf(key), jsonNode(value, depth + 1)] as const);
@@ -136,7 +139,7 @@ function textOf(scalar: unknown): string {
   return String((scalar as Scalar).value).toWellFormed();
 }
 
-/** JSON.parse does not always say where; our own parser does, unless a repeated key stops it before. */
+/** JSON.parse does not always report a location. Our own parser does, unless it stops earlier at a duplicate key. */
 function placeOfFault(text: string): string | undefined {
   try {
     parseValue(text, { maxDepth: MAX_DEPTH });
@@ -147,9 +150,9 @@ function placeOfFault(text: string): string | undefined {
   return undefined;
 }
 
-/** Kubernetes converts to JSON, which has no infinity. A repeated key is checked only in its last value. */
+/** Kubernetes converts YAML to JSON, which has no infinity. Only the last value of a duplicate key is checked. */
 function checkFinite(node: Node): void {
-  if (node.kind === 'number' && node.text === 'NaN') throw policyError('a number that is not finite');
+  if (node.kind === 'number' && node.text === 'NaN') throw policyError('numbers must be finite');
   if (node.kind === 'list') for (const item of node.items) checkFinite(item);
   if (node.kind === 'map') for (const [, value] of node.entries) checkFinite(value);
 }
@@ -159,7 +162,8 @@ function readNode(reading: Reading, node: unknown, depth: number): Node {
   const { anchor = 'a' } = (node ?? {}) as { anchor?: string };
   if (!/^[\w-]+$/u.test(anchor))
     throw policyError('an anchor name has characters other than letters and digits', placeOf(reading, node));
-  if (depth > MAX_DEPTH) throw policyError(`more than ${MAX_DEPTH} levels`, placeOf(reading, node));
+  if (depth > MAX_DEPTH)
+    throw policyError(`nested more than ${MAX_DEPTH} levels deep`, placeOf(reading, node));
   if (isAlias(node)) return readAlias(reading, node, depth);
   if (isSeq(node)) {
     return within(reading, node, () => ({
@@ -171,14 +175,14 @@ function readNode(reading: Reading, node: unknown, depth: number): Node {
   return isScalar(node) ? readScalar(reading, node) : { kind: 'null' };
 }
 
-/** go-yaml's limit on aliases: from a thousand nodes on, at most 99 in 100 may come from aliases. */
+/** Enforces go-yaml's alias limit: in a document with more than 1,000 nodes, at most 99% may come from aliases. */
 function countNode(reading: Reading): void {
   reading.nodes += 1;
   if (reading.aliasDepth > 0) reading.aliased += 1;
   if (reading.aliased > 100 && reading.nodes > 1000 && reading.aliased / reading.nodes > 0.99) {
     throw policyError('aliases expand the document too much');
   }
-  if (reading.nodes > 400_000) throw policyError('the document holds more than 400,000 nodes');
+  if (reading.nodes > 400_000) throw policyError('the document has more than 400,000 nodes');
 }
 
 function within(reading: Reading, node: object, read: () => Node): Node {
@@ -191,7 +195,8 @@ function within(reading: Reading, node: object, read: () => Node): Node {
 
 function readAlias(reading: Reading, alias: Alias, depth: number): Node {
   const target = alias.resolve(reading.document);
-  if (target === undefined) throw policyError('an unknown anchor', placeOf(reading, alias));
+  if (target === undefined)
+    throw policyError('an alias refers to an unknown anchor', placeOf(reading, alias));
   reading.aliasDepth += 1;
   const node = readNode(reading, target, depth + 1);
   reading.aliasDepth -= 1;
@@ -229,7 +234,7 @@ function isMergeKey(key: unknown): boolean {
 
 function mergeInto(reading: Reading, value: unknown, values: Map<string, Node>, depth: number): void {
   if (isSeq(value)) {
-    // Backwards: the earlier ones of the list win.
+    // Merge in reverse, so that earlier items in the list win.
     for (const item of value.items.toReversed())
       mergeInto(reading, mapOnly(reading, item), values, depth + 1);
     return;
@@ -249,7 +254,10 @@ function mapOnly(reading: Reading, item: unknown): unknown {
   throw policyError('<< needs a map or a list of maps', placeOf(reading, item));
 }
 
-/** A key as text, the way its kind is written in JSON. Its id keeps 1 and "1" apart, which are two keys to go-yaml. */
+/**
+ * Converts a key to a string, as it would be written in JSON. The ID keeps 1 and "1" apart, because go-yaml treats them
+ * as different keys.
+ */
 function readKey(reading: Reading, key: unknown, depth: number): { id: string; shown: string } {
   const node = readNode(reading, key, depth + 1);
   if (node.kind === 'string') return { id: `string:${node.value}`, shown: quote(node.value) };
@@ -282,7 +290,7 @@ function checkTag(reading: Reading, node: unknown, tag: string, kind: string): v
   const wanted = tag.slice(tag.lastIndexOf(':') + 1);
   if (wanted === kind || (wanted === 'float' && kind === 'int')) return;
   if (wanted === 'timestamp' && kind === 'string') return;
-  throw policyError(`a ${kind} that is tagged !!${wanted}`, placeOf(reading, node));
+  throw policyError(`a value of type ${kind} cannot be tagged !!${wanted}`, placeOf(reading, node));
 }
 
 function lineOf(reading: Reading, pair: Pair): number {

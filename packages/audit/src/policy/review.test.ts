@@ -8,14 +8,14 @@ const review = (...rules: object[]) =>
     loadPolicy(JSON.stringify({ apiVersion: 'audit.k8s.io/v1', rules }), { strict: true }).policy,
   ).join('\n');
 
-test('a rule behind a wider one never decides', () => {
+test('warns about a rule that is shadowed by a broader one', () => {
   const wide = { level: 'None', verbs: ['get', 'list'] };
   const narrow = { level: 'Metadata', verbs: ['get'], namespaces: ['shop'] };
-  assert.match(review(wide, narrow), /^rules\[1\] never decides: rules\[0\]/u);
+  assert.match(review(wide, narrow), /^rules\[1\] never applies: rules\[0\]/u);
   assert.equal(review(narrow, wide, { level: 'Metadata' }), '');
 });
 
-test('a rule that records the bodies of Secrets is named', () => {
+test('warns about a rule that records the bodies of Secrets', () => {
   assert.match(review({ level: 'Request', namespaces: ['shop'] }), /^rules\[0\] .* contents of Secrets/u);
   assert.equal(review({ level: 'Request', verbs: ['get'] }), '');
   assert.equal(

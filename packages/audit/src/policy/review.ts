@@ -4,12 +4,15 @@ import { type AuditPolicy, isAtLeast, type PolicyRule } from './types.ts';
 
 const LISTS = ['users', 'userGroups', 'verbs', 'namespaces', 'resources', 'nonResourceURLs'] as const;
 
-/** Warnings about a valid policy: rules that one earlier rule hides, and rules that record Secrets of Kubernetes. */
+/**
+ * Returns warnings about a valid policy: rules that a single earlier rule shadows, and rules that record Kubernetes
+ * Secrets.
+ */
 export function reviewPolicy({ rules }: AuditPolicy): string[] {
   const findRule = compileRuleFinder(rules);
   return rules.flatMap((rule, at) => {
     const earlier = rules.slice(0, at).findIndex((other) => covers(other, rule));
-    if (earlier >= 0) return `rules[${at}] never decides: rules[${earlier}] matches all its requests first`;
+    if (earlier >= 0) return `rules[${at}] never applies: rules[${earlier}] matches all its requests first`;
     const decidesSecret = (verb: string) =>
       findRule({
         user: { name: rule.users[0] ?? '', groups: ['system:authenticated', ...rule.userGroups] },
@@ -28,7 +31,7 @@ export function reviewPolicy({ rules }: AuditPolicy): string[] {
   });
 }
 
-/** Whether `wide` matches every request that `narrow` matches. Patterns are compared as text. */
+/** Whether `wide` matches every request that `narrow` matches. Patterns are compared literally. */
 function covers(wide: PolicyRule, narrow: PolicyRule): boolean {
   return LISTS.every((name) => {
     const isInWide = (entry: unknown) => wide[name].some((other) => isDeepStrictEqual(other, entry));

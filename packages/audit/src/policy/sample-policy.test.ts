@@ -104,7 +104,7 @@ describe('a sample policy', () => {
     test(`${what}: ${level}`, () => assert.equal(evaluator.evaluate(ask(asked)).level, level));
   }
 
-  test('omits the stages of the policy and of the rule together', () => {
+  test('combines the omitStages of the policy and the rule', () => {
     assert.deepEqual(warnings, []);
     assert.deepEqual(evaluator.evaluate(ask({ resource: 'pods' })).omitStages, ['RequestReceived']);
     const last = evaluator.evaluate(ask({ path: '/metrics' }));
@@ -112,7 +112,7 @@ describe('a sample policy', () => {
   });
 });
 
-test('without a rule that matches, nothing is recorded, and what the policy says still holds', () => {
+test('records nothing if no rule matches, but keeps the policy-wide options', () => {
   const text =
     'apiVersion: audit.k8s.io/v1\nomitManagedFields: true\nrules: [{level: Metadata, users: [bob]}]';
   const evaluator = compilePolicy(loadPolicy(text, { strict: true }).policy);

@@ -1,4 +1,4 @@
-/** What a plain scalar of YAML means to the library Kubernetes reads YAML with (go-yaml 2: mostly YAML 1.1). */
+/** A plain YAML scalar as Kubernetes interprets it (go-yaml 2, which is mostly YAML 1.1). */
 type Scalar =
   | { kind: 'null' }
   | { kind: 'bool'; value: boolean }
@@ -10,7 +10,7 @@ const NULL = /^(?:|~|null|Null|NULL)$/u;
 const TRUE = /^(?:y|Y|yes|Yes|YES|true|True|TRUE|on|On|ON)$/u;
 const FALSE = /^(?:n|N|no|No|NO|false|False|FALSE|off|Off|OFF)$/u;
 const NOT_FINITE = /^(?:[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$/u;
-/** With `_` already left out. */
+/** Matched after underscores have been removed. */
 const INTEGER = /^([-+]?)(0[xX][0-9a-fA-F]+|0[bB][01]+|0[oO]?[0-7]+|[1-9][0-9]*|0)$/u;
 const FLOAT = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/u;
 const DATE = /^[0-9]{4}-[0-9]{1,2}-[0-9]{1,2}(?:[Tt ]|$)/u;
@@ -41,7 +41,7 @@ function integerOf(sign: string, digits: string): bigint {
   return sign === '-' ? -value : value;
 }
 
-/** Go's ParseFloat fails where the number is out of range; the text is then a text. */
+/** Go's ParseFloat fails on an out-of-range number, which then remains a string. */
 function floatOf(text: string): Scalar {
   const value = Number(text);
   return Number.isFinite(value) ? { kind: 'float', value } : TEXT;

@@ -31,7 +31,7 @@ async function prepare(level = 'Request') {
   return { file, open, watch, told, dir: dir.path, [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose]() };
 }
 
-test('a changed file is read by itself, a replaced one and a link that points elsewhere too', async () => {
+test('reloads a file that is changed, replaced or relinked', async () => {
   await using at = await prepare();
   await using source = at.open();
   assert.equal(levelOf(source), 'Request');
@@ -47,7 +47,7 @@ test('a changed file is read by itself, a replaced one and a link that points el
   await waitFor('the link', () => levelOf(source) === 'None');
 });
 
-test('one that is being written is read when it is whole, though its beginning is a policy too', async (t) => {
+test('waits until a file is completely written, even if its first part is a valid policy', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const passSecond = async () => {
     t.mock.timers.tick(1000);
@@ -70,13 +70,13 @@ test('one that is being written is read when it is whole, though its beginning i
   );
 });
 
-/** At once, as an operator should: one that is being written is a bad file for a moment. */
+/** Replaces the file atomically, as an operator should, because a partly written file is briefly invalid. */
 async function replaceFile(file: string, text: string): Promise<void> {
   await writeFile(`${file}.new`, text);
   await rename(`${file}.new`, file);
 }
 
-test('a bad file, and a missing one, change nothing until there is a good one', async () => {
+test('keeps the current policy while the file is invalid or missing', async () => {
   await using at = await prepare();
   await using source = at.open();
   const refusals = () => at.told.filter(({ what }) => what === 'policyRefused').length;
@@ -91,7 +91,7 @@ test('a bad file, and a missing one, change nothing until there is a good one', 
   assert.equal(refusals(), 2);
 });
 
-test('a file that cannot be examined is refused once, and the policy stays until there is a good one', async () => {
+test('reports an inaccessible file once, and keeps the current policy until the file is valid', async () => {
   await using at = await prepare();
   await using source = at.open();
   const refusals = () => at.told.filter(({ what }) => what === 'policyRefused').length;
@@ -104,7 +104,7 @@ test('a file that cannot be examined is refused once, and the policy stays until
   assert.equal(refusals(), 1);
 });
 
-test('SIGHUP reads it, and a disposed source hears nothing', async () => {
+test('reloads on SIGHUP, and stops listening once disposed', async () => {
   await using at = await prepare();
   const before = process.listenerCount('SIGHUP');
   const source = at.open(3_600_000);
@@ -115,7 +115,7 @@ test('SIGHUP reads it, and a disposed source hears nothing', async () => {
   assert.equal(process.listenerCount('SIGHUP'), before);
 });
 
-test('a touched file with the same text is no new policy', async () => {
+test('does not reload a touched file whose contents are unchanged', async () => {
   await using at = await prepare();
   await using source = at.open(3_600_000);
   await utimes(at.file, 1, 1);
@@ -123,7 +123,7 @@ test('a touched file with the same text is no new policy', async () => {
   assert.equal(at.told.filter(({ what }) => what === 'policyLoaded').length, 1);
 });
 
-test('there is nothing to begin with: the service does not start', async () => {
+test('refuses to start if the policy is invalid or missing', async () => {
   await using at = await prepare('wrong');
   assert.throws(() => at.open(), { code: 'misconfigured', message: /rules\[0\]\.level/u });
   await unlink(at.file);

@@ -6,20 +6,22 @@ import { loadPolicy } from './load.ts';
 import { policyError } from './read-document.ts';
 import type { AuditPolicy, PolicyRule } from './types.ts';
 
-/** The policy in force. Disposing stops looking for another. */
+/** The current policy. Disposing it stops watching for changes. */
 export type PolicySource = PolicyEvaluator &
   AsyncDisposable & {
-    /** Reads the file again. A policy that is refused changes nothing. @returns whether there is a new one */
+    /**
+     * Rereads the file, and keeps the current policy if the new one is invalid.
+     * @returns whether a new policy was loaded
+     */
     reload(): boolean;
   };
 
 export type PolicySourceOptions = {
-  /** Undefined: DEFAULT_POLICY. */
+  /** If undefined, DEFAULT_POLICY applies. */
   file: string | undefined;
-  /** Refuse what Kubernetes would only warn of. */
+  /** Treats warnings as errors. */
   strict: boolean;
   watch: Pick<AuditWatch, 'policyLoaded' | 'policyRefused'>;
-  /** How often the file is looked at, milliseconds. */
   pollMs?: number;
 };
 
@@ -35,10 +37,7 @@ const ANY_REQUEST: PolicyRule = {
   omitManagedFields: undefined,
 };
 
-/**
- * Records every request at Metadata, without bodies. It leaves out only the liveness and readiness probes, which come
- * every few seconds.
- */
+/** Records every request at Metadata, except for the liveness and readiness probes, which arrive every few seconds. */
 export const DEFAULT_POLICY: AuditPolicy = {
   rules: [{ ...ANY_REQUEST, level: 'None', nonResourceURLs: ['/healthz', '/readyz'] }, ANY_REQUEST],
   omitStages: [],
@@ -46,9 +45,9 @@ export const DEFAULT_POLICY: AuditPolicy = {
 };
 
 /**
- * Loads the policy, and again on SIGHUP at once, and when the file has changed and is no longer being written: also when it was
- * replaced, or is a link that points elsewhere now, as in a mounted ConfigMap.
- * @throws ColonnadeError `misconfigured`: there is no policy to begin with
+ * Loads the policy, and reloads it on SIGHUP or once a changed file has settled. A replaced file counts as a change,
+ * and so does a retargeted symlink, as in a mounted ConfigMap.
+ * @throws ColonnadeError `misconfigured` if the initial policy cannot be loaded
  */
 export function openPolicySource(options: PolicySourceOptions): PolicySource {
   const { file, strict, watch, pollMs = 1000 } = options;
@@ -73,7 +72,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
   let seen = state;
   const look = () => {
     const now = fingerprintOf(file);
-    // A half-written file can be a valid policy, so a file is read only when it has not changed for one period.
+    // A half-written file can be a valid policy, so wait until the file has been unchanged for one polling interval.
     if (now !== state && now === seen) reload();
     seen = now;
   };
@@ -97,7 +96,7 @@ export function openPolicySource(options: PolicySourceOptions): PolicySource {
 
 function fixedSource(): PolicySource {
   const evaluator = compilePolicy(DEFAULT_POLICY);
-  // SIGHUP means "read it again", and must not end a service without a policy file either.
+  // SIGHUP means "reload", so it must not terminate a service that has no policy file.
   const onSignal = () => {};
   process.on('SIGHUP', onSignal);
   return {
@@ -127,7 +126,7 @@ function read(file: string): Buffer {
   }
 }
 
-/** A text that changes when the file is written, replaced, removed, linked elsewhere, or can no longer be examined. */
+/** Returns a string that changes when the file is written, replaced, removed or relinked, or becomes inaccessible. */
 function fingerprintOf(file: string): string {
   try {
     const { dev, ino, size, mtimeNs, ctimeNs } = statSync(file, { bigint: true });

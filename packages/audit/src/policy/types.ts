@@ -19,22 +19,22 @@ export type PolicyRule = {
   namespaces: readonly string[];
   nonResourceURLs: readonly string[];
   omitStages: readonly AuditStage[];
-  /** Undefined: what the policy says. */
+  /** If undefined, the policy-wide value applies. */
   omitManagedFields: boolean | undefined;
 };
 
-/** audit.k8s.io/v1 Policy, checked: at least one rule, and nothing that Kubernetes would refuse. */
+/** A validated audit.k8s.io/v1 Policy, with at least one rule and nothing that Kubernetes would reject. */
 export type AuditPolicy = {
   rules: readonly PolicyRule[];
   omitStages: readonly AuditStage[];
   omitManagedFields: boolean;
 };
 
-/** What a policy looks at: Kubernetes' authorizer attributes. Texts that do not apply are empty. */
+/** The Kubernetes authorizer attributes that a policy matches on. Fields that don't apply are empty strings. */
 export type AuditAttributes = {
   user: { name: string; groups: readonly string[] } | undefined;
   verb: string;
-  /** False: a request for a URL, of which only `path` counts. */
+  /** False for a non-resource URL, where `path` takes the place of the resource fields. */
   isResource: boolean;
   apiGroup: string;
   resource: string;
@@ -44,14 +44,14 @@ export type AuditAttributes = {
   path: string;
 };
 
-/** What is recorded of one request. */
+/** The policy's decision for one request. */
 export type AuditDecision = {
   level: AuditLevel;
   omitStages: readonly AuditStage[];
   omitManagedFields: boolean;
 };
 
-/** True when `level` records at least what `least` does. */
+/** Whether `level` records at least as much as `least`. */
 export function isAtLeast(level: AuditLevel, least: AuditLevel): boolean {
   return AUDIT_LEVELS.indexOf(level) >= AUDIT_LEVELS.indexOf(least);
 }

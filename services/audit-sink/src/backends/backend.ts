@@ -4,30 +4,40 @@ import type { Job } from '@colonnade/service-kit/jobs';
 import type { Telemetry } from '../telemetry.ts';
 
 /**
- * One place audit events go to, as Kubernetes' audit backends (ProcessEvents, Run, Shutdown, String). Each has its own durable consumer, so that
- * none waits for another. A third backend is one more file that makes one of these.
+ * A destination for audit events, modeled on Kubernetes audit backends (ProcessEvents, Run, Shutdown, String). Each has
+ * its own durable consumer, so that no backend waits for another.
  */
 export type Backend = {
   readonly name: string;
   readonly consumer: ConsumerDefinition;
-  /** How much it takes at once; asked before each batch. */
+  /** Returns the limits for the next batch. Called before each pull. */
   batch(): PullOptions;
-  /** Becomes ready: takes locks, opens files. Resolves when events may come, or at the signal. */
+  /**
+   * Prepares the backend, for example by taking locks and opening files. Resolves when it is ready for events, or when
+   * the signal aborts.
+   */
   run(signal: AbortSignal): Promise<void>;
-  /** After `run`: aborted when it has lost what it needs to take events; then `run` is called again. */
+  /**
+   * Valid after `run`. The signal aborts when the backend can no longer accept events, and `run` is then called again.
+   */
   turn?(): AbortSignal;
-  /** Takes a batch in the order of the stream: one verdict for each message. A throw means that all come again. */
+  /**
+   * Processes a batch in stream order and returns a verdict for each message. If it throws, the whole batch is
+   * redelivered.
+   */
   process(batch: readonly Delivery[], signal: AbortSignal): Promise<readonly Verdict[]>;
-  /** Flushes what is under way and lets go of everything. */
+  /** Flushes pending work and releases all resources. */
   shutdown(): Promise<void>;
-  /** @throws Error with what keeps it from taking events */
+  /** @throws Error explaining why the backend cannot accept events */
   check(): void;
 };
 
-/** A backend that has failed to start so often in a row is reported as failing. */
+/** A backend is reported as failing after this many consecutive failures to start. */
 const FAILING_AFTER = 3;
 
-/** The round of a backend's job: it starts the backend, and feeds it until the job stops or the backend loses its turn. */
+/**
+ * Builds a backend's job. Each run starts the backend and feeds it until the job stops or the backend loses its turn.
+ */
 export function feedBackend(
   backend: Backend,
   bus: Bus,

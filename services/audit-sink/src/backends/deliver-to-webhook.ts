@@ -19,17 +19,17 @@ export type DeliverOptions = {
 
 type Deps = { publishDeadLetter: PublishDeadLetter; send: SendOptions; telemetry: Telemetry };
 
-/** An event of a message, with its place in it. */
+/** An event, with its message and its index in that message. */
 type MessageItem = Item & { delivery: Delivery; index: number };
 
-/** What is left to do for one message: events the webhook does not have yet, and dead letters to store. */
+/** The remaining work for one message: the number of undelivered events, and the dead letters to store. */
 type Progress = { open: number; deadLetters: (() => Promise<void>)[] };
 
 const NAME = 'webhook';
-/** What was broken off comes again at once: to be skipped, or to the next replica. */
+/** An interrupted message is redelivered immediately, so that it can be skipped or go to another replica. */
 const AGAIN: Verdict = { kind: 'later', delayMs: 1 };
 
-/** Makes the function that brings one batch to the webhook and gives each message its verdict. */
+/** Creates a function that delivers one batch to the webhook and returns a verdict for each message. */
 export function createDeliverer(options: DeliverOptions, deps: Deps) {
   return async (
     batch: readonly Delivery[],
@@ -79,7 +79,7 @@ function verdictOf({ open, deadLetters }: Progress): Verdict {
   };
 }
 
-/** The events of one message that are to be sent; those that never can be are lost here. */
+/** Returns the events of a message that should be sent, and passes those that can never be sent to `lose`. */
 function prepare(
   delivery: Delivery,
   { limits, filter }: DeliverOptions,

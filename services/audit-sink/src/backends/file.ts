@@ -16,27 +16,32 @@ import type { Backend } from './backend.ts';
 
 export type FileBackendOptions = BatchTakerOptions & {
   path: string;
-  /** A log is rotated before it would grow beyond this, bytes. */
+  /** The log is rotated before it would exceed this size. */
   maxBytes: number;
   keep: KeepOptions;
   fsync: 'always' | 'batch' | 'never';
-  /** A second log, with a reader of its own. */
+  /** Whether this is the second log, which has its own consumer. */
   isCopy?: boolean;
-  /** Learns where the routine records were written. */
+  /** The search cache to update with the locations of routine records. */
   known?: KnownStretches;
 };
 
-/** The backend of the log. One that writes to standard output has no housekeeping. */
+/** The log backend. It has no housekeeping when it writes to standard output. */
 export type LogBackend = Backend & {
   reopen(): Promise<void>;
   housekeeping?: Pick<Housekeeping, 'anchor' | 'prune'>;
 };
 
 const NAME = 'file';
-/** Two syncs and an acknowledgement a batch: so long one is filled while the one before it is written, milliseconds. */
+/**
+ * How long a batch fills while the previous one is being written. Each batch costs two syncs and an acknowledgement.
+ */
 const FILL_MS = 50;
 
-/** The lock, and the signal that it is no longer ours: its file was removed, and another may have locked a new one. */
+/**
+ * Wraps the lock with a signal that aborts if the lock file is removed, because another process may then lock a new
+ * one.
+ */
 function openLead(lock: FileLock): Hold {
   const hold = watchHold(lock.isHeld);
   return {
@@ -48,7 +53,7 @@ function openLead(lock: FileLock): Hold {
   };
 }
 
-/** The log file: every record once, in the order of the stream, written by one replica at a time. */
+/** Writes every record to the log file exactly once, in stream order. Only one replica writes at a time. */
 export function createFileBackend(
   options: FileBackendOptions,
   deps: { bus: Bus; telemetry: Telemetry; wakePruning(): void },

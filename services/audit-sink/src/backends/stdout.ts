@@ -10,8 +10,8 @@ const NAME = 'file';
 const LINE_END = Buffer.from('\n');
 
 /**
- * Kubernetes' `--audit-log-path=-`: lines on standard output. It cannot be asked what it has, so a record that was
- * written but not acknowledged when the process was killed stands there twice.
+ * Writes lines to standard output, like Kubernetes' `--audit-log-path=-`. Output can't be read back, so a record
+ * appears twice if the process is killed between writing and acknowledging it.
  */
 export function createStdoutBackend(
   options: { format: LogFormat; filter?: EventFilter | undefined },

@@ -15,28 +15,28 @@ export type WebhookBackendOptions = DeliverOptions & {
 };
 
 export type WebhookBackend = Backend & {
-  /** Skips the stream up to this sequence, and records the gap. A request under way is aborted. */
+  /** Skips the stream up to this sequence number and records the gap. Any request in flight is aborted. */
   skipTo(seq: number): void;
-  /** Tells it where its consumer and the stream stand. */
+  /** Gives the backend the current state of its consumer and the stream. */
   observe(state: ConsumerState): void;
 };
 
 const NAME = 'webhook';
-/** While skipping, payloads are not kept, so a gap record covers many. */
+/** Payloads are not kept while skipping, so batches can be large and one gap record covers many messages. */
 const SKIP_BATCH = { maxMessages: 4096, maxBytes: 16 * 1024 * 1024, waitMs: 1000, fillMs: 0 };
 const SKIP_LATER: Verdict = { kind: 'later', delayMs: 500 };
 /**
- * How long to wait for more messages to skip. Another replica holds those that have not come by then, and deals with
- * them.
+ * How long to wait for more messages to skip. Any that have not arrived by then are held by another replica, which
+ * handles them.
  */
 const SKIP_WAIT_MS = 2000;
 
-/** The time that a request under way gets when the sink stops. The process is killed after ten seconds. */
+/** The grace period for a request in flight when the sink stops. The process is killed after ten seconds. */
 const LAST_TRY_MS = 4000;
 
 /**
- * Kubernetes' audit webhook: EventLists in the order of the stream, one request at a time, each record at least once. A
- * webhook that is away or slow is waited for; what it has not got stays in the stream.
+ * Implements the Kubernetes audit webhook. It sends EventLists in stream order, one request at a time, and delivers
+ * each record at least once. While the webhook is down or slow, undelivered records stay in the stream.
  */
 export function createWebhookBackend(
   options: WebhookBackendOptions,
@@ -55,12 +55,12 @@ export function createWebhookBackend(
   const isSkipping = () => ackedSeq < skipSeq && performance.now() < skipUntilMs;
   const observe = (state: ConsumerState) => {
     const { created, lastSeq } = state.stream;
-    // The stream was created again or lost its end, so the same numbers are other records now.
+    // The stream was recreated or lost its latest messages, so the same numbers now refer to different records.
     if (created !== stream || lastSeq < skipSeq) skipSeq = 0;
     stream = created;
     ackedSeq = state.ackedSeq;
   };
-  /** @returns what is given up of a batch, once that is on record */
+  /** @returns the messages of the batch that are skipped, after recording the gap */
   const giveUp = async (batch: readonly Delivery[]) => {
     if (!batch.some(({ seq }) => seq <= skipSeq)) return new Set<Delivery>();
     observe(await bus.consumerState(auditWebhookConsumer));
@@ -89,7 +89,7 @@ export function createWebhookBackend(
     },
     async process(batch, signal) {
       const skipped = await giveUp(batch);
-      // A list that waits for a dead webhook must not stand before what is to be skipped.
+      // Postpone the rest, because a list waiting on a dead webhook must not block the messages to be skipped.
       if (isSkipping()) return batch.map((d) => (skipped.has(d) ? DONE : SKIP_LATER));
       const rest = batch.filter((d) => !skipped.has(d));
       const stop = AbortSignal.any([signal, skipping.signal]);
@@ -121,7 +121,7 @@ function createSendOptions(
 ): SendOptions {
   let failing = false;
   return {
-    // A webhook that takes half a minute for each request must not keep from skipping.
+    // Skipping aborts the request, so that a slow webhook can't delay it by half a minute.
     post: (body) => options.poster.post(body, giveUp()),
     throttle: createThrottle(options.throttleQps, options.throttleBurst),
     initialBackoffMs: options.initialBackoffMs,

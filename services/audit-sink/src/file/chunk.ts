@@ -7,22 +7,22 @@ import {
   type Stretch,
 } from '@colonnade/audit-log';
 
-/** One message of the stream: its lines, or none (`s`) when this file holds nothing of it. */
+/** One stream message and its lines. An `s` entry has no lines in this file. */
 export type Entry = {
   kind: 'e' | 's' | 'g';
   seq: number;
   storedAtNs: bigint;
   lines: readonly Uint8Array[];
-  /** For each line that is routine, the time that it states. */
+  /** The timestamp of each line that is routine, and undefined for the others. */
   routineAt?: readonly (string | undefined)[];
 };
 
-/** What is written at once: lines for the log, their records for the journal, and where that leaves the file. */
+/** One write: lines for the log, their journal records, and the resulting state of the chain. */
 export type Chunk = { data: Buffer; records: Buffer; point: ChainPoint; stretches: Stretch[] };
 
 const LINE_END = Buffer.from('\n');
 
-/** How many entries from the front take no more than `room` bytes. */
+/** Counts how many leading entries fit in `room` bytes. */
 export function countFitting(entries: readonly Entry[], room: number): number {
   let left = room;
   for (const [i, { lines }] of entries.entries()) {
@@ -32,7 +32,7 @@ export function countFitting(entries: readonly Entry[], room: number): number {
   return entries.length;
 }
 
-/** The chunk that follows the present ends of the log and its journal. */
+/** Builds the chunk to append at the current ends of the log and its journal. */
 export function buildChunk(
   entries: readonly Entry[],
   { end, journalEnd, point }: { end: number; journalEnd: number; point: ChainPoint },

@@ -2,12 +2,12 @@ import { constants, type FileHandle, open, stat } from 'node:fs/promises';
 
 export const FILE_MODE = 0o600;
 
-/** Opens a file for reading and writing at places; makes it when it is not there. */
+/** Opens a file for positional reads and writes, creating it if necessary. */
 export function openForWriting(file: string): Promise<FileHandle> {
   return open(file, constants.O_RDWR | constants.O_CREAT, FILE_MODE);
 }
 
-/** Writes all of it at a place; the system may take it in several parts. */
+/** Writes all the bytes at an offset, continuing after partial writes. */
 export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
   for (let done = 0; done < bytes.length; ) {
     const { bytesWritten } = await handle.write(bytes, done, bytes.length - done, position + done);
@@ -15,7 +15,7 @@ export async function writeAt(handle: FileHandle, bytes: Uint8Array, position: n
   }
 }
 
-/** Identity of a file, whatever its name; undefined when there is none. */
+/** Returns a file's identity, which survives renaming, and its size. Undefined if the file does not exist. */
 export async function inodeOf(file: string): Promise<{ inode: string; size: number } | undefined> {
   try {
     const { ino, dev, size } = await stat(file, { bigint: true });

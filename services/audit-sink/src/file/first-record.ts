@@ -4,9 +4,10 @@ import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 import { pointOf } from './recover.ts';
 
 /**
- * Finds what a file's first record must report and no record has reported yet: a new stream or numbering, or records
- * before the very first file. So it is not lost when a writer is killed between creating the file and its first record.
- * @param place where the log stands now
+ * Finds a gap that a file's first record should report but no record has reported yet: a new stream, new numbering, or
+ * records before the very first file. This keeps the gap from being lost if a writer is killed between creating a file
+ * and writing its first record.
+ * @param point the current end of the log
  */
 export async function findUnsaid(
   names: FileNames,
@@ -20,7 +21,7 @@ export async function findUnsaid(
     if (end.last !== undefined) return changeOf(pointOf(end), point);
     oldest = end;
   }
-  // Rotation may have removed what was before: then nothing is known of it.
+  // If rotation removed the earlier files, nothing is known about them.
   if (oldest?.header.previous !== '' || point.seq === 0) return undefined;
   return { reason: 'before_this_file', from: 1, to: point.seq, count: point.seq };
 }

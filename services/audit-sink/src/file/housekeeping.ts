@@ -9,14 +9,20 @@ import { type KeepOptions, pruneRotated, type Removal, removeDrafts } from './pr
 import type { Persister } from './write-in-turn.ts';
 import type { Writer } from './writer.ts';
 
-/** The work beside the writing. Jobs call `anchor` and `prune`. */
+/** Background maintenance of the log. Jobs call `anchor` and `prune`. */
 export type Housekeeping = {
-  /** The log is open, and this process holds its lock. */
+  /** Called once the log is open and this process holds its lock. */
   opened(writer: Pick<Writer, 'point' | 'append'>): void;
   rotated(file: string): void;
-  /** Stores the head of the chain in NATS, where the host of the file cannot change it. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Stores the head of the chain in NATS, where the log's host cannot change it.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   anchor(): Promise<void>;
-  /** Compresses and removes rotated files. @throws what the file system throws */
+  /**
+   * Compresses and removes rotated files.
+   * @throws file system errors
+   */
   prune(signal: AbortSignal): Promise<void>;
 };
 
@@ -26,12 +32,12 @@ export function createHousekeeping(options: {
   bus: Pick<Bus, 'publishDurable'>;
   names: FileNames;
   keep: KeepOptions;
-  /** The chain of a copy differs from that of the log, so a copy stores no anchors. */
+  /** A copy stores no anchors, because its chain differs from the first log's. */
   isCopy?: boolean;
   logName: string;
   format: LogFormat;
   telemetry: Telemetry;
-  /** Lets one thing at a time happen to the log. */
+  /** Serializes operations on the log. */
   inTurn: Persister['inTurn'];
   /** Whether this process may change the files now. */
   isLocked(): boolean;

@@ -9,12 +9,11 @@ import {
 } from '@colonnade/audit-log';
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** What a journal says at its end. */
 export type JournalEnd = {
   header: JournalHeader;
-  /** The last whole record; undefined when there is only the header. */
+  /** The last complete record, or undefined if the journal has only a header. */
   last: JournalRecord | undefined;
-  /** Bytes up to the end of the last whole record. */
+  /** The byte offset at which the last complete record ends. */
   size: number;
 };
 
@@ -22,9 +21,9 @@ const HEADER_MAX_BYTES = 4096;
 const TAIL_BYTES = 64 * 1024;
 
 /**
- * Reads the header and the last whole record; a torn end is passed over.
- * @returns undefined when there is no such file, or it ends within its header: then nothing in it counts
- * @throws ColonnadeError `misconfigured` for a file that is no journal
+ * Reads a journal's header and last complete record, ignoring a partly written end.
+ * @returns undefined if the file does not exist or its header is incomplete
+ * @throws ColonnadeError `misconfigured` if the file is not a journal
  */
 export async function readJournalEnd(file: string): Promise<JournalEnd | undefined> {
   const handle = await open(file, 'r').catch((error: NodeJS.ErrnoException) => {
@@ -47,7 +46,7 @@ function readHeader(file: string, line: string): JournalHeader {
   } catch (cause) {
     throw new ColonnadeError(
       'misconfigured',
-      `${file} is not a journal of an audit log in the format ${JOURNAL_FORMAT}; move it and its log away`,
+      `${file} is not an audit log journal in the format ${JOURNAL_FORMAT}; move it and its log away`,
       {
         cause,
       },
@@ -55,7 +54,7 @@ function readHeader(file: string, line: string): JournalHeader {
   }
 }
 
-/** Looks from the end, in ever larger parts, for a line that is a record, and the last of its message. */
+/** Searches backward in increasingly large chunks for a record that completes its message. */
 async function readLast(handle: FileHandle, from: number, size: number) {
   for (let length = TAIL_BYTES; ; length *= 4) {
     const start = Math.max(from, size - length);
@@ -63,7 +62,7 @@ async function readLast(handle: FileHandle, from: number, size: number) {
     let end = text.lastIndexOf('\n');
     while (end >= 0) {
       const begin = text.lastIndexOf('\n', end - 1);
-      // A line that may have begun before this part is not judged by its rest.
+      // This line may start before the chunk, so read a larger chunk instead of parsing a fragment.
       if (begin < 0 && start > from) break;
       const last = parseRecord(text.slice(begin + 1, end));
       if (last !== undefined && last.kind !== 'p') return { last, size: start + end + 1 };
@@ -85,9 +84,9 @@ async function readPart(handle: FileHandle, position: number, length: number): P
 }
 
 /**
- * Which lines a journal vouches for that are not in its log any more.
- * @param size bytes the log has now
- * @returns undefined where it lost no record of the stream
+ * Finds the lines that a journal lists but its log no longer has.
+ * @param size the current size of the log in bytes
+ * @returns undefined if no stream records were lost
  */
 export async function readLostLines(
   journal: string,

@@ -8,7 +8,7 @@ const fixture = (name: string) =>
     .trimEnd()
     .split('\n');
 
-test('legacy lines are what EventString of k8s.io/apiserver 0.37.2 makes of the same events, in UTC', () => {
+test('legacy lines match the output of EventString in k8s.io/apiserver 0.37.2, in UTC', () => {
   const lines = fixture('legacy-events.jsonl').map((line) => legacyLine(JSON.parse(line)));
   assert.deepEqual(lines, fixture('legacy-lines.txt'));
 });

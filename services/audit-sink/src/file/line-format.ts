@@ -5,20 +5,20 @@ export const LOG_FORMATS = ['json', 'legacy'] as const;
 export type LogFormat = (typeof LOG_FORMATS)[number];
 
 /**
- * The line of an event, without its line end. JSON: the bytes that came, unless they would be more than one line to some reader;
- * U+2028 and U+2029 are escaped, as Go's encoder does for Kubernetes.
+ * Formats an event as a line, without the newline. JSON keeps the original bytes, unless some reader would see more
+ * than one line in them. U+2028 and U+2029 are escaped, as Go's encoder does for Kubernetes.
  */
 export function lineOf(format: LogFormat, payload: Uint8Array, text: string, event: ParsedEvent): Uint8Array {
   if (format === 'legacy') return Buffer.from(legacyLine(event));
   if (!/[\n\r\u2028\u2029]/u.test(text)) return payload;
-  // Valid JSON has a raw line end only between its tokens.
+  // In valid JSON, a raw newline can only appear between tokens.
   const single = /[\n\r]/u.test(text) ? canonicalText(parseValue(text, { maxDepth: 512 })) : text;
   return Buffer.from(single.replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029'));
 }
 
 type User = { username?: string; groups?: readonly string[] };
 
-/** The one-line text of Kubernetes' `--audit-log-format=legacy` (k8s.io/apiserver pkg/audit, EventString). */
+/** Formats an event like Kubernetes' `--audit-log-format=legacy` (EventString in k8s.io/apiserver pkg/audit). */
 export function legacyLine(event: ParsedEvent): string {
   const user = (event.user ?? {}) as User;
   const impersonated = event.impersonatedUser as User | undefined;
@@ -55,7 +55,7 @@ function textOf(field: unknown): string {
   return typeof field === 'string' ? field : '';
 }
 
-/** Go's RFC3339Nano leaves out zeros at the end of the fraction. */
+/** Go's RFC3339Nano omits trailing zeros from the fraction. */
 function goTime(time: string): string {
   return time.replace(/\.(\d*?)0*(?=Z|[+-]\d\d:\d\d$)/u, (_, digits: string) => (digits ? `.${digits}` : ''));
 }
@@ -75,7 +75,7 @@ const SHORT: Readonly<Record<string, string>> = {
 /** Go's unicode.IsPrint: letters, marks, numbers, punctuation, symbols, and the ASCII space. */
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
-/** The text as Go's `%q` writes it. */
+/** Quotes a string like Go's `%q`. */
 function goQuote(text: string): string {
   let out = '"';
   for (const character of text.toWellFormed()) out += SHORT[character] ?? quoteOne(character);

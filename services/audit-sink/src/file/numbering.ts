@@ -3,13 +3,16 @@ import type { Delivery } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { findNewNumbering } from './plan.ts';
 
-/** When the stream stored what a log has under these sequences; those that no journal here knows are not in it. */
+/**
+ * Returns the times at which the stream stored the log's records with these sequence numbers. Numbers that are in no
+ * local journal are omitted.
+ */
 export type ReadTimes = (seqs: ReadonlySet<number>) => Promise<ReadonlyMap<number, bigint>>;
 
 /**
- * Finds a message whose number the log has for another record. The stream has then lost its end or was created again.
- * The journal has the time of each record, so this needs no steady clock. Where the journal lacks it, a newer time
- * decides.
+ * Finds a message whose sequence number the log already has for a different record, which means that the stream lost
+ * its latest messages or was recreated. The journal has each record's time, so this does not rely on a monotonic clock.
+ * If the journal lacks the record, a time later than the end of the log decides.
  */
 export async function findOtherNumbering(
   batch: readonly Delivery[],
@@ -24,7 +27,7 @@ export async function findOtherNumbering(
   return old.find((one) => one === newer || (times.get(one.seq) ?? one.storedAtNs) !== one.storedAtNs);
 }
 
-/** Searches the journals, newest first. If a number was given twice, its second use counts. */
+/** Searches the journals, newest first. If a number was reused, its latest use wins. */
 export function timesIn(names: FileNames): ReadTimes {
   return async (seqs) => {
     const times = new Map<number, bigint>();
@@ -42,13 +45,13 @@ async function timesOf(journal: string, seqs: ReadonlySet<number>): Promise<Read
   try {
     const { records } = await openJournal(journal);
     for await (const record of records) {
-      // A gap record stands at the place of what it tells of.
+      // Skip gap records, which reuse the sequence number of the records that they describe.
       if (record !== undefined && record.kind !== 'g' && seqs.has(record.seq)) {
         times.set(record.seq, record.storedAtNs);
       }
     }
   } catch (thrown) {
-    // The file was removed meanwhile.
+    // The file may have been removed in the meantime.
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'not_found') throw thrown;
   }
   return times;

@@ -32,7 +32,7 @@ const stateOf = (created: string, ackedSeq: number): ConsumerState => ({
   stream: { created, firstSeq: ackedSeq + 1, lastSeq: ackedSeq, messages: 0, bytes: 0, maxBytes: 1 },
 });
 
-/** A folder, with a writer that is let go of without a word, as a kill does it. */
+/** Sets up a directory and a writer that can be abandoned without cleanup, as if it were killed. */
 async function prepare() {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-open-log-'));
   folders.push(dir);
@@ -49,7 +49,7 @@ async function prepare() {
       await act(writer);
       await writer.close();
     },
-    /** Opens it as the sink does, and goes on with one record. */
+    /** Opens the log as the sink does, and appends one record. */
     async goOn(state: ConsumerState) {
       const writer = await openLog({ ...options, format: 'json' }, state, telemetry);
       await writer.append([entry(writer.point().seq + 1)]);
@@ -63,7 +63,7 @@ async function prepare() {
 
 const started = (seq: number, stream: string) => ({ stream, seq, storedAtNs: 99n });
 
-test('killed after a new numbering began and before that was said, it is said at the next start', async () => {
+test('reports new numbering at the next start if the writer was killed before reporting it', async () => {
   for (const [begun, state, said] of [
     [started(2, 'one'), stateOf('one', 2), ['stream_went_back', '3-5']],
     [started(2, 'two'), stateOf('two', 2), ['stream_recreated', '5-2']],
@@ -76,13 +76,13 @@ test('killed after a new numbering began and before that was said, it is said at
     assert.equal((await verifyLog(log, [])).fault, undefined);
     assert.deepEqual(await goOn(state), [said]);
     assert.equal((await verifyLog(log, [])).fault, undefined);
-    // Once: what is said is not said again.
+    // The gap is reported only once.
     assert.equal((await goOn(state)).length, 1);
     assert.equal((await verifyLog(log, [])).fault, undefined);
   }
 });
 
-test('also when the log is moved away meanwhile', async () => {
+test('reports new numbering even if the log was moved away in the meantime', async () => {
   const { log, killedAfter, goOn } = await prepare();
   await killedAfter(async (writer) => {
     await writer.append([1, 2, 3].map(entry));
@@ -93,7 +93,7 @@ test('also when the log is moved away meanwhile', async () => {
   assert.equal((await verifyLog(log, [])).fault, undefined);
 });
 
-test('killed before the first file says what it does not have, it is said at the next start', async () => {
+test('reports records before the first file at the next start if the writer was killed before reporting them', async () => {
   const { goOn, log } = await prepare();
   const names = namesOf(log);
   const { files } = await recover(log, names, started(7, 'one'));
@@ -103,7 +103,7 @@ test('killed before the first file says what it does not have, it is said at the
   assert.equal((await goOn(stateOf('one', 7))).length, 1);
 });
 
-test('a new file that goes on with the numbers has nothing to say', async () => {
+test('reports no gap if a new file continues the numbering', async () => {
   const { killedAfter, goOn } = await prepare();
   await killedAfter(async (writer) => {
     await writer.append([1, 2, 3].map(entry));
@@ -112,7 +112,7 @@ test('a new file that goes on with the numbers has nothing to say', async () => 
   assert.deepEqual(await goOn(stateOf('one', 3)), []);
 });
 
-test('numbers that change without a word are found, also over a file that has no record', async () => {
+test('detects an unreported change in numbering, even across an empty file', async () => {
   for (const moved of [false, true]) {
     const { log, killedAfter } = await prepare();
     await killedAfter(async (writer) => {

@@ -21,7 +21,7 @@ export type OpenLogOptions = {
   onRotated: (file: string) => void;
 };
 
-/** The line of a gap in the file, at its place in the stream. */
+/** Builds the log entry for a gap at the given position in the stream. */
 export function gapEntry(
   gap: Omit<Gap, 'backend'>,
   at: { seq: number; storedAtNs: bigint; stream: string },
@@ -30,7 +30,7 @@ export function gapEntry(
   return entryOf(gapEvent({ backend: 'file', ...gap }, at.stream, microTime()), at, format);
 }
 
-/** The line that says which rotated files the sink has removed. It proves that the rest is complete. */
+/** Builds the entry that records which rotated files the sink removed. It proves that the remaining log is complete. */
 export function removalEntry(
   { keptFrom, from, to }: Removal,
   at: { seq: number; storedAtNs: bigint; stream: string },
@@ -47,9 +47,9 @@ function entryOf(event: AuditEvent, at: { seq: number; storedAtNs: bigint }, for
 }
 
 /**
- * Opens the log where the last writer left it and writes down what is missing: what was acknowledged before this file began, and
- * that the stream or its numbers are other ones than before, also where the last writer was killed before it could.
- * @throws what the file system throws
+ * Opens the log where the last writer left off, and records any gaps: messages acknowledged before this file began, and
+ * a change of stream or numbering. This includes gaps that the last writer was killed before recording.
+ * @throws file system errors
  */
 export async function openLog(
   options: OpenLogOptions,
@@ -89,7 +89,7 @@ export async function openLog(
     }
     return writer;
   } catch (thrown) {
-    // It is opened anew at the next try.
+    // The next attempt reopens the log.
     await writer.close();
     throw thrown;
   }

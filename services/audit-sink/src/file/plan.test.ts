@@ -22,7 +22,7 @@ const delivery = (seq: number, text = event(`e${seq}`), storedAtNs = BigInt(seq)
 const point = { seq: 10, storedAtNs: 10n, head: '', stream: '' };
 const json = { format: 'json' } as const;
 
-test('what the file has is skipped, the rest are lines in their order', () => {
+test('skips messages that the file already has, and turns the rest into lines in order', () => {
   const plan = planBatch(
     [9, 10, 11, 12].map((n) => delivery(n)),
     point,
@@ -39,7 +39,7 @@ test('what the file has is skipped, the rest are lines in their order', () => {
   assert.equal(plan.hole, undefined);
 });
 
-test('it stops at a hole', () => {
+test('stops at a hole in the sequence', () => {
   const plan = planBatch(
     [11, 14, 15].map((n) => delivery(n)),
     point,
@@ -52,7 +52,7 @@ test('it stops at a hole', () => {
   );
 });
 
-test('what is filtered or no event has no line, and its place is dealt with', () => {
+test('writes no line for a filtered or invalid event, but accounts for its sequence number', () => {
   const filter: EventFilter = ({ auditID }) => (auditID === 'e11' ? 'None' : 'RequestResponse');
   const plan = planBatch([delivery(11), delivery(12, 'x'), delivery(13)], point, { ...json, filter });
   assert.deepEqual(
@@ -69,7 +69,7 @@ test('what is filtered or no event has no line, and its place is dealt with', ()
   );
 });
 
-test('a list of events is so many lines, and those that are none are set aside one by one', () => {
+test('writes a line for each event in a list, and sets invalid items aside individually', () => {
   const list = `{"apiVersion":"audit.k8s.io/v1","items":[${event('a')},7,${event('b')}],"kind":"EventList"}`;
   const plan = planBatch([delivery(11, list), delivery(12)], point, json);
   assert.deepEqual(
@@ -91,31 +91,31 @@ test('a list of events is so many lines, and those that are none are set aside o
   assert.equal(plan.counts.taken, 3);
 });
 
-test('what the stream has stored again under another number has no line, and its place is dealt with', () => {
+test('writes no line for a message stored again under a new number, but accounts for that number', () => {
   const seen = createSeenIds();
   const at = (seq: number, msgId: string) => ({ ...delivery(seq), msgId });
   const kinds = (batch: Delivery[], from = 10) =>
     planBatch(batch, { seq: from }, { ...json, seen }).entries.map(({ kind, seq }) => `${kind}${seq}`);
   assert.deepEqual(kinds([at(11, 'a'), at(12, 'b'), at(13, 'a')]), ['e11', 'e12', 's13']);
   assert.deepEqual(kinds([at(14, 'b'), at(15, 'c')], 13), ['s14', 'e15']);
-  // A batch that could not be written comes again with its own numbers.
+  // A batch that could not be written is redelivered with the same numbers.
   assert.deepEqual(kinds([at(15, 'c')], 14), ['e15']);
   assert.deepEqual(kinds([delivery(16), delivery(17)], 15), ['e16', 'e17']);
 });
 
-test('only so many ids are remembered, the newest', () => {
+test('remembers only a limited number of recent IDs', () => {
   const seen = createSeenIds(2);
   const ask = (seq: number, msgId: string) => seen.isRepeated({ seq, msgId });
   assert.deepEqual([ask(1, 'a'), ask(2, 'b'), ask(3, 'c')], [false, false, false]);
   assert.deepEqual([ask(4, 'c'), ask(5, 'b'), ask(6, 'a')], [true, true, false]);
 });
 
-test('an old number with a newer time is another message', () => {
+test('treats an old number with a newer time as a different message', () => {
   assert.equal(findNewNumbering([delivery(9), delivery(10)], point), undefined);
   assert.equal(findNewNumbering([delivery(9), delivery(3, '', 11n)], point)?.seq, 3);
 });
 
-test('what is acknowledged, or before the first of the stream, never comes; the rest of a hole still may', () => {
+test('the acknowledged or removed part of a hole is lost, but the rest may still arrive', () => {
   const stream = { created: '', firstSeq: 5, lastSeq: 20, messages: 16, bytes: 0, maxBytes: 1 };
   const lost = (ackedSeq: number, firstSeq: number) =>
     lostOf({ from: 11, to: 14 }, { ackedSeq, waiting: 0, stream: { ...stream, firstSeq } });

@@ -11,14 +11,14 @@ import { isRoutine } from '../summarise.ts';
 import type { Entry } from './chunk.ts';
 import { type LogFormat, lineOf } from './line-format.ts';
 
-/** Sequences that have not come, both ends included. */
+/** An inclusive range of sequence numbers that have not arrived. */
 export type Hole = { from: number; to: number };
 
-/** What is to be done with one batch. Pure. */
+/** The actions to take for one batch. */
 export type Plan = {
   entries: Entry[];
   poison: { delivery: Delivery; reason: DeadLetterReason; detail: string; index: number }[];
-  /** Sequences that should have come before the rest of the batch; the rest is not in the plan. */
+  /** The missing sequence numbers at which planning stopped. Later messages of the batch are not in the plan. */
   hole: Hole | undefined;
   counts: { taken: number; again: number; filtered: number };
 };
@@ -26,8 +26,8 @@ export type Plan = {
 type PlanOptions = { format: LogFormat; filter?: EventFilter | undefined; seen?: SeenIds };
 
 /**
- * Goes through a batch in the order of the stream: skips what the file has, under the same or another sequence, turns events into lines, sets aside what is no event,
- * and stops at a hole.
+ * Plans a batch in stream order. It skips messages that the file already has (under any sequence number), turns events
+ * into lines, sets invalid events aside, and stops at a hole.
  */
 export function planBatch(
   batch: readonly Delivery[],
@@ -82,45 +82,52 @@ function entryOf(delivery: Delivery, { format, filter }: PlanOptions, plan: Plan
   return { kind: lines.length > 0 ? 'e' : 's', seq, storedAtNs, lines, routineAt };
 }
 
-/** An old number with a newer time: the stream has lost its end, or was made anew, and numbers anew. */
+/**
+ * Finds an old sequence number with a newer time, which means that the stream lost its latest messages or was
+ * recreated, and is reusing numbers.
+ */
 export function findNewNumbering(batch: readonly Delivery[], point: ChainPoint): Delivery | undefined {
   return batch.find(({ seq, storedAtNs }) => seq <= point.seq && storedAtNs > point.storedAtNs);
 }
 
 /**
- * The part of a hole that the stream will never deliver, because it is acknowledged or gone. Redelivered messages come
- * in any order, so the hole may be wider than the loss.
- * @param hole the gap that the messages so far leave
- * @returns undefined while all of it may still come
+ * Returns the part of a hole that the stream will never deliver, because it was acknowledged or removed. Redelivered
+ * messages arrive in any order, so the hole may be wider than the loss.
+ * @param hole the gap in the messages received so far
+ * @returns undefined if all of it may still arrive
  */
 export function lostOf(hole: Hole, { ackedSeq, stream }: ConsumerState): Hole | undefined {
   const gone = Math.max(ackedSeq, stream.firstSeq - 1);
   return gone < hole.from ? undefined : { from: hole.from, to: Math.min(hole.to, gone) };
 }
 
-/** Tells a message that the stream has stored a second time. */
+/** Detects messages that the stream has stored twice. */
 type SeenIds = {
-  /** Whether a message of the same id has come with a lower place in the stream. Remembers this one if not. */
+  /** Whether a message with the same ID has arrived under another sequence number. If not, remembers this one. */
   isRepeated(delivery: Pick<Delivery, 'seq' | 'msgId'>): boolean;
 };
 
-/** More than all publishers together send between a try whose acknowledgement was lost and the next one; some 15 MB. */
+/**
+ * More messages than all publishers together send between a lost acknowledgement and the retry. The IDs take about 15
+ * MB.
+ */
 const MAX_IDS = 100_000;
 
 /**
- * The stream drops a message whose id it has seen within two minutes. After a restart it knows only the ids of messages
- * that it still holds, not of those that the file has taken. A record that is sent again would then be written twice.
- * @param limit the most ids that are remembered; at least the newest half of them are
+ * The stream drops a message whose ID it has seen in the last two minutes. After a restart, though, it only knows the
+ * IDs of the messages it still holds, not those that the file has consumed, so a resent record would be written twice.
+ * @param limit the maximum number of IDs to remember. At least the newest half are always kept
  */
 export function createSeenIds(limit = MAX_IDS): SeenIds {
-  // The older of two halves is dropped whole. Dropping ids one by one would cost as much as the rest of a record.
+  // Drop the older half all at once, because evicting IDs one by one would cost as much as all the other work on a
+  // record.
   let newer = new Map<string, number>();
   let older = newer;
   return {
     isRepeated({ seq, msgId }) {
       if (msgId === undefined) return false;
       const first = newer.get(msgId) ?? older.get(msgId);
-      // The same message again: what became of it the first time is told by its sequence.
+      // The same sequence number means a redelivery, which the caller detects on its own.
       if (first !== undefined) return first !== seq;
       if (newer.size >= limit / 2) {
         older = newer;

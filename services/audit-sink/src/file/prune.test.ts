@@ -7,7 +7,7 @@ import { namesOf } from '@colonnade/audit-log';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { pruneRotated } from './prune.ts';
 
-test('a log goes only when the name of its compressed copy is on the disk', async (t) => {
+test('removes a log only after the directory entry of its compressed copy is on disk', async (t) => {
   await using dir = await tempDir('prune');
   const log = path.join(dir.path, 'audit-2026-01-02T03-04-05.006.log');
   await fs.writeFile(log, 'a record');

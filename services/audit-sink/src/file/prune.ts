@@ -10,9 +10,9 @@ import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 import { pointOf } from './recover.ts';
 
 export type KeepOptions = {
-  /** Rotated files kept, newest first; 0: all. */
+  /** The number of rotated files to keep, or 0 to keep all. */
   maxBackups: number;
-  /** Days a rotated file is kept; 0: for ever. */
+  /** The number of days to keep a rotated file, or 0 to keep it forever. */
   maxAgeDays: number;
   compress: boolean;
 };
@@ -20,13 +20,13 @@ export type KeepOptions = {
 const DAY_MS = 86_400_000;
 const DRAFT = '.gz.new';
 
-/** What is removed: sequences from the first to the last, and the head of the chain where what is kept begins. */
+/** The range of sequence numbers being removed, and the chain's head at the start of the remaining log. */
 export type Removal = { from: number; to: number; keptFrom: string };
 
 /**
- * Keeps the rotated files to what was asked for, as lumberjack does: the oldest go first, those that stay are compressed.
- * A file's journal stays and goes with it.
- * @param record writes into the log that the sink itself removes them
+ * Applies the retention settings to rotated files, like lumberjack: removes the oldest and compresses the rest. A
+ * journal is kept or removed along with its log.
+ * @param record notes in the log that the sink itself is removing the files
  * @returns the logs that were removed
  */
 export async function pruneRotated(
@@ -52,7 +52,7 @@ export async function pruneRotated(
   return removed;
 }
 
-/** A log goes before its journal, and its journal only when the removal is on record. */
+/** Removes the logs first, and their journals only once the removal has been recorded. */
 async function remove(
   expired: readonly Rotated[],
   record: (removal: Removal) => Promise<void>,
@@ -66,7 +66,7 @@ async function remove(
     ));
   const logs = expired.flatMap(({ log, gz }) => [log ?? [], gz ?? []].flat());
   for (const file of logs) await rm(file, { force: true });
-  // A full disk has room for this record only now.
+  // If the disk was full, it has room for the record now.
   if (!told) await record(removal);
   for (const { journal } of expired) if (journal !== undefined) await rm(journal, { force: true });
   return logs.map((file) => path.basename(file));
@@ -84,7 +84,7 @@ async function removalOf(expired: readonly Rotated[]): Promise<Removal | undefin
   return { from: first.header.seq + 1, to: seq, keptFrom: head };
 }
 
-/** Compressed copies that a killed process left unfinished. */
+/** Removes compressed copies that a killed process left unfinished. */
 export async function removeDrafts(names: FileNames): Promise<void> {
   for (const name of await readdir(names.dir)) {
     if (name.endsWith(DRAFT)) await rm(path.join(names.dir, name), { force: true });
@@ -97,9 +97,9 @@ function isExpired({ stamp }: Rotated, { maxAgeDays }: KeepOptions, nowMs: numbe
   return nowMs - Date.parse(`${day}T${time.replaceAll('-', ':')}Z`) > maxAgeDays * DAY_MS;
 }
 
-/** The original goes only when its compressed copy is whole and on the disk. */
+/** Removes the original only after its compressed copy is complete and on disk. */
 async function compress(log: string, signal: AbortSignal): Promise<void> {
-  // An error of the pipeline reaches the reader of its last stream.
+  // Pipeline errors surface in the reader of the last stream, so the callback can ignore them.
   const compressed = pipeline(createReadStream(log, { signal }), createGzip(), () => {});
   try {
     await replaceFile(`${log}.gz`, compressed, { mode: FILE_MODE, draft: `${log}${DRAFT}` });

@@ -31,13 +31,13 @@ const entry = (seq: number): Entry => ({
   lines: [Buffer.from(`line ${seq}`)],
 });
 
-/** A log with five lines, as a writer that was killed leaves it. */
+/** Creates a log with five lines, as a killed writer would leave it. */
 async function prepare() {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-recover-'));
   folders.push(dir);
   const log = path.join(dir, 'audit.log');
   const names = namesOf(log);
-  /** Opens it, adds lines, and lets go without a word. */
+  /** Opens the log, appends lines, and abandons it without cleanup. */
   const open = async (...seqs: number[]) => {
     const { files, found } = await recover(log, names, FRESH);
     const writer = createWriter(files, {
@@ -66,7 +66,7 @@ async function expectWhole(log: string, lines: number): Promise<void> {
 
 const STAMP = '2026-01-31T12-00-00.000';
 
-test('lines that no record vouches for are cut off, whole ones and torn ones', async () => {
+test('truncates complete and partial lines that have no journal record', async () => {
   const { log, open } = await prepare();
   await appendFile(log, 'line 6\nline 7\nlin');
   await open();
@@ -85,7 +85,7 @@ for (const torn of [
   '\0'.repeat(200_000),
   `${'x'.repeat(100_000)}\n`,
 ]) {
-  test(`a torn record counts for nothing: ${JSON.stringify(torn.slice(0, 12))}, ${torn.length} bytes`, async () => {
+  test(`ignores a partly written record: ${JSON.stringify(torn.slice(0, 12))}, ${torn.length} bytes`, async () => {
     const { log, journal, open } = await prepare();
     await appendFile(log, 'line 6\n');
     await appendFile(journal, torn);
@@ -94,7 +94,7 @@ for (const torn of [
   });
 }
 
-test('of a message with several lines, all count or none', async () => {
+test('keeps all the lines of a message or none', async () => {
   const { log, journal, open } = await prepare();
   const { files } = await recover(log, namesOf(log), FRESH);
   const chunk = buildChunk(
@@ -114,14 +114,14 @@ test('of a message with several lines, all count or none', async () => {
   await expectWhole(log, 9);
 });
 
-test('a record that was cut takes its line with it', async () => {
+test('drops the line of a truncated record', async () => {
   const { log, journal, open } = await prepare();
   await truncate(journal, (await readFile(journal)).length - 10);
   assert.equal((await open(5, 6)).point.seq, 4);
   await expectWhole(log, 6);
 });
 
-test('a kill between the two renames of a rotation: it is finished, with nothing torn', async () => {
+test('cleanly finishes a rotation that was killed between its two renames', async () => {
   const { dir, log, journal, open } = await prepare();
   await rename(journal, path.join(dir, `audit-${STAMP}.log.chain`));
   await appendFile(log, 'torn');
@@ -132,7 +132,7 @@ test('a kill between the two renames of a rotation: it is finished, with nothing
   await expectWhole(log, 6);
 });
 
-test('a kill after both renames, with and without the next file', async () => {
+test('recovers from a kill after both renames, with or without the next file', async () => {
   for (const next of [false, true]) {
     const { dir, log, journal, open } = await prepare();
     await rename(journal, path.join(dir, `audit-${STAMP}.log.chain`));
@@ -144,14 +144,14 @@ test('a kill after both renames, with and without the next file', async () => {
   }
 });
 
-test('a log that was moved, deleted, or replaced by a foreign one: the chain goes on, and what is missing is a fault', async () => {
+test('continues the chain after a log is moved, deleted or replaced, and verification reports the loss', async () => {
   for (const replace of [undefined, '', 'foreign line\n', 'foreign line without its end']) {
     const { dir, log, open } = await prepare();
     await rename(log, path.join(dir, 'elsewhere'));
     if (replace !== undefined) await writeFile(log, replace);
     const { found, point } = await open(6);
     assert.deepEqual([found, point.seq], ['moved', 5]);
-    // What stood there is nobody's to vouch for: it has another name now.
+    // No journal covers the foreign file, so it has been renamed.
     assert.equal(await readFile(log, 'utf8'), 'line 6\n');
     const foreign = (await readdir(dir)).filter((name) => name.startsWith('audit.log.foreign-'));
     const texts = await Promise.all(foreign.map((name) => readFile(path.join(dir, name), 'utf8')));
@@ -162,7 +162,7 @@ test('a log that was moved, deleted, or replaced by a foreign one: the chain goe
   }
 });
 
-test('a log that was put back from a backup goes on, and one with another line of the same length does not', async () => {
+test('resumes a log restored from a backup, but not one with a different line of the same length', async () => {
   const { dir, log, open } = await prepare();
   await rename(log, path.join(dir, 'elsewhere'));
   await cp(path.join(dir, 'elsewhere'), log);
@@ -175,10 +175,10 @@ test('a log that was put back from a backup goes on, and one with another line o
   assert.equal((await open(7)).found, 'moved');
 });
 
-test('a copy that was made while the log was written keeps what it has, and what it lacks is named', async () => {
+test('keeps the lines of a copy made during a write, and reports those that are missing', async () => {
   for (const bytes of [21, 24]) {
     const { dir, log, open } = await prepare();
-    // Kept, so that the copy cannot get its inode.
+    // Keep the original, so that the copy cannot reuse its inode.
     await rename(log, path.join(dir, 'original'));
     await writeFile(log, (await readFile(path.join(dir, 'original'))).subarray(0, bytes));
     const { found, point } = await open(6);
@@ -192,7 +192,7 @@ test('a copy that was made while the log was written keeps what it has, and what
   }
 });
 
-test('a backup made between the two renames of a rotation is put right by its lines', async () => {
+test('recognizes a backup made between the two renames of a rotation by its lines', async () => {
   const { dir, log, journal, open } = await prepare();
   await rename(journal, path.join(dir, `audit-${STAMP}.log.chain`));
   await rename(log, path.join(dir, 'original'));
@@ -201,7 +201,7 @@ test('a backup made between the two renames of a rotation is put right by its li
   await expectWhole(log, 6);
 });
 
-test('a log shorter than its journal says is found shrunk, and goes on', async () => {
+test('reports a log that is shorter than its journal as shrunk, and continues', async () => {
   const { dir, log, open } = await prepare();
   await truncate(log, 14);
   const { found, point } = await open(6);
@@ -213,7 +213,7 @@ test('a log shorter than its journal says is found shrunk, and goes on', async (
   assert.deepEqual([fault?.what, fault?.line, fault?.file], ['line_missing', 3, rotated]);
 });
 
-test('without any journal it begins anew, and what is there gets another name', async () => {
+test('starts over if there is no journal, and renames the existing log', async () => {
   const { log, journal, open } = await prepare();
   await rm(journal);
   const { found, point } = await open(1);
@@ -221,7 +221,7 @@ test('without any journal it begins anew, and what is there gets another name', 
   assert.equal(await readFile(log, 'utf8'), 'line 1\n');
 });
 
-test('a file that is no journal is left as it is, and named', async () => {
+test('names a file that is not a journal in the error, and leaves it untouched', async () => {
   const { journal, open } = await prepare();
   const older = (await readFile(journal, 'utf8')).replace('chain/2', 'chain/1');
   for (const text of ['something else\n', older]) {

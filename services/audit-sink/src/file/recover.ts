@@ -13,7 +13,7 @@ import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import { FILE_MODE, inodeOf, openForWriting } from './disk.ts';
 import { type JournalEnd, readJournalEnd } from './journal-end.ts';
 
-/** The log and its journal, open, cut to what is known to be whole. */
+/** The open log and journal, truncated to the last complete record. */
 export type OpenFiles = {
   log: FileHandle;
   journal: FileHandle;
@@ -21,17 +21,20 @@ export type OpenFiles = {
   end: number;
   journalEnd: number;
   point: ChainPoint;
-  /** Name of the journal before this one. */
+  /** The name of the previous journal. */
   previous: string;
 };
 
-/** What was found: everything as it was left; nothing; another file or none under the log's name; a shorter one. */
+/**
+ * The state in which the log was found: unchanged, not yet started, missing or replaced, or shorter than its journal
+ * says.
+ */
 export type Found = 'intact' | 'fresh' | 'moved' | 'shrunk';
 
 /**
- * Opens the log as the last writer left it, or left it behind when it was killed: lines that no record in the journal vouches for are
- * cut off, a rotation that was under way is finished.
- * @param fresh where a log that has no journal begins
+ * Opens the log as the last writer left it, even if that writer was killed. Lines without a journal record are
+ * truncated, and an interrupted rotation is finished.
+ * @param fresh where the log begins if it has no journal
  */
 export async function recover(
   logPath: string,
@@ -62,8 +65,8 @@ export async function recover(
 }
 
 /**
- * Whether a log belongs to its journal: by its inode or, after a restore from a backup, by its lines. A backup copies
- * the log before its journal, so the log's end may be missing.
+ * Checks whether a log belongs to its journal, by inode or, after a restore from a backup, by its lines. A backup
+ * copies the log before its journal, so the end of the log may be missing.
  */
 async function fitOf(
   { inode, size }: { inode: string; size: number },
@@ -75,7 +78,7 @@ async function fitOf(
   return size >= end ? 'all' : 'beginning';
 }
 
-/** A kill between the two renames of a rotation leaves a journal that has its new name and a log that has not. */
+/** A kill between the two renames of a rotation leaves the journal renamed but not the log. */
 async function finishRotation(logPath: string, names: FileNames): Promise<void> {
   const newest = (await names.list()).at(-1);
   if (newest?.journal === undefined || newest.log !== undefined || newest.gz !== undefined) return;
@@ -111,7 +114,7 @@ async function resume(
   return { log, journal: handle, inode, end, journalEnd: journal.size, point, previous };
 }
 
-/** Starts a log and its journal. A file under the log's name that is not empty has no journal, and is renamed. */
+/** Starts a new log and journal. A non-empty file at the log's path has no journal, so it is renamed first. */
 export async function begin(
   logPath: string,
   names: FileNames,
@@ -142,19 +145,19 @@ export async function begin(
   }
 }
 
-/** This name does not look like that of a rotated file. */
+/** Returns a name that can't be mistaken for a rotated file. */
 function foreignName(logPath: string): string {
   return `${logPath}.foreign-${new Date().toISOString().replaceAll(':', '-')}`;
 }
 
 /**
- * Gives the journal the name of a rotated file.
- * @param cutLog its log, if that lost its end and is renamed with it
- * @returns the new name, without the folder
+ * Renames the journal as if it had been rotated.
+ * @param cutLog the journal's log, if it was truncated and should be renamed too
+ * @returns the new name, without the directory
  */
 export async function archiveJournal(names: FileNames, cutLog?: string): Promise<string> {
   const rotated = await names.list();
-  // A rotation that failed half way, on a full disk for one, has given it its new name already.
+  // A rotation that failed halfway, for example on a full disk, has already renamed the journal.
   if ((await inodeOf(names.journal)) === undefined) {
     return path.basename(rotated.findLast((r) => r.journal !== undefined)?.journal ?? '');
   }
@@ -166,7 +169,7 @@ export async function archiveJournal(names: FileNames, cutLog?: string): Promise
   return path.basename(archived);
 }
 
-/** Where a journal ends. */
+/** Returns the state of the chain at the end of a journal. */
 export function pointOf({ header, last }: JournalEnd): ChainPoint {
   return {
     stream: header.stream,

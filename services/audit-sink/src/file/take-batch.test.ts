@@ -29,7 +29,7 @@ const delivery = (seq: number, storedAtNs = seq): Delivery => ({
 });
 const batch = (...seqs: number[]) => seqs.map((seq) => delivery(seq));
 
-/** A file that has 1 to 20 of a stream where 21 to 25 are gone. */
+/** Creates a log with records 1 to 20 of a stream that has lost 21 to 25. */
 async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) {
   const dir = await mkdtemp(path.join(tmpdir(), 'colonnade-take-batch-'));
   folders.push(dir);
@@ -62,13 +62,13 @@ async function prepare(acceptGapTo: number, state: Partial<ConsumerState> = {}) 
       const verdicts = await take(writer, batch(...seqs), new AbortController().signal);
       return verdicts.map(({ kind }) => kind);
     },
-    /** Messages with the time of each. */
+    /** Processes messages with explicit storage times. */
     takeAt: async (...times: [seq: number, storedAtNs: number][]) => {
       const deliveries = times.map(([seq, time]) => delivery(seq, time));
       return (await take(writer, deliveries, new AbortController().signal)).map(({ kind }) => kind);
     },
     written: () => idsIn(log),
-    /** In the file that was rotated last. */
+    /** Returns the IDs in the most recently rotated file. */
     writtenBefore: async () => idsIn((await names.list()).at(-1)?.log ?? ''),
   };
 }
@@ -80,7 +80,7 @@ async function idsIn(log: string): Promise<string[]> {
     .map(({ auditID, verb, objectRef }) => (verb === 'gap' ? `gap ${objectRef?.name}` : auditID));
 }
 
-test('messages that come again in another order make no hole larger than it is', async () => {
+test('messages redelivered out of order do not widen a hole', async () => {
   const { take, persister, written } = await prepare(0);
   for (const seqs of [[26, 27, 28], [28], [30, 31]]) {
     assert.ok((await take(...seqs)).every((kind) => kind === 'later'));
@@ -89,7 +89,7 @@ test('messages that come again in another order make no hole larger than it is',
   assert.deepEqual(await written(), []);
 });
 
-test('accepting a hole up to more than it is loses nothing of what comes again later', async () => {
+test('accepting a larger gap than the real one loses no redelivered messages', async () => {
   const { take, persister, written } = await prepare(40);
   await take(30, 31);
   await take(26, 27);
@@ -98,7 +98,7 @@ test('accepting a hole up to more than it is loses nothing of what comes again l
   assert.deepEqual(await written(), ['gap 21-25', 'e26', 'e27', 'e28', 'e29', 'e30', 'e31']);
 });
 
-test('what may still come is waited for', async () => {
+test('waits for messages that may still arrive', async () => {
   const { take, persister, written } = await prepare(40, {
     ackedSeq: 20,
     stream: { created: 'made', firstSeq: 21, lastSeq: 40, messages: 20, bytes: 0, maxBytes: 1 },
@@ -109,10 +109,10 @@ test('what may still come is waited for', async () => {
   assert.deepEqual(await written(), ['e21', 'e22', 'e23']);
 });
 
-test('a clock that was set back makes no old message a new one', async () => {
+test('does not mistake an old message for a new one after the clock is set back', async () => {
   const { takeAt, written } = await prepare(0);
   assert.deepEqual(await takeAt([21, 5000], [22, 5001], [23, 70]), ['done', 'done', 'done']);
-  // Their acknowledgement was lost: they come again, and are older than the last only by their number.
+  // The acknowledgement was lost, so they are redelivered. Only their numbers show that they precede the last one.
   assert.deepEqual(await takeAt([21, 5000], [22, 5001], [23, 70], [24, 71]), [
     'done',
     'done',
@@ -122,13 +122,13 @@ test('a clock that was set back makes no old message a new one', async () => {
   assert.deepEqual(await written(), ['e21', 'e22', 'e23', 'e24']);
 });
 
-test('nor a new one an old one: a stream that lost its end is told by the times of its numbers', async () => {
+test('detects a stream that lost its latest messages from the times of its reused numbers', async () => {
   const { takeAt, written, writtenBefore } = await prepare(0);
   await takeAt([21, 5000], [22, 5001], [23, 5002]);
   assert.deepEqual(await takeAt([22, 900], [23, 901]), ['done', 'done']);
   assert.deepEqual(await writtenBefore(), ['e21', 'e22', 'e23']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23']);
-  // The number was given twice, and its second use counts.
+  // The number was reused, and its second use counts.
   assert.deepEqual(await takeAt([22, 900], [23, 901], [24, 902]), ['done', 'done', 'done']);
   assert.deepEqual(await written(), ['gap 22-23', 'e22', 'e23', 'e24']);
 });

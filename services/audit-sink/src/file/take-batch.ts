@@ -13,7 +13,7 @@ import type { Writer } from './writer.ts';
 export type BatchTakerOptions = {
   format: LogFormat;
   filter?: EventFilter | undefined;
-  /** Records up to this sequence may be missing: an operator has looked at it. */
+  /** An operator has accepted that records up to this sequence number may be missing. */
   acceptGapTo: number;
 };
 
@@ -28,10 +28,12 @@ type Deps = {
 
 const NAME = 'file';
 const HOLE_RETRY_MS = 250;
-/** What a dead writer had taken comes again after the consumer's wait; a hole that stays longer is a loss. */
+/**
+ * Messages held by a dead writer are redelivered after the consumer's ack wait, so a hole that lasts longer is a loss.
+ */
 const HOLE_WAIT_MS = 4 * auditFileConsumer.ackWaitMs;
 
-/** Makes the function that brings one batch into the log and gives each message its verdict. */
+/** Creates a function that writes one batch to the log and returns a verdict for each message. */
 export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
   const { bus, publishDeadLetter, persister, telemetry, consumer = auditFileConsumer } = deps;
   const seen = createSeenIds();
@@ -53,7 +55,7 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
     }
     const { from } = plan.hole;
     if (open?.from !== from) open = { ...plan.hole, sinceMs: performance.now() };
-    // Each that comes may be the first after the hole.
+    // Any message that arrives may be the first one after the hole.
     open.to = Math.min(open.to, plan.hole.to);
     const late = performance.now() - open.sinceMs > HOLE_WAIT_MS;
     const lost = lostOf(open, await bus.consumerState(consumer)) ?? (late ? open : undefined);
@@ -71,7 +73,7 @@ async function publishPoison(
   publishDeadLetter: PublishDeadLetter,
   stream: string,
 ): Promise<void> {
-  // This comes before the journal marks them as done, since they would never be read again after that.
+  // Store dead letters before the journal marks their messages as done, because they are never read again after that.
   for (const { delivery, index, ...why } of plan.poison)
     await publishDeadLetter(delivery, { ...why, stream, index });
 }

@@ -9,8 +9,8 @@ const BACKOFF: Backoff = { firstMs: 50, maxMs: 2000 };
 export type Persister = ReturnType<typeof createPersister>;
 
 /**
- * Lets one thing at a time happen to the files, and waits for a full disk instead of giving the batch back.
- * @param requireLock throws when another may write; asked before anything is done to the files
+ * Serializes operations on the files, and waits out a full disk instead of returning the batch.
+ * @param requireLock throws if another process may be writing. Called before every operation
  */
 export function createPersister(telemetry: Telemetry, requireLock: () => void) {
   let turn: Promise<unknown> = Promise.resolve();
@@ -27,7 +27,10 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
   return {
     inTurn,
     idle: () => turn,
-    /** Tries until it is done: the messages stay held meanwhile, so their order is kept. @throws at the signal, and without the lock */
+    /**
+     * Retries until the work succeeds. The messages stay held meanwhile, which preserves their order.
+     * @throws if the signal aborts or the lock is lost
+     */
     async persist(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
       for (let failures = 1; ; failures += 1) {
         try {
@@ -36,7 +39,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
           fault = undefined;
           return;
         } catch (thrown) {
-          // Waiting does not bring a lost lock back.
+          // Retrying won't bring back a lost lock.
           requireLock();
           if (fault === undefined) telemetry.backendFailing(NAME, thrown);
           fault = `the log cannot be written: ${(thrown as NodeJS.ErrnoException).code ?? 'unknown'}`;
@@ -45,7 +48,7 @@ export function createPersister(telemetry: Telemetry, requireLock: () => void) {
         }
       }
     },
-    /** Nothing more is written until the hole is accepted; undefined: there is none. */
+    /** Reports a hole that blocks writing until it is accepted. Pass undefined to clear it. */
     refuse(hole: Hole | undefined) {
       const why = hole && `records ${hole.from} to ${hole.to} are gone from the stream`;
       if (hole !== undefined && why !== refused) {

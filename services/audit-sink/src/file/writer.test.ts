@@ -46,7 +46,7 @@ const entry = (seq: number, text = `line ${seq}`): Entry => ({
   lines: [Buffer.from(text)],
 });
 
-test('a log that is deleted while a write is under way: what is done stands in a file that is not deleted', async () => {
+test('a write that succeeds while the log is being deleted ends up in a file that still exists', async () => {
   const { log, writer } = await openWriter();
   const deleted: string[] = [];
   for (let seq = 1; seq <= 140; seq += 1) {
@@ -58,7 +58,7 @@ test('a log that is deleted while a write is under way: what is done stands in a
       deleted.push(readFileSync(handle, 'utf8'));
       closeSync(handle);
     } catch {
-      // Between two files there is none.
+      // The log briefly does not exist between two files.
     }
     await writing;
   }
@@ -68,7 +68,7 @@ test('a log that is deleted while a write is under way: what is done stands in a
   await writer.close();
 });
 
-test('lines are split among files at the limit, none is torn, and one that is too long has a file of its own', async () => {
+test('rotates at the size limit without splitting a line, and gives an oversized line its own file', async () => {
   const { log, names, writer, rotated } = await openWriter(50);
   const long = 'x'.repeat(200);
   const entries = [entry(1), entry(2), entry(3, long), ...Array.from({ length: 20 }, (_, i) => entry(i + 4))];
@@ -85,7 +85,7 @@ test('lines are split among files at the limit, none is torn, and one that is to
   await writer.close();
 });
 
-test('what somebody else writes into the log is cut off', async () => {
+test('truncates anything that another program appends to the log', async () => {
   const { log, writer } = await openWriter();
   await writer.append([entry(1)]);
   appendFileSync(log, 'foreign\n');
@@ -95,11 +95,11 @@ test('what somebody else writes into the log is cut off', async () => {
 });
 
 for (const cause of ['rotated', 'deleted']) {
-  test(`a log is ${cause} and the next one cannot be begun: the writer goes on once it can`, async () => {
+  test(`continues once it can create the next file after the log is ${cause}`, async () => {
     const { log, names, writer, rotated, replaced, losses } = await openWriter(10);
     await writer.append([entry(1)]);
     if (cause === 'deleted') await rm(log);
-    // Like a full disk, this keeps the next journal from being written.
+    // Like a full disk, this prevents the next journal from being written.
     const obstacle = `${names.journal}.new`;
     await mkdir(obstacle);
     const entries = [entry(2)];
@@ -114,7 +114,7 @@ for (const cause of ['rotated', 'deleted']) {
   });
 }
 
-test('a new numbering whose first log cannot be begun is begun at the next try', async () => {
+test('retries starting a new numbering if its first log cannot be created', async () => {
   const { log, names, writer } = await openWriter();
   await writer.append([entry(7)]);
   const obstacle = `${names.journal}.new`;

@@ -15,40 +15,46 @@ import { archiveJournal, begin, type OpenFiles } from './recover.ts';
 export type WriterOptions = {
   path: string;
   names: FileNames;
-  /** A log is rotated before it would grow beyond this, bytes. */
+  /** The log is rotated before it would exceed this size. */
   maxBytes: number;
-  /** Whether data and journal are on the disk, and not only with the system, before `append` returns. */
+  /** Whether `append` syncs the log and the journal to disk before it returns. */
   sync: boolean;
-  /** Learns where the routine records were written. */
+  /** The search cache to update with the locations of routine records. */
   known?: KnownStretches;
   onRotated: (file: string) => void;
-  /** Someone moved, deleted or shortened the log under us, or wrote to it. */
+  /** Called when another program has moved, deleted, truncated or appended to the log. */
   onReplaced: (how: 'moved' | 'deleted' | 'shrunk' | 'grown') => void;
-  /** The record of what a log lost, from the journal it had. @param size bytes it has now; undefined when it is gone */
+  /**
+   * Builds gap entries for the lines that a log lost, based on its journal.
+   * @param size the log's current size in bytes, or undefined if it is gone
+   */
   describeLoss: (journal: string, size: number | undefined) => Promise<readonly Entry[]>;
 };
 
-/** The one writer of a log. Not for two calls at once. */
+/** The only writer of a log. Calls must not overlap. */
 export type Writer = {
   point(): ChainPoint;
-  /** Writes the entries and takes them out of the list: after a throw the same call goes on with the rest. */
+  /**
+   * Writes the entries, removing each from the array once it is written, so that a retry after an error continues with
+   * the rest.
+   */
   append(entries: Entry[]): Promise<void>;
-  /** Begins a new file with another place in the stream: the old numbering has ended. */
+  /** Starts a new file at a different stream position, because the old numbering has ended. */
   startOver(point: Omit<ChainPoint, 'head'>): Promise<void>;
-  /** Writes down what the log lost that was found shorter, or not at all, at the start. */
+  /** Records the lines that were lost from a log that was truncated or missing at startup. */
   noteLoss(): Promise<void>;
-  /** Looks whether the log is still under its name, and makes it anew when not. */
+  /** Checks that the log is still at its path, and starts a new file if it is not. */
   reopen(): Promise<void>;
   close(): Promise<void>;
 };
 
 type State = {
   files: OpenFiles;
-  /** An earlier write failed half way: what stands beyond `end` is not ours to keep. */
+  /** Set if a write failed halfway, so that anything past `end` must be discarded. */
   torn: boolean;
-  /** Records about the file itself; they come before anything else. */
+  /** Gap records about the file itself, which are written before anything else. */
   notes: Entry[];
-  /** Set while the files are closed and the next ones could not be begun, as on a full disk. */
+  /** Set while the files are closed and their successors could not be created, for example on a full disk. */
   beginNext?: (() => Promise<void>) | undefined;
 };
 
@@ -108,7 +114,7 @@ async function rotate(state: State, options: WriterOptions, point: ChainPoint): 
   if (state.torn) await cut(state.files);
   const rotated = names.rotatedAt(nextStamp(await names.list(), Date.now()));
   const journal = names.journalOf(rotated);
-  // In this order a kill in between can be told from everything else, and is put right at the next start.
+  // With this order, a kill between the renames leaves a recognizable state that the next start repairs.
   await rename(names.journal, journal);
   await rename(options.path, rotated);
   await syncFolder(names.dir);
@@ -123,7 +129,7 @@ async function beginAnew(
   { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,
   onBegun: () => void | Promise<void>,
 ): Promise<void> {
-  // First, because a deleted log gives its space back only when it is closed.
+  // Close first, because a deleted log frees its disk space only once it is closed.
   await closeFiles(state.files);
   state.beginNext = async () => {
     state.files = await begin(options.path, options.names, point, previous);
@@ -140,7 +146,7 @@ async function collectLoss(state: State, { names, describeLoss }: WriterOptions)
   state.notes.push(...(await describeLoss(journal, left?.size)));
 }
 
-/** @returns false when the log is in no folder any more, so that nothing is written */
+/** @returns false if the log has been deleted, in which case the chunk does not count as written */
 async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOptions): Promise<boolean> {
   const { files } = state;
   const { log, journal, end, journalEnd } = files;
@@ -148,12 +154,12 @@ async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOpt
   try {
     await writeAt(log, chunk.data, end);
     if (sync) await log.datasync();
-    // Deleted between our look and now: what was written is in no folder.
+    // The log was deleted since the last check, so the data went to an unlinked file.
     if ((await log.stat()).nlink === 0) return false;
     await writeAt(journal, chunk.records, journalEnd);
     if (sync) await journal.datasync();
   } catch (thrown) {
-    // Readers of the log must see no half line, and a full disk may keep it there for long.
+    // Truncate now, because readers must not see a partial line and a full disk may delay the retry for a long time.
     await cut(files).catch(() => {});
     throw thrown;
   }
@@ -164,13 +170,13 @@ async function writeChunk(state: State, chunk: Chunk, { sync, known }: WriterOpt
     point: chunk.point,
   };
   state.torn = false;
-  // A new log may have the inode of a removed one.
+  // A new log may reuse the inode of a removed one.
   if (end === 0) known?.set(files.inode, []);
   if (known !== undefined) noteStretches(known, files.inode, chunk.stretches);
   return true;
 }
 
-/** Takes away what a failed write left. */
+/** Removes whatever a failed write left behind. */
 async function cut({ log, journal, end, journalEnd }: OpenFiles): Promise<void> {
   await log.truncate(end);
   await journal.truncate(journalEnd);

@@ -12,8 +12,8 @@ const INT64_MAX = 2n ** 63n - 1n;
 type Reviver = (key: string, value: unknown, context: { source?: string }) => unknown;
 
 /**
- * Parses JSON that our values may not be able to hold. Integers stay exact, and a repeated key keeps its last value.
- * @throws ColonnadeError `bad_request` when it is no JSON at all
+ * Parses JSON that may not fit our Value type. Integers stay exact, and a duplicate key keeps its last value.
+ * @throws ColonnadeError `bad_request` if the text is not JSON
  */
 export function parseLoosely(text: string): unknown {
   const keepIntegers: Reviver = (_key, value, { source }) =>
@@ -26,9 +26,9 @@ export function parseLoosely(text: string): unknown {
 }
 
 /**
- * Converts the result of `parseLoosely` to our values. Lone surrogates become U+FFFD, numbers out of range become text,
- * and too deep nesting becomes a placeholder. That is good enough, since a foreign request's body is recorded only to
- * be read.
+ * Converts the result of `parseLoosely` to a Value. Lone surrogates become U+FFFD, out-of-range numbers become strings,
+ * and excessive nesting becomes a placeholder. That is good enough, because an external request's body is recorded only
+ * for people to read.
  */
 export function normalise(parsed: unknown, maxDepth: number): Value {
   if (typeof parsed === 'string') return parsed.toWellFormed();
@@ -44,17 +44,17 @@ export function normalise(parsed: unknown, maxDepth: number): Value {
   return out;
 }
 
-/** One item of a list: an event as it is stored, or why it cannot be. */
+/** One item of a list: an event ready to store, or the reason why it cannot be stored. */
 export type IngestedItem =
   | { ok: true; payload: Uint8Array }
   | { ok: false; payload: Uint8Array; reason: DeadLetterReason; detail: string };
 
-/** Objects of Kubernetes are nested deeper than anything of ours; an event stands two levels deep in its list. */
+/** Kubernetes objects are nested more deeply than Colonnade's, and an event is already two levels deep in its list. */
 const MAX_DEPTH = 500;
 const MAX_EVENT_BYTES = LIMITS.auditIngestEventBytes;
 /**
- * Errors of our strict parser for JSON that Kubernetes accepts from its clients. One such body must not cost a whole
- * list.
+ * Errors that our strict parser raises for JSON that Kubernetes accepts from its clients. One such body must not cause
+ * the whole list to be lost.
  */
 const NORMALISED: ReadonlySet<string> = new Set([
   'duplicate_key',
@@ -64,9 +64,9 @@ const NORMALISED: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Reads an audit.k8s.io/v1 EventList as kube-apiserver's webhook sends it: its items have neither kind nor apiVersion, the events
- * stored have both, as in Kubernetes' own log.
- * @throws ColonnadeError `bad_request`: no EventList of this version
+ * Parses an audit.k8s.io/v1 EventList from kube-apiserver's webhook. Its items have no kind or apiVersion, so both are
+ * added to match the API server's own log.
+ * @throws ColonnadeError `bad_request` if the body is not an EventList of this version
  */
 export function parseEventList({ text: body, slimmed }: SlimList, cluster: string): IngestedItem[] {
   const text = body.toString('utf8');
@@ -74,7 +74,7 @@ export function parseEventList({ text: body, slimmed }: SlimList, cluster: strin
   const items = itemsOf(list.value);
   const marks = { [AUDIT_CLUSTER]: cluster };
   if (!list.normalised) return items.map((item, at) => ingestItem(item as Value, marks, slimmed.has(at)));
-  // Only the event at fault is changed; the others stay exactly what they are.
+  // Normalize only the offending events, and keep the others exactly as they are.
   return sliceItems(text).map((item, at) => {
     const { value, normalised } = parseOrNormalise(item, true);
     return ingestItem(
@@ -85,7 +85,7 @@ export function parseEventList({ text: body, slimmed }: SlimList, cluster: strin
   });
 }
 
-/** @throws ColonnadeError `bad_request`: no JSON */
+/** @throws ColonnadeError `bad_request` if the text is not JSON */
 function parseOrNormalise(text: string, utf8: boolean): { value: Value; normalised: boolean } {
   if (!utf8) throw new ColonnadeError('bad_request', 'not valid JSON: invalid_utf8');
   try {
@@ -98,7 +98,7 @@ function parseOrNormalise(text: string, utf8: boolean): { value: Value; normalis
   }
 }
 
-/** @throws ColonnadeError `bad_request`: no EventList of this version */
+/** @throws ColonnadeError `bad_request` if the value is not an EventList of this version */
 function itemsOf(list: unknown): readonly unknown[] {
   if (typeof list !== 'object' || list === null) throw new ColonnadeError('bad_request', 'not an object');
   const { kind, apiVersion, items } = list as Record<string, unknown>;

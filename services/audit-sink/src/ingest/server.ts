@@ -13,9 +13,9 @@ import { createListSlimmer, type SlimList } from './slim-list.ts';
 import { storeItems } from './store.ts';
 
 type IngestCredentials = {
-  /** SHA-256 of the token, so that comparing takes the same time for every guess. */
+  /** The token's SHA-256, so that the comparison takes the same time for every guess. */
   tokenHash: Buffer | undefined;
-  /** Whether a certificate of the client CA is accepted, and with which common names. No names: all. */
+  /** Whether certificates from the client CA are accepted. An empty `clientNames` accepts any common name. */
   clientCertificates: boolean;
   clientNames: readonly string[];
 };
@@ -24,7 +24,7 @@ export function hashToken(token: string): Buffer {
   return createHash('sha256').update(token).digest();
 }
 
-/** Whether a request comes from a source that may hand in events: by its certificate or by its token. */
+/** Whether the request has a token or certificate that allows it to submit events. */
 function isAllowed(request: IncomingMessage, credentials: IngestCredentials): boolean {
   return hasToken(request, credentials) || hasCertificate(request.socket as TLSSocket, credentials);
 }
@@ -53,11 +53,11 @@ type IngestOptions = {
 
 export type IngestServer = AsyncDisposable & {
   url: string;
-  /** Reads certificate, key and CA again. */
+  /** Rereads the certificate, key and CA. */
   reload(): void;
 };
 
-/** The most bodies in memory at once. Further senders are told to retry. */
+/** The maximum number of bodies in memory at once. Additional senders are told to retry. */
 const MAX_AT_ONCE = 4;
 
 const STATUS: Partial<Record<ErrorCode, number>> = {
@@ -71,8 +71,9 @@ const STATUS: Partial<Record<ErrorCode, number>> = {
 };
 
 /**
- * Takes audit.k8s.io/v1 EventLists from the webhook of a kube-apiserver. It answers 200 when the stream has every event.
- * @throws ColonnadeError `misconfigured` when a file cannot be read
+ * Receives audit.k8s.io/v1 EventLists from a kube-apiserver's webhook, and responds with 200 once the stream has every
+ * event.
+ * @throws ColonnadeError `misconfigured` if a file cannot be read
  */
 export async function startIngest(
   options: IngestOptions,
@@ -98,7 +99,7 @@ export async function startIngest(
       const status = STATUS[error.code] ?? 500;
       deps.telemetry.ingestAnswered(status);
       deps.telemetry.ingestFailed(error);
-      // The rest of a body nobody reads would hold the connection.
+      // The unread rest of the body would tie up the connection.
       if (!request.complete) response.setHeader('connection', 'close');
       if (status === 429 || status === 503) response.setHeader('retry-after', '1');
       if (status === 405) response.setHeader('allow', 'POST');
@@ -123,7 +124,9 @@ export async function startIngest(
   };
 }
 
-/** NAME of the path `/clusters/NAME`. No path is refused, because an API server drops the events that are refused. */
+/**
+ * Extracts NAME from `/clusters/NAME`. Every path is accepted, because an API server drops events that are rejected.
+ */
 function clusterOf({ url = '' }: IncomingMessage): string {
   const [, name = 'default'] = /\/clusters\/([^/?]+)/u.exec(url) ?? [];
   return decodePercent(name);
@@ -136,7 +139,7 @@ function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {
       key: readFileSync(keyFile),
       minVersion: 'TLSv1.2' as const,
       ...(clientCaFile === undefined ? {} : { ca: readFileSync(clientCaFile), requestCert: true }),
-      // A client without a certificate may have a token. `isAllowed` decides.
+      // A client without a certificate may have a token, so leave the decision to `isAllowed`.
       rejectUnauthorized: false,
     };
   } catch (cause) {
@@ -160,17 +163,17 @@ function refuseUnfit(request: IncomingMessage, credentials: IngestCredentials, b
     throw new ColonnadeError('overloaded', 'too many event lists at once: try again later');
 }
 
-/** @throws ColonnadeError `too_large`: the list is larger than `maxBytes` even without bodies */
+/** @throws ColonnadeError `too_large` if the list exceeds `maxBytes` even without bodies */
 async function readBody(request: IncomingMessage, maxBytes: number): Promise<SlimList> {
   const parts: Buffer[] = [];
   let size = 0;
   let slimmer: ReturnType<typeof createListSlimmer> | undefined;
-  // Not destroyed, so that the refusal can still be answered.
+  // Keep the request intact on an error, so that the error response can still be sent.
   for await (const part of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
     size += part.length;
     parts.push(part);
     if (size <= maxBytes) continue;
-    // An API server drops a list that is refused. So only bodies may be lost.
+    // An API server drops a rejected list, so drop bodies instead of rejecting it.
     slimmer ??= createListSlimmer(maxBytes);
     for (const waiting of parts.splice(0)) slimmer.write(waiting);
   }

@@ -22,7 +22,7 @@ const events: Event[] = [
   { auditID: 'none' },
 ];
 
-test('the largest bodies go, and every event stays, however the text is cut', () => {
+test('drops the largest bodies and keeps every event, however the input is chunked', () => {
   const text = listOf(events);
   for (const partBytes of [1, 2, 7, 64, text.length]) {
     const { kept, slimmed, items } = slim(text, 1700, partBytes);
@@ -32,13 +32,13 @@ test('the largest bodies go, and every event stays, however the text is cut', ()
   }
 });
 
-test('a list that fits stays as it is', () => {
+test('leaves a list that fits unchanged', () => {
   const text = listOf(events);
   const { kept, slimmed } = slim(text, text.length, 10);
   assert.deepEqual([kept.equals(text), slimmed], [true, []]);
 });
 
-test('what does not fit without its bodies is refused', () => {
+test('rejects a list that is too large even without its bodies', () => {
   assert.throws(() => slim(listOf(events), 200, 10), { code: 'too_large' });
   assert.throws(() => slim(Buffer.from(`"${'x'.repeat(300)}"`), 200, 10), { code: 'too_large' });
 });

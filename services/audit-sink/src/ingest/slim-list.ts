@@ -2,9 +2,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 
 /** An EventList without its largest bodies. */
 export type SlimList = {
-  /** JSON; `null` stands where a body was. */
+  /** The list's JSON, with `null` in place of each dropped body. */
   text: Buffer;
-  /** Positions of the events that lost a body. */
+  /** The indexes of the events that lost a body. */
   slimmed: ReadonlySet<number>;
 };
 
@@ -14,15 +14,15 @@ type ListSlimmer = {
   end(): SlimList;
 };
 
-/** A run of bytes: the body of an event, or what stands between two bodies. */
+/** A run of bytes: either an event's body or the text between two bodies. */
 type Piece = { parts: Buffer[]; bytes: number; event: number | undefined; isDropped: boolean };
 
 const BODIES: ReadonlySet<string> = new Set(['requestObject', 'responseObject']);
 const LONGEST_KEY = 'responseObject'.length;
 const DROPPED = Buffer.from('null');
-/** Where an event's own fields stand: in an object, in the list `items`, in the object of the list. */
+/** The nesting depth of an event's fields: the EventList, its `items`, and the event itself. */
 const EVENT_DEPTH = 3;
-/** Bodies are dropped until only this share of the room is used, so that not every new part needs another drop. */
+/** Drop bodies until only this fraction of the limit is used, so that the next chunk doesn't force another drop. */
 const AFTERWARDS = 0.75;
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
@@ -30,8 +30,8 @@ const OPENING: ReadonlySet<number> = new Set([0x7b, 0x5b]);
 const CLOSING: ReadonlySet<number> = new Set([0x7d, 0x5d]);
 
 /**
- * Reads an EventList part by part, and keeps at most `maxBytes` of it: the largest request and response objects go first.
- * It checks no JSON.
+ * Reads an EventList chunk by chunk and keeps at most `maxBytes`, dropping the largest request and response objects
+ * first. It does not validate the JSON.
  */
 export function createListSlimmer(maxBytes: number): ListSlimmer {
   const pieces: Piece[] = [];
@@ -49,7 +49,10 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
     kept += part.length;
     if (kept > maxBytes) kept -= dropLargest(pieces, kept - maxBytes * AFTERWARDS);
     if (kept > maxBytes)
-      throw new ColonnadeError('too_large', `a list may have ${maxBytes} bytes without its bodies`);
+      throw new ColonnadeError(
+        'too_large',
+        `the list is larger than ${maxBytes} bytes even without its bodies`,
+      );
   };
   const scan = createScanner();
   return {
@@ -84,13 +87,14 @@ function dropLargest(pieces: readonly Piece[], wanted: number): number {
 }
 
 /**
- * Finds where bodies begin and end, in a text that comes in parts.
- * @returns a function that calls `onEdge` with the place, and with the position of the event where a body begins
+ * Finds where bodies begin and end in chunked JSON.
+ * @returns a function that calls `onEdge` with the offset of each boundary and, at the start of a body, the event's
+ * index
  */
 function createScanner() {
   let [depth, event] = [0, 0];
   let [inString, isEscaped, inBody] = [false, false, false];
-  /** The last string of the list's object or of an event: a key, if a colon follows. */
+  /** The last string read in the list object or an event. It is a key if a colon follows. */
   let text = '';
   let listKey = '';
   return (part: Buffer, onEdge: (at: number, event?: number) => void) => {

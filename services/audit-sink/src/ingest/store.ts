@@ -6,13 +6,13 @@ import type { Telemetry } from '../telemetry.ts';
 import type { IngestedItem } from './parse-list.ts';
 
 const AT_ONCE = 32;
-/** Well below the half minute a kube-apiserver waits for its webhook. */
+/** Well below the 30 seconds that a kube-apiserver waits for its webhook. */
 const BUDGET_MS = 5000;
 
 /**
- * Stores every item of a list in AUDIT; what is no event is stored as a dead letter, and counted as one. The message id is a hash of the content, so
- * that a list which is sent again within the stream's window is stored once.
- * @throws ColonnadeError `bus_unavailable`: not all of it is stored; the sender tries again
+ * Stores every valid event of a list in AUDIT, and the other items as dead letters. The message ID is a hash of the
+ * content, so a list that is resent within the stream's duplicate window is stored only once.
+ * @throws ColonnadeError `bus_unavailable` if some items were not stored, so that the sender retries
  */
 export async function storeItems(
   bus: Bus,
