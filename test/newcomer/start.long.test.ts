@@ -116,7 +116,7 @@ test('the module for a master replaces an earlier one, and nothing else', async 
   await assert.rejects(read('module/lib/earlier.py'));
   await writeFile(at('module/pillar/own.py'), '');
   for (const folder of ['module', 'mine', 'first-token'])
-    assert.match(write(folder).stderr, /has other files/u);
+    assert.match(write(folder).stderr, /contains other files/u);
 });
 
 test('the command as one file works, and says what needs the package', () => {

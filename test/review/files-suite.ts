@@ -103,7 +103,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.ok(!files.map(textOf).join().includes(SECRET));
     assert.match(textOf(WEB), /password: !secret *\n.*- !sealed \w+/su);
     assert.match(await run('plan estate --check', 0, asViewer), /No changes/u);
-    assert.match(await run('pull estate', 0, asViewer), /The files equal the estate/u);
+    assert.match(await run('pull estate', 0, asViewer), /The files match the estate/u);
 
     await run('repository create main --all', 5);
     await run('review enable');
@@ -160,7 +160,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
 
   test('a change by hand blocks the apply until it is pulled, and a rotation does not', async () => {
     await run('pillar rotate nginx --collection web --field cookie');
-    assert.match(await run('pull estate'), /The files equal the estate/u);
+    assert.match(await run('pull estate'), /The files match the estate/u);
     await run("pillar set nginx --collection web --field workers --value 4 --reason 'Out of memory'");
     await run('pillar delete motd --root --yes');
     await run('minion add m1 db-1 --collection CON');
@@ -183,7 +183,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     for (const [from, to, code, said] of [
       [/password: !secret/u, `password: !secret ${SECRET}`, 2, /web\.yaml:2: .*must not hold a secret/u],
       [/password: !secret/u, 'pass_phrase: !secret', 2, /none is stored here/u],
-      [/password: !secret/u, `password: ${SECRET}`, 2, /nginx:password sounds like a secret/u],
+      [/password: !secret/u, `password: ${SECRET}`, 2, /nginx:password looks like a secret/u],
       ['user: www', 'user: !ref nobody:name', 7, /would break references/u],
       ['cookie:', 'session:', 7, /nginx:cookie would be dropped/u],
     ] as const) {
@@ -220,7 +220,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   test('an emptied folder and an older commit delete nothing, and a meant deletion is whole', async () => {
     for (const folder of ['collections', 'minions', 'base.yaml'])
       rmSync(path.join(cli.dir, 'estate', folder), { recursive: true });
-    assert.match(await run('plan estate', 2), /no file beside estate\.yaml/u);
+    assert.match(await run('plan estate', 2), /no files besides estate\.yaml/u);
     undo();
     git('checkout', '--quiet', 'HEAD~2');
     assert.match(await run('apply estate'), /later commit \w+ is applied already/u);

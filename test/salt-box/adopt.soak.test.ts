@@ -146,7 +146,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     const short = await privateFile(world.cli.dir, 'short.key', SECRET_MARK);
     assert.match(await adopt(2, ...from, '--key-file', wrong, '-y', '--leave-out'), /5 secrets, and none/u);
     assert.match(await adopt(2, ...from, '--key-file', short, '-y'), /32 bytes in base64/u);
-    assert.match(await adopt(2, ...from, '-y', '--leave-out'), /5 secrets: give .* --key-file/u);
+    assert.match(await adopt(2, ...from, '-y', '--leave-out'), /5 secrets: pass .* --key-file/u);
   });
 
   test('a token that may not write everything leaves nothing out', async () => {
@@ -173,7 +173,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     const place = `127.0.0.1:${(silent.address() as AddressInfo).port}/saltbox`;
     assert.match(await adopt(6, '--from', `mongodb://${place}`), /--from: the database cannot be reached/u);
     for (const password of [SECRET_MARK, `1/x?${SECRET_MARK}`])
-      assert.match(await adopt(2, '--from', `mongodb://ann:${password}@${place}`), /holds a user/u);
+      assert.match(await adopt(2, '--from', `mongodb://ann:${password}@${place}`), /contains a user name/u);
   });
 
   test('--store points to --from, and fails if it adopts nothing', async () => {

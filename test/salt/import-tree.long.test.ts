@@ -144,7 +144,7 @@ describe('moving a pillar tree', () => {
     await writeFile(path.join(tree, 'a.sls'), 'x: 1\n');
     const wrong: [args: string[], says: RegExp][] = [
       [['--salt-tree', tree], /--master/u],
-      [['--salt-tree', tree, '--master', MASTER, '--secret', '*passwrd*'], /no pillar has a name like/u],
+      [['--salt-tree', tree, '--master', MASTER, '--secret', '*passwrd*'], /no pillar name matches/u],
       [['--salt-tree', tree, '--master', MASTER, '--collection', 'web*'], /TARGET=ID/u],
       [['--salt-tree', path.join(tree, 'none'), '--master', MASTER], /cannot be read: ENOENT/u],
       [['--salt-tree', tree, '--minion-yaml', tree, '--master', MASTER], /give one of/u],

@@ -9,7 +9,7 @@ import { refusal, usageError } from './errors.ts';
 const COMMANDS = await loadCommands();
 
 const hasCommand = (words: string) => COMMANDS.some(({ path }) => path.join(' ') === words);
-/** Only the reason reaches the advice, never the message that it was inferred from. */
+/** Replaces the message, to prove that the advice depends only on the reason. */
 const ofApi = (command: string, code: ErrorCode, message = '') =>
   adviceFor(new ColonnadeError(code, 'reworded', inferReason(message)), {
     command,
@@ -17,7 +17,7 @@ const ofApi = (command: string, code: ErrorCode, message = '') =>
     hasCommand,
   });
 
-test('advice fits its error, or is left out', () => {
+test('gives advice only when it applies to the error', () => {
   assert.equal(ofApi('generation run', 'conflict'), undefined);
   assert.match(ofApi('minion delete', 'conflict', 'the minion has pillars') ?? '', /pillar list --minion/u);
   assert.equal(ofApi('pillar set', 'misconfigured'), undefined);
@@ -38,7 +38,7 @@ test('advice fits its error, or is left out', () => {
   assert.equal(adviceFor(refusal('not confirmed'), here), undefined);
 });
 
-test('advice on events blames neither roles nor NATS', () => {
+test('advice for event errors blames neither roles nor NATS', () => {
   assert.equal(ofApi('events publish', 'forbidden', 'type: the service may not publish it.'), undefined);
   assert.doesNotMatch(
     ofApi('events receive', 'bus_unavailable', 'the exchange does not answer') ?? '',
@@ -46,7 +46,7 @@ test('advice on events blames neither roles nor NATS', () => {
   );
 });
 
-test('an environment that a minion may not have is not blamed on the role of the caller', () => {
+test("a forbidden minion environment is not blamed on the caller's role", () => {
   const advice = ofApi(
     'explain',
     'forbidden',
@@ -55,7 +55,7 @@ test('an environment that a minion may not have is not blamed on the role of the
   assert.match(advice ?? '', /^leave out --pillarenv.*colonnade task get/u);
 });
 
-test('every command that advice names exists', () => {
+test('every command mentioned in advice exists', () => {
   const advice = ERROR_CODES.map((code) => ofApi('pillar set', code)).join('.');
   for (const [, words = ''] of advice.matchAll(/colonnade ([a-z ]+)/gu)) assert.ok(hasCommand(words), words);
 });

@@ -2,18 +2,18 @@ import { NoAnswer, RefusedRequest } from '@colonnade/api-client';
 import { type ColonnadeError, detailsOf, type ErrorCode, type ErrorReason } from '@colonnade/contracts';
 import { Refusal } from './errors.ts';
 
-/** Where an error happened. */
+/** The context in which an error occurred. */
 export type Circumstances = {
-  /** The words of the command, such as `pillar get`. */
+  /** The command's name, such as `pillar get`. */
   command: string;
-  /** Its argument `id`, if it has one. */
+  /** The command's `id` argument, if it has one. */
   id?: string | undefined;
-  /** pillar-api answered with this error. Otherwise the command itself found it. */
+  /** True if pillar-api returned the error, and false if the CLI raised it. */
   isOfApi: boolean;
   hasCommand(words: string): boolean;
 };
 
-/** Undefined: no advice fits every such error, and the message says what is in the way. */
+/** Undefined means that no advice suits every such error, so the message has to explain the problem. */
 type Advice = string | undefined | ((error: ColonnadeError, where: Circumstances) => string | undefined);
 
 const ofApi =
@@ -27,8 +27,8 @@ const seeList: Advice = (error, { hasCommand }) => {
   const kind = detailsOf(error, 'missing')?.kind;
   return hasCommand(`${kind} list`) ? `see which there are: colonnade ${kind} list` : undefined;
 };
-const SEE_LOG = 'the log of the service has the details, under the id of the request';
-const SEE_STATUS = 'see what runs: colonnade status; then try again';
+const SEE_LOG = 'for details, search the service’s log for the request ID';
+const SEE_STATUS = 'check the services with "colonnade status", then try again';
 const SEE_ENVS =
   'leave out --pillarenv, or name only the minion’s collections, its live tasks and the environments of its master; "colonnade task get ID" shows whether a task is live, and its pillars';
 const REPEAT = 'run the same command again in a moment';
@@ -39,14 +39,14 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   value_invalid: undefined,
   too_large: ofApi('see the limits: colonnade limits'),
   method_not_allowed:
-    'check that the address is that of pillar-api, and that it is not older than this command',
+    'check that the address points to pillar-api, and that pillar-api is not older than this CLI',
   unsupported_media_type: undefined,
   unauthorized: (error, { isOfApi }) =>
     isOfApi && !isOfSignIn(error)
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
   forbidden(error, { isOfApi, command }) {
-    // No role makes an approver.
+    // Don't suggest another role, because no role makes someone an approver.
     if (command.startsWith('proposal ')) return undefined;
     if (!isOfApi || isOfSignIn(error)) return undefined;
     return error.reason === 'needs_api_token'
@@ -59,38 +59,38 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   already_exists: ofApi('change the existing one, or choose another name'),
   conflict: undefined,
   precondition_required: undefined,
-  precondition_failed: 'it has changed since it was read: look at it again, then repeat the command',
+  precondition_failed: 'it has changed since it was read: review it, then run the command again',
   idempotency_mismatch: undefined,
   duplicate: undefined,
   in_flight: REPEAT,
   secret_immutable: (_, { command }) =>
     ({
       import: 'to replace existing secrets, add --replace-secrets',
-      'pillar set': 'a secret is changed with "colonnade pillar replace"',
+      'pillar set': 'to change a secret, use "colonnade pillar replace"',
     })[command],
   overloaded: REPEAT,
   rate_limited: 'wait a minute, then run the same command again',
   expired: ofApi(
-    'check whether the change was made before you repeat it; "colonnade status" shows what runs',
+    'check whether the change was made before you try again; "colonnade status" shows which services are running',
   ),
   key_not_configured: 'give crypto-kms a key in KMS_ROOT_KEY_FILE or PILLARS_KEK_FILE',
-  kid_unknown: ofApi('see the keys of crypto-kms: colonnade key list'),
+  kid_unknown: ofApi('list the available keys: colonnade key list'),
   decrypt_failed: undefined,
   kms_refused: undefined,
   kms_unavailable: SEE_STATUS,
   redis_unavailable: SEE_STATUS,
-  audit_unavailable: 'NATS is down, or its stream AUDIT is full: see "colonnade status"',
+  audit_unavailable: 'NATS is down, or its AUDIT stream is full: see "colonnade status"',
   bus_unavailable: ofApi(
     'NATS is down, or a stream is full: see "colonnade status"',
-    'check the address of NATS, the nkey of its user "operator", and that it runs',
+    'check that NATS is running, and that its address and the nkey of the "operator" user are correct',
   ),
   unavailable(error, { isOfApi }) {
     if (isOfApi) return SEE_STATUS;
     if (!(error instanceof NoAnswer)) return undefined;
     if (error.obstacle === 'proxy') return 'check HTTPS_PROXY, or add the host to NO_PROXY';
     return error.obstacle === 'certificate'
-      ? 'name the CA of its certificate in COLONNADE_CA_FILE, or with "login --ca-file"'
-      : 'check its address, and that it runs';
+      ? 'specify the CA that signed its certificate in COLONNADE_CA_FILE, or with "login --ca-file"'
+      : 'check that it is running and that the address is correct';
   },
   misconfigured: (error, where) => (where.isOfApi || error instanceof Refusal ? undefined : help(where)),
   internal: ofApi(SEE_LOG),
@@ -100,10 +100,10 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
 const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
   in_use(error, { command, id = 'ID' }) {
     const ways: Record<string, string> = {
-      'minion delete: pillars': `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" names them`,
-      'collection delete: pillars': `delete or move them; "colonnade collection get ${id}" names them`,
-      'collection delete: members': `remove them; "colonnade minion list --collection ${id}" names them`,
-      'collection delete: children': 'delete or move them; "colonnade collection list" names them',
+      'minion delete: pillars': `delete or move them; "colonnade pillar list --minion ${id} --master MASTER" lists them`,
+      'collection delete: pillars': `delete or move them; "colonnade collection get ${id}" lists them`,
+      'collection delete: members': `remove them; "colonnade minion list --collection ${id}" lists them`,
+      'collection delete: children': 'delete or move them; "colonnade collection list" shows them',
     };
     return ways[`${command}: ${detailsOf(error, 'in_use')?.obstacle}`];
   },
@@ -118,10 +118,10 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
   event_type_refused: undefined,
   event_stream_full: undefined,
   exchange_down:
-    'start or restart the nats-server of the exchange; "colonnade health" shows whether it answers',
+    'start or restart the exchange’s nats-server; "colonnade health" shows whether it is responding',
 };
 
-/** What a person can do about an error, beyond what its message says. Undefined: nothing fits. */
+/** Suggests a next step beyond what the error's message says, or returns undefined if there is none. */
 export function adviceFor(error: ColonnadeError, where: Circumstances): string | undefined {
   const { code, reason } = error;
   const advice = reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE[code];

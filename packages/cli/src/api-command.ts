@@ -20,7 +20,7 @@ import { canAsk, confirm, YES_OPTION } from './terminal/prompt.ts';
 export const IF_MATCH_OPTION = {
   'if-match': {
     value: 'ETAG',
-    help: 'change it only if it still has this ETag (default: its present ETag)',
+    help: 'change it only if it still has this ETag (default: its current ETag)',
   },
 } satisfies Record<string, OptionSpec>;
 
@@ -29,7 +29,7 @@ type Tagged<Name extends OperationName> = Answer<
   Extract<OperationName, `GET ${NonNullable<OperationOf<Name>['ifMatch']>}`>
 >;
 
-/** A command that sends one request to the API and shows the answer. */
+/** A command that sends one API request and shows the response. */
 type ApiCommand<
   A extends Record<string, ArgumentSpec>,
   O extends Record<string, OptionSpec>,
@@ -38,36 +38,47 @@ type ApiCommand<
 > = Pick<Command, 'group' | 'summary' | 'details' | 'examples'> & {
   args?: A;
   options?: O;
-  /** The operation. The first arguments of the command fill the parameters of its path, in their order. */
+  /** The API operation. The command's first arguments fill in its path parameters, in order. */
   calls: Name;
-  /** Finds the id for the path, where the first argument is not that id. */
+  /** Looks up the ID for the path when the first argument is not an ID. */
   find?: (api: Api, given: Given) => Promise<string>;
-  /** Makes the body before the command sends anything. @throws ColonnadeError `misconfigured` for wrong options */
+  /**
+   * Builds the request body before anything is sent.
+   * @throws ColonnadeError `misconfigured` for invalid options
+   */
   body?: (given: Given, out: Session['out']) => Body<Name> | Promise<Body<Name>>;
-  /** What the person must confirm first. `id` is the last parameter of the path. */
+  /** Describes the action that the user must confirm. `id` is the last path parameter. */
   asks?: (args: Arguments<A>, id: string) => string;
-  /** What the request changes beside what its name says. `before` is the record as it is, empty if it is missing. */
+  /**
+   * Describes a side effect that the command's name doesn't suggest. `before` is the current record, or empty if there
+   * is none.
+   */
   effect?: (before: Partial<Tagged<Name>>, given: Given, body: Body<Name>) => SideEffect | undefined;
-  /** The resource may be missing. The request then holds only while it is missing. */
+  /** Allows the resource to be missing, in which case the request succeeds only if it is still missing. */
   mayBeMissing?: true;
-  /** Where the API answers with nothing, the command shows the id under this name. Default: `id`. */
+  /** The field name under which to show the ID when the response is empty. Default: `id`. */
   idField?: string;
-  /** The API shows the token in this answer only once. --save writes it to a file. */
+  /** The response contains a token that the API shows only once. --save writes it to a file. */
   makesToken?: true;
-  /** For a list, which the command shows page by page. */
+  /** Makes this a list command, which prints these columns page by page. */
   columns?: Columns<Item<Name>>;
-  /** The query string. Default: all options for a list, else nothing. @throws ColonnadeError `misconfigured` */
+  /**
+   * Builds the query string. By default, a list sends all its options and other commands send none.
+   * @throws ColonnadeError `misconfigured`
+   */
   query?: (given: Given) => Query<Name>;
-  /** What the command shows of the answer. Default: every field. */
+  /** Selects the response fields to show. Default: all of them. */
   fields?: (answer: Answer<Name>) => readonly Field[];
-  /** Shows the answer in another way. */
+  /** Replaces the default output. */
   shows?: (session: Session, answer: Answer<Name>, given: Given, sent: Body<Name>) => Promise<void>;
 };
 
-/** Options that apiCommand adds. For a list, the others are filters. */
+/** The options that apiCommand adds. In a list command, all other options are filters. */
 type Implied = { yes?: boolean } & Record<'limit' | 'if-match' | 'save', string | undefined>;
 
-/** Makes a command from the description of one request. Adds --limit, --if-match, --yes and --save where they apply. */
+/**
+ * Builds a command from the description of one request. Adds --limit, --if-match, --yes and --save where they apply.
+ */
 export function apiCommand<
   const A extends Record<string, ArgumentSpec> = Record<never, never>,
   const O extends Record<string, OptionSpec> = Record<never, never>,
@@ -115,7 +126,7 @@ export function apiCommand<
       if (canAsk()) await tell();
       const call = async () => {
         const answer = await api.call(calls, { params, query: asked, body: sent, headers });
-        // A request that is refused loses nothing, so a script is warned afterwards.
+        // Warn scripts only after the request succeeds, because a refused request loses nothing.
         if (!canAsk()) await tell();
         return (answer ?? { [idField]: id }) as Answer<Name> & ValueObject;
       };
@@ -127,7 +138,10 @@ export function apiCommand<
   };
 }
 
-/** The record whose ETag an operation takes. Undefined if it takes none, or if the record may be missing and is. */
+/**
+ * Reads the record whose ETag an operation needs. Returns undefined if it needs none, or if an optional record is
+ * missing.
+ */
 async function readTagged<Name extends OperationName>(
   api: Api,
   name: Name,
@@ -140,12 +154,15 @@ async function readTagged<Name extends OperationName>(
   return record as (Tagged<Name> & { etag: string }) | undefined;
 }
 
-/** The header that lets a change pass only for this ETag or, without one, only while the record is missing. */
+/** Returns the header that makes a write conditional on this ETag or, without an ETag, on the record not existing. */
 export function conditionOn(etag: string | undefined): Record<string, string> {
   return etag === undefined ? { 'if-none-match': '*' } : { 'if-match': etag };
 }
 
-/** Reads a record, replaces it with what `change` makes of it unless somebody else was faster, and shows it. @throws ColonnadeError */
+/**
+ * Reads a record, applies `change`, writes it back and shows the result. Fails if someone else wrote first.
+ * @throws ColonnadeError
+ */
 export async function changeAsRead<Name extends OperationName & `PUT ${string}`>(
   session: Session,
   name: Name,

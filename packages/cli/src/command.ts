@@ -1,19 +1,21 @@
 import type { OperationName } from '@colonnade/contracts';
 import type { Session } from './session.ts';
 
-/** One option of a command. Without `value` it is a flag. */
+/** A command-line option. Without `value`, it is a boolean flag. */
 export type OptionSpec = {
   help: string;
   short?: string;
-  /** Another name of a flag, which scripts may use. The help leaves it out. */
+  /** An alternative name that scripts may use. It doesn't appear in the help. */
   alias?: string;
-  /** What stands for its value in the help, such as `ID`. */
+  /** The placeholder for the value in the help, such as `ID`. */
   value?: string;
   choices?: readonly string[];
   required?: true;
-  /** May be given several times. */
+  /** The option can be given more than once. */
   repeat?: true;
-  /** People give its value as an argument by mistake. The message about an argument too many then names this option. */
+  /**
+   * Users often pass this value as an argument by mistake, so the error about an extra argument suggests this option.
+   */
   orArgument?: true;
 };
 
@@ -36,28 +38,31 @@ type ArgumentValue<A extends ArgumentSpec> = A extends { repeat: true }
 export type Options<O extends Record<string, OptionSpec>> = { [K in keyof O]: OptionValue<O[K]> };
 export type Arguments<A extends Record<string, ArgumentSpec>> = { [K in keyof A]: ArgumentValue<A[K]> };
 
-/** What a person gave, as read from the command line. */
+/** The parsed command line. */
 export type Given = {
   args: Readonly<Record<string, string | readonly string[] | undefined>>;
   options: Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
 };
 
-/** One command as everything else sees it: help, completion, the reference and tests are made from these. */
+/** A command definition, from which the help, completion, reference and tests are derived. */
 export type Command = {
-  /** Its words, such as `['pillar', 'list']`. */
+  /** The words of the command's name, such as `['pillar', 'list']`. */
   path: readonly string[];
-  /** What its group is about, for the help. One command of each group says it. */
+  /** Describes the command's group in the help. Set it on one command in each group. */
   group?: string;
   summary: string;
-  /** More for the help: what it does not do, where its input comes from. */
+  /** Extra help text, such as limitations or where the input comes from. */
   details?: string;
   args: Readonly<Record<string, ArgumentSpec>>;
   options: Readonly<Record<string, OptionSpec>>;
-  /** Command lines that work, without the word `colonnade`; at least one. */
+  /** At least one working command line, without the leading `colonnade`. */
   examples: readonly (readonly [line: string, what: string])[];
-  /** The operation of the API that it is, where it is one. */
+  /** The API operation that this command wraps, if any. */
   calls?: OperationName;
-  /** @returns its exit code; 0 unless it says otherwise. @throws ColonnadeError */
+  /**
+   * @returns the exit code, or nothing for 0
+   * @throws ColonnadeError
+   */
   run(session: Session, given: Given): Promise<number> | Promise<void>;
 };
 
@@ -71,7 +76,7 @@ type Definition<A extends Record<string, ArgumentSpec>, O extends Record<string,
   run(session: Session, given: { args: Arguments<A>; options: Options<O> }): Promise<number> | Promise<void>;
 };
 
-/** A command whose `run` gets exactly the arguments and options it names. */
+/** Defines a command whose `run` is typed with exactly the declared arguments and options. */
 export function defineCommand<
   const A extends Record<string, ArgumentSpec> = Record<never, never>,
   const O extends Record<string, OptionSpec> = Record<never, never>,

@@ -6,9 +6,9 @@ const linesOf = async (firstWord?: string) =>
   (await loadCommands(firstWord)).map(({ path }) => path.join(' '));
 const ALL = await linesOf();
 
-test('a first word loads all its commands in their order, and not every other', async () => {
+test('a known first word loads its commands in order, without loading all the others', async () => {
   const groups = Map.groupBy(ALL, (line) => line.split(' ')[0]);
-  // It is always there, and has no file to load.
+  // `completion` is built in, so it has no file to load.
   groups.delete('completion');
   for (const [word, lines] of groups) {
     const loaded = await linesOf(word);

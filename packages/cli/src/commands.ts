@@ -6,8 +6,9 @@ import { withReview } from './review.ts';
 import { completion } from './terminal/completion.ts';
 
 /**
- * The commands, sorted by their words. Help, completion, the reference and tests are made from this list.
- * @param firstWord if commands begin with it, only those are loaded: loading all takes longer than most requests
+ * Loads the commands, sorted by name. The help, completion, reference and tests are derived from this list.
+ * @param firstWord if any commands start with this word, only those are loaded, because loading them all takes longer
+ * than most requests
  */
 export async function loadCommands(firstWord = ''): Promise<readonly Command[]> {
   const named = COMMAND_SOURCES.filter(([words]) => words.includes(firstWord));
@@ -19,7 +20,7 @@ export async function loadCommands(firstWord = ''): Promise<readonly Command[]> 
 }
 
 function compare(a: readonly string[], b: readonly string[]): number {
-  // The commands for keys stand in the order in which one needs them.
+  // Keep the `key` commands in the order in which they are typically used.
   if (a[0] === 'key' && b[0] === 'key') return 0;
   return a.join(' ') < b.join(' ') ? -1 : 1;
 }

@@ -1,6 +1,6 @@
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 
-/** Every exit code there is, with what it means; docs/reference/cli.md shows it. */
+/** All exit codes. docs/reference/cli.md lists them with their meanings. */
 export const EXIT = {
   ok: 0,
   unexpected: 1,
@@ -18,17 +18,17 @@ export const EXIT = {
 
 export const EXIT_MEANING: Readonly<Record<keyof typeof EXIT, string>> = {
   ok: 'done',
-  unexpected: 'an unexpected fault, here or in a service',
-  usage: 'a wrong command line, profile or file; nothing was sent',
+  unexpected: 'an unexpected error in the CLI or in a service',
+  usage: 'an invalid command line, profile or file; nothing was sent',
   notFound: 'the named object does not exist',
   denied: 'the token is missing, invalid, or lacks a permission',
-  conflict: 'it exists already, has changed, or is in use; read it again',
-  unavailable: 'a service does not answer, or is overloaded; try the same command later',
-  refused: 'the content was refused: a value, a name, a size',
-  differs: 'a check found something: a changed audit log, a service that does not answer',
-  proposed: 'nothing was written yet: a proposal waits for its approvals',
+  conflict: 'the object already exists, has changed, or is in use; read it again',
+  unavailable: 'a service is unreachable or overloaded; try again later',
+  refused: 'the content was refused, such as an invalid value, name or size',
+  differs: 'a check found a problem, such as an altered audit log or an unreachable service',
+  proposed: 'nothing was written yet: a proposal is waiting for approval',
   interrupted: 'interrupted with Ctrl-C',
-  brokenPipe: 'the program that read the output has closed the pipe',
+  brokenPipe: 'the program reading the output closed the pipe',
 };
 
 const OF_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
@@ -67,17 +67,16 @@ const OF_CODE: Readonly<Record<ErrorCode, keyof typeof EXIT>> = {
   internal: 'unexpected',
 };
 
-/** The exit code of anything thrown. */
 export function exitCodeOf(thrown: unknown): number {
   return thrown instanceof ColonnadeError ? EXIT[OF_CODE[thrown.code] ?? 'unexpected'] : EXIT.unexpected;
 }
 
-/** What was typed, or a file of the command, is wrong; nothing was sent. */
+/** An error in the command line or in a file that the CLI reads. Nothing was sent. */
 export function usageError(message: string): ColonnadeError {
   return new ColonnadeError('misconfigured', message);
 }
 
-/** Like a usage error, but the command's help has nothing to add to the message. */
+/** A usage error that doesn't point to --help, because the help would add nothing. */
 export class Refusal extends ColonnadeError {}
 
 export function refusal(message: string): ColonnadeError {
@@ -91,7 +90,9 @@ export class NotFoundWithHint extends ColonnadeError {
   }
 }
 
-/** For the `catch` of work on a file that a person named. The function that it gives throws ColonnadeError `misconfigured`. */
+/**
+ * Returns a `catch` handler for operations on a user-supplied file. The handler throws ColonnadeError `misconfigured`.
+ */
 export function refuseFile(file: string, what = 'cannot be read'): (thrown: NodeJS.ErrnoException) => never {
   return ({ code, message }) => {
     throw refusal(`${file} ${what}: ${code === 'EISDIR' ? 'it is a folder' : (code ?? message)}`);

@@ -16,7 +16,7 @@ test('the commands that change pillars take --force', () => {
   assert.ok(!forced.includes('pillar get'));
 });
 
-test('--force reaches the writes of a command, and not its reads', async () => {
+test("--force applies to a command's writes, not its reads", async () => {
   const command = withForce(
     defineCommand({
       path: 'pillar undo',

@@ -1,18 +1,18 @@
 import { type Api, FORCEABLE } from '@colonnade/api-client';
 import type { Command } from './command.ts';
 
-/** Commands that may call an operation of `FORCEABLE` without naming one in `calls`. */
+/** Commands that may call a `FORCEABLE` operation without declaring it in `calls`. */
 const ALSO_FORCEABLE: ReadonlySet<string> = new Set([
   ...['edit', 'replace', 'restore', 'seal', 'set', 'undo', 'unseal'].map((verb) => `pillar ${verb}`),
   'scope restore',
 ]);
 
-/** Gives `--force` to a command that changes pillars. Other commands stay as they are. */
+/** Adds `--force` to a command that changes pillars, and returns other commands unchanged. */
 export function withForce(command: Command): Command {
   if (!FORCEABLE.has(command.calls ?? '') && !ALSO_FORCEABLE.has(command.path.join(' '))) return command;
   return {
     ...command,
-    options: { ...command.options, force: { help: 'write although references break' } },
+    options: { ...command.options, force: { help: 'write even if it breaks references' } },
     run(session, { args, options: { force, ...options } }) {
       const api = () => (force === true ? forcing(session.api()) : session.api());
       return command.run({ ...session, api }, { args, options });

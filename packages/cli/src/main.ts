@@ -1,13 +1,14 @@
 import { obeyProxy } from './host/proxy.ts';
 import { run } from './run.ts';
 
-/** The command has the version of the repository. */
+/** The CLI's version is the same as the repository's. */
 const VERSION = '0.4.0';
 
 void obeyProxy(process.env).then(async () => {
   const code = await run(process.argv.slice(2), process.env, VERSION);
   process.exitCode = code;
-  // The NATS client cannot cancel its attempt to reach a silent host, which would keep the process alive for minutes.
+  // Force an exit: the NATS client cannot cancel a connection attempt to an unresponsive host, which would keep the
+  // process alive for minutes.
   setInterval(() => {
     if (process.stdout.writableLength + process.stderr.writableLength === 0) process.exit();
   }, 1000).unref();

@@ -14,7 +14,7 @@ async function* chunks(...parts: (string | Error)[]): AsyncGenerator<Uint8Array>
   }
 }
 
-test('the file is private and whole, and content that breaks off leaves nothing', async () => {
+test('writes a complete private file, and leaves nothing behind if the content fails', async () => {
   await using dir = await tempDir('new-file');
   const file = path.join(dir.path, 'file');
   await assert.rejects(writeNewFile(file, chunks('a', new Error('broken'))), /broken/u);
@@ -37,11 +37,12 @@ for (const name of ['file', 'file.part']) {
   });
 }
 
-test('a folder that may be written but not read takes the file', async () => {
+test('writes to a folder that is writable but not readable', async () => {
   await using dir = await tempDir('new-file');
   const [before, isRoot] = [process.cwd(), process.geteuid?.() === 0];
   await chmod(dir.path, 0o333);
-  // Root may read every folder, so another user writes. That user may not reach the folder by its whole path.
+  // Write as another user, because root can read every folder. Use a relative path, because that user may not be able
+  // to traverse the full one.
   process.chdir(dir.path);
   if (isRoot) process.seteuid?.(NOBODY);
   try {

@@ -6,12 +6,13 @@ import { refuseFile } from './errors.ts';
 const PRIVATE = 0o600;
 
 /**
- * Streams into a new private file, by way of `FILE.part`. A failure leaves neither file.
- * @throws ColonnadeError `misconfigured` if either file exists or cannot be created; what the content or the disk throws
+ * Streams content into a new private file through `FILE.part`. A failure leaves neither file behind.
+ * @throws ColonnadeError `misconfigured` if either file exists or cannot be created, or any error from the content or
+ * the disk
  */
 export async function writeNewFile(file: string, content: AsyncIterable<Uint8Array>): Promise<void> {
   const draft = `${file}.part`;
-  // Both names are taken first, because `replaceFile` would overwrite somebody else's files.
+  // Reserve both names first, because `replaceFile` would overwrite existing files.
   const reserve = (name: string): Promise<void> =>
     writeFile(name, '', { flag: 'wx', mode: PRIVATE }).catch(refuseFile(file, 'cannot be created'));
   await reserve(file);
@@ -19,7 +20,7 @@ export async function writeNewFile(file: string, content: AsyncIterable<Uint8Arr
     await reserve(draft);
     await replaceFile(file, content, { mode: PRIVATE, draft });
   } catch (thrown) {
-    // A folder that we may write but not read cannot be synced. The file is complete by then.
+    // A writable but unreadable folder cannot be synced, but the file is already complete.
     const { code, path: refused } = thrown as NodeJS.ErrnoException;
     if (code === 'EACCES' && refused === path.dirname(file)) return;
     await rm(file, { force: true });

@@ -2,7 +2,7 @@ import { LIMITS } from '@colonnade/contracts';
 import type { Command, Given } from './command.ts';
 import { usageError } from './errors.ts';
 
-/** The commands that write through the API, and name no single operation in `calls`. */
+/** Commands that write through the API without declaring an operation in `calls`. */
 const WRITING = new Set([
   ...['import', 'key rewrap', 'master create', 'master set', 'minion add', 'minion remove', 'scope restore'],
   ...['pillar edit', 'pillar replace', 'pillar restore', 'pillar rotate', 'pillar undo'],
@@ -11,15 +11,18 @@ const WRITING = new Set([
   ...['repository set', 'repository trust', 'repository untrust', 'proposal approve'],
 ]);
 
-/** Gives a command `--reason` if it writes. The session sends the reason with each request. */
+/** Adds `--reason` to a command that writes. The session sends the reason with each request. */
 export function withReason(command: Command): Command {
   const writes = WRITING.has(command.path.join(' ')) || command.calls?.startsWith('GET ') === false;
   if (!writes) return command;
-  const reason = { value: 'TEXT', help: 'why you do this, for the history and the audit log' };
+  const reason = { value: 'TEXT', help: 'the reason for this change, for the history and the audit log' };
   return { ...command, options: { ...command.options, reason } };
 }
 
-/** @throws ColonnadeError `misconfigured`, before the command asks or sends anything */
+/**
+ * Validates `--reason` before the command prompts or sends anything.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function reasonOf({ options: { reason } }: Given): string | undefined {
   if (typeof reason !== 'string') return undefined;
   if (Buffer.byteLength(reason) <= LIMITS.reasonBytes && !/\p{Cc}/u.test(reason.trim())) return reason;

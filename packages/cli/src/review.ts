@@ -4,7 +4,7 @@ import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
 import { escapeLine } from './terminal/escape.ts';
 
-/** The commands whose one write a protection may hold, and that name no single operation in `calls`. */
+/** Commands that make a single write that a protection may hold, without declaring an operation in `calls`. */
 const ALSO_REVIEWABLE: ReadonlySet<string> = new Set([
   ...['edit', 'replace', 'restore', 'rotate', 'seal', 'set', 'undo', 'unseal'].map(
     (verb) => `pillar ${verb}`,
@@ -14,19 +14,25 @@ const ALSO_REVIEWABLE: ReadonlySet<string> = new Set([
   ...['repository set', 'repository trust', 'repository untrust'],
 ]);
 
-/** Gives `--propose` and `--emergency` to a command that a protection may hold. The session sends them. */
+/**
+ * Adds `--propose` and `--emergency` to a command that a protection may hold. The session sends the choice with each
+ * request.
+ */
 export function withReview(command: Command): Command {
   if (!REVIEWABLE.has(command.calls ?? '') && !ALSO_REVIEWABLE.has(command.path.join(' '))) return command;
-  const propose = { help: 'do not write, but propose it to the approvers' };
-  const emergency = { help: 'write without approvals and checks; this raises an alert' };
+  const propose = { help: 'propose the change for approval instead of writing it' };
+  const emergency = { help: 'write without approvals or checks; this raises an alert' };
   return { ...command, options: { ...command.options, propose, emergency } };
 }
 
-/** @throws ColonnadeError `misconfigured`, before the command asks or sends anything */
+/**
+ * Validates the review options before the command prompts or sends anything.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function reviewWayOf({ path }: Command, { options }: Given): ReviewWay | undefined {
   const [way, other] = (['propose', 'emergency'] as const).filter((name) => options[name] === true);
   if (other !== undefined) throw usageError('give either --propose or --emergency');
-  // An apply takes its reason from the commit.
+  // `apply` takes its reason from the commit.
   const hasReason = String(options.reason ?? '').trim() !== '' || path.join(' ') === 'apply';
   if (way !== undefined && !hasReason) throw usageError(`--${way} needs --reason`);
   return way;

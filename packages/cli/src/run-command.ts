@@ -10,7 +10,10 @@ import { kindOf, namesOf } from './terminal/names.ts';
 
 const MISSING: readonly ErrorCode[] = ['not_found', 'unknown_minion', 'unknown_master'];
 
-/** Runs a command. If it names something that does not exist, the error says what was probably meant. @throws what the command throws */
+/**
+ * Runs a command, and adds a "did you mean" hint to errors about names that don't exist.
+ * @throws whatever the command throws
+ */
 export async function runCommand(session: Session, parsed: Parsed): Promise<unknown> {
   try {
     return await parsed.command.run(session, parsed.given);
@@ -33,7 +36,10 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
   }
 }
 
-/** Undefined: all names exist, or none is near. @param only the kind that is missing, if the error says it */
+/**
+ * Returns undefined if every name exists or there is no close match.
+ * @param only the kind of object that is missing, if the error says so
+ */
 async function hintFor(
   session: Session,
   { command, given }: Parsed,

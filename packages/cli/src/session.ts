@@ -6,27 +6,30 @@ import { usageError } from './errors.ts';
 import { apiSettings, busSettings, type Chosen } from './host/profiles.ts';
 import { createOutput, type Output } from './terminal/output.ts';
 
-/** What every command has: where to ask, where to answer, and when to stop. */
+/** The context that every command runs in: API access, output and cancellation. */
 export type Session = {
   readonly out: Output;
-  /** The result is wanted as the API's JSON. */
+  /** Print the result as the API's JSON. */
   readonly json: boolean;
-  /** Tables and fields are printed as CSV. */
+  /** Print tables and fields as CSV. */
   readonly csv: boolean;
   readonly signal: AbortSignal;
   readonly env: NodeJS.ProcessEnv;
   readonly chosen: Chosen;
-  /** How its writes get past protections. */
+  /** Whether writes are sent as proposals or as emergency changes. */
   readonly review?: ReviewWay | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
-  /** The same session with a reason for its writes, unless the person gave one. */
+  /** Returns a copy of the session that uses this reason for writes, unless the user gave one. */
   withReason(reason: string): Session;
-  /** As the NATS user `operator`. @throws ColonnadeError `misconfigured` | `bus_unavailable` */
+  /**
+   * Connects to NATS as the `operator` user.
+   * @throws ColonnadeError `misconfigured` | `bus_unavailable`
+   */
   inspector(limitMs?: number): Promise<Inspector>;
 };
 
-/** The server's own budget is 5 s; a purge rewrites the store's file and may take long. */
+/** The server's usual time limit is 5 s, but a purge rewrites the store's file and can take much longer. */
 const TIMEOUT_MS = 120_000;
 
 export function createSession(
@@ -63,7 +66,7 @@ export function createSession(
     async inspector(limitMs) {
       const { url, nkeySeed, caFile } = busSettings(env, chosen);
       const silent = { info: () => {}, warn: () => {}, error: () => {} };
-      // Most commands never need a NATS client.
+      // Import lazily, because most commands don't need a NATS client.
       const { connectInspector } = await import('@colonnade/bus');
       return await connectInspector({
         servers: url,
@@ -77,7 +80,10 @@ export function createSession(
   };
 }
 
-/** `fetch` takes authorities from the process alone. @throws ColonnadeError `misconfigured` */
+/**
+ * Trusts a CA for the whole process, because `fetch` has no per-request CA option.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function trustAuthority(file: string | undefined): void {
   if (file === undefined) return;
   try {

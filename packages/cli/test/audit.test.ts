@@ -17,7 +17,7 @@ import { bundledCli, type Cli, privateFile } from './support.ts';
 const COUNT = 30;
 const ROTATED = '2026-01-31T12-00-00.000';
 
-/** Event `e7` stands at sequence 7: every third is a `get`, the others are `create`, with a body. */
+/** Event `e7` has sequence 7. Every third event is a `get`, and the others are a `create` with a body. */
 function eventOf(seq: number): string {
   const verb = seq % 3 === 0 ? 'get' : 'create';
   const time = `2026-01-31T12:00:${String(seq).padStart(2, '0')}.000000Z`;
@@ -38,7 +38,9 @@ function eventOf(seq: number): string {
   return JSON.stringify(event);
 }
 
-/** A log as audit-sink leaves it: the first twenty records in a rotated and compressed file, the others in the one being written. */
+/**
+ * Writes a log as audit-sink would: the first 20 records in a rotated, compressed file, and the rest in the active one.
+ */
 async function writeLog(log: string): Promise<{ gz: string }> {
   const names = namesOf(log);
   await mkdir(names.dir, { recursive: true });
@@ -78,7 +80,7 @@ async function writeLog(log: string): Promise<{ gz: string }> {
 
 const ids = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => `e${from + i}`);
 
-describe('colonnade audit, over rotated and compressed files', () => {
+describe('colonnade audit with rotated and compressed files', () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
@@ -100,12 +102,12 @@ describe('colonnade audit, over rotated and compressed files', () => {
     return { ...ended, result: ended.stdout === '' ? {} : (JSON.parse(ended.stdout) as object) };
   };
 
-  test('find names both people of an impersonation', async () => {
+  test('find shows both users of an impersonated request', async () => {
     const { output } = await cli.terminal(['audit', 'find', '--log', log, '--user', 'jane']);
     assert.match(output, /TIME +USER[\s\S]*ann as jane/u);
   });
 
-  test('a script gets seven words for each record, and remarks on standard error', async () => {
+  test('a script gets seven fields per record, and remarks on standard error', async () => {
     for (const words of [['find'], ['tail', '--once']]) {
       const { stdout, stderr } = await cli.pipe(['audit', ...words, '--log', log, '--user', 'jane']);
       assert.match(stdout, /^(?:\S+ {2}ResponseComplete {2}ann(?: {2}\S+){4}\n)+$/u);
@@ -113,7 +115,7 @@ describe('colonnade audit, over rotated and compressed files', () => {
     }
   });
 
-  test('replay sends the range of a gap record and nothing else, in its order', async () => {
+  test("replay sends exactly a gap record's range, in order", async () => {
     const { code, stderr } = await replay(['--from-seq', '18', '--to-seq', '23']);
     assert.equal(code, 0, stderr);
     assert.deepEqual(webhook.ids(), ids(18, 23));
@@ -125,7 +127,7 @@ describe('colonnade audit, over rotated and compressed files', () => {
     assert.deepEqual(webhook.ids(), ['e18', 'e21']);
   });
 
-  test('a range that is not all there is said, and is no success', async () => {
+  test('replay reports a partly missing range and fails', async () => {
     for (const [args, said, sent] of [
       [['--from-seq', '999999'], /sequences 999999 to 999999 are not/u, 0],
       [['--from-seq', '29', '--to-seq', '40'], /sequences 31 to 40 are not/u, 2],
@@ -141,14 +143,14 @@ describe('colonnade audit, over rotated and compressed files', () => {
     assert.match(stderr, /sequences 1 to 20 are not/u);
   });
 
-  test('times that nothing can be between are refused', async () => {
+  test('refuses a --since that is later than --until', async () => {
     const { code, stderr } = await cli.pipe([
       ...['audit', 'find', '--log', log, '--since', '1m', '--until', '5m'],
     ]);
     assert.deepEqual([code, stderr.includes('--since must not be later')], [2, true], stderr);
   });
 
-  test('a range that is none is refused before anything is sent', async () => {
+  test('refuses an invalid range before sending anything', async () => {
     for (const args of [
       ['--from-seq', 'x'],
       ['--from-seq', '-1'],
@@ -160,13 +162,13 @@ describe('colonnade audit, over rotated and compressed files', () => {
     }
   });
 
-  test('replay gives the webhook no more than its policy does: an option, or as audit-sink is told it', async () => {
+  test("replay applies the webhook's policy, from the option or from audit-sink's setting", async () => {
     const policy = await privateFile(
       cli.dir,
       'policy.yaml',
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules:\n- {level: None, verbs: [get]}\n- {level: Metadata}\n',
     );
-    // e12 is a get with a floor.
+    // e12 is a get, but its colonnade/floor annotation keeps the policy from dropping it.
     const wanted = ['e10', 'e11', 'e12', 'e13', 'e14'];
     for (const [args, env] of [
       [['--policy', policy], {}],
@@ -192,7 +194,7 @@ describe('colonnade audit, over rotated and compressed files', () => {
     }
   });
 
-  test('a compressed file that is cut is named, by every command, and none takes the rest for the whole', async () => {
+  test('every command reports a truncated compressed file instead of treating it as complete', async () => {
     const cut = path.join(cli.dir, 'cut', 'audit.log');
     const { gz } = await writeLog(cut);
     const bytes = await readFile(gz);
@@ -211,13 +213,13 @@ describe('colonnade audit, over rotated and compressed files', () => {
       assert.equal(ended.code, 3, ended.stderr);
       assert.ok(ended.stderr.includes(name), ended.stderr);
     }
-    // What does not need the cut file is found all the same.
+    // Queries that don't need the truncated file still work.
     const last = await cli.pipe(['audit', 'tail', '--log', cut, '--lines', '2', '--once', '--json']);
     assert.equal(last.code, 0, last.stderr);
     assert.deepEqual(last.stdout.match(/"e\d+"/gu), ['"e29"', '"e30"']);
   });
 
-  test('what no journal vouches for is neither shown nor sent, and that is said', async () => {
+  test('reports records that are not in a journal, and neither shows nor sends them', async () => {
     const forged = path.join(cli.dir, 'forged', 'audit.log');
     await writeLog(forged);
     await writeFile(namesOf(forged).rotatedAt('2020-01-01T00-00-00.000'), `${eventOf(31)}\n`);
@@ -231,7 +233,7 @@ describe('colonnade audit, over rotated and compressed files', () => {
     assert.equal((JSON.parse(verified.stdout) as { fault: { what: string } }).fault.what, 'file_unvouched');
   });
 
-  test('a log that is a folder is named, and nothing is taken for whole', async () => {
+  test('reports a log that is a folder instead of treating it as complete', async () => {
     const folder = path.join(cli.dir, 'folder', 'audit.log');
     await writeLog(folder);
     await rm(folder);
@@ -243,7 +245,7 @@ describe('colonnade audit, over rotated and compressed files', () => {
     assert.deepEqual([found.code, found.stderr.includes(folder)], [3, true], found.stderr);
   });
 
-  test('find takes a subresource with its resource, as a policy names it', async () => {
+  test('find accepts resource/subresource, as in a policy', async () => {
     const find = async (resource: string) =>
       (await cli.pipe(['audit', 'find', '--log', log, '--resource', resource, '--json'])).stdout;
     assert.equal((await find('pillars/reveal')).split('\n').length, COUNT + 1);

@@ -15,7 +15,7 @@ import { bundledCli, type Cli, environmentOf, privateFile } from './support.ts';
 
 const root = { tgt_type: 'root' };
 
-/** A way to a port on which connections can be broken off. */
+/** Starts a TCP proxy whose connections the test can break. */
 async function startCut(port: number) {
   const sockets = new Set<net.Socket>();
   const server = net.createServer((near) => {
@@ -44,7 +44,7 @@ async function startCut(port: number) {
   };
 }
 
-describe('what every command promises', () => {
+describe('guarantees of every command', () => {
   const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let cli: Cli;
@@ -59,7 +59,7 @@ describe('what every command promises', () => {
   });
   after(() => owned.disposeAsync());
 
-  test('exit codes tell what kind of failure it was', async () => {
+  test('exit codes identify the kind of failure', async () => {
     const viewer = await cli.pipe(['token', 'create', 'vic', '--role', 'viewer', '--save', 'vic', '--json']);
     assert.equal(viewer.code, 0, viewer.stderr);
     const asViewer = { COLONNADE_TOKEN_FILE: path.join(cli.dir, 'vic', 'token') };
@@ -120,7 +120,7 @@ describe('what every command promises', () => {
     assert.deepEqual([refused.code, silent.code, unnamed.code], [8, 8, 0]);
   });
 
-  test('what is missing is named as it was given, and help says what is required', async () => {
+  test('errors name the missing option in the form that was used, and help marks required options', async () => {
     const target = ['--root', '--to-minion', 'web-1'];
     const moved = await cli.pipe(['pillar', 'move', 'there', ...target]);
     assert.match(moved.stderr, /--to-minion needs --to-master/u);
@@ -142,14 +142,14 @@ describe('what every command promises', () => {
     assert.match(needs.stderr, /\.colonnade\/data\/cli\.env/u);
   });
 
-  test('with --json an error is the problem document of the API', async () => {
+  test("with --json, an error is the API's problem document", async () => {
     const { stdout, stderr } = await cli.pipe(['pillar', 'get', 'nobody', '--json']);
     assert.equal(stdout, '');
     const { code, status } = JSON.parse(stderr) as Record<string, unknown>;
     assert.deepEqual({ code, status }, { code: 'not_found', status: 404 });
   });
 
-  test('data cannot steer the terminal, and a pipe gets a secret to the byte', async () => {
+  test('data cannot control the terminal, and a pipe gets a secret byte for byte', async () => {
     const text = 'a\u001b]0;owned\u0007\u009b2J\u202eb\n';
     await writeEstate(stack.api).pillar(root, 'hostile', text);
     await writeEstate(stack.api).pillar(root, 'hostile_secret', text, true);
@@ -174,7 +174,7 @@ describe('what every command promises', () => {
     assert.match((await cli.terminal([...list, '--csv'])).output, /,root,there,/u);
   });
 
-  test('NO_COLOR takes the bold away', async () => {
+  test('NO_COLOR turns off bold text', async () => {
     assert.match((await cli.terminal(['collection', 'list'])).output, /\u001b\[1m/u);
     assert.doesNotMatch(
       (await cli.terminal(['collection', 'list'], { env: { NO_COLOR: '1' } })).output,
@@ -182,7 +182,7 @@ describe('what every command promises', () => {
     );
   });
 
-  test('a profile that others may read is not read, and its token goes nowhere else', async () => {
+  test('refuses a profile that others can read, and never sends its token to another address', async () => {
     const home = path.join(cli.dir, 'profiles');
     const env = { XDG_CONFIG_HOME: home, COLONNADE_URL: '', COLONNADE_TOKEN_FILE: '' };
     const token = await readFile(path.join(stack.stack.dir, 'secrets', 'admin-token'), 'utf8');
@@ -205,7 +205,7 @@ describe('what every command promises', () => {
     assert.deepEqual(await readdir(cli.dir).then((all) => all.filter((one) => one === 'other')), []);
   });
 
-  test('an edit that comes too late overwrites nothing, shows the other and keeps the text', async () => {
+  test('a conflicting edit overwrites nothing, shows the other change, and keeps the edited text', async () => {
     const { pid } = await writeEstate(stack.api).pillar(root, 'edited', 'before');
     const other = await privateFile(cli.dir, 'other.sh', '');
     await writeFile(
@@ -221,7 +221,7 @@ describe('what every command promises', () => {
     assert.match((await cli.pipe(['pillar', 'get', pid, '--value-only'])).stdout, /"theirs"/u);
   });
 
-  test('Ctrl-C ends with 130, at a prompt and while following the log', async () => {
+  test('Ctrl-C exits with 130, at a prompt and while following the log', async () => {
     const prompt = await cli.terminal(['pillar', 'delete', 'there', '--root'], {
       types: [{ expect: 'Type "yes"', send: '\u0003' }],
     });
@@ -232,7 +232,7 @@ describe('what every command promises', () => {
     assert.equal(tail.code, 130, tail.output);
   });
 
-  test('a reader that goes away ends the command without a word', async () => {
+  test('exits silently when the reader closes the pipe', async () => {
     const bundle = path.join(cli.dir, 'colonnade.cjs');
     for (const [args, code] of [
       ['completion bash --json', /^(?:0|141)\n$/u],
@@ -247,7 +247,7 @@ describe('what every command promises', () => {
     }
   });
 
-  test('changes goes on where it was when the connection breaks, and ends when asked to', async () => {
+  test('changes resumes after a broken connection, and stops when asked to', async () => {
     const write = writeEstate(stack.api);
     const api = new URL(stack.stack.api.url);
     await using cut = await startCut(Number(api.port));
@@ -288,7 +288,7 @@ describe('what every command promises', () => {
     );
   });
 
-  test('tail goes on over a rotation, and loses nothing', async () => {
+  test('tail continues across a rotation without losing records', async () => {
     const dir = path.join(cli.dir, 'log');
     await mkdir(dir);
     const log = path.join(dir, 'audit.log');

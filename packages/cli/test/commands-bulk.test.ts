@@ -3,7 +3,7 @@ import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
 import { BULK_STEPS } from './steps/bulk.ts';
 import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
 
-describe('commands on the estate as a whole', () => {
+describe('bulk commands', () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   before(async () => {

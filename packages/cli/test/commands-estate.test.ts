@@ -5,7 +5,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { ESTATE_STEPS } from './steps/estate.ts';
 import { bundledCli, type Cli, environmentOf, privateFile, testSteps } from './support.ts';
 
-describe('commands on the estate', () => {
+describe('estate commands', () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   before(async () => {

@@ -7,7 +7,7 @@ import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
 import { HISTORY_STEPS } from './steps/history.ts';
 import { bundledCli, type Cli, environmentOf, MODES, testSteps } from './support.ts';
 
-describe('commands on the history', () => {
+describe('history commands', () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   let write: ReturnType<typeof writeEstate>;
@@ -26,7 +26,7 @@ describe('commands on the history', () => {
   // The other tests do not depend on the mode.
   if (!MODES.includes('pipe')) return;
 
-  test('a scope of more pillars than one transaction takes is restored in parts', async () => {
+  test('restores a scope in parts when it has too many pillars for one transaction', async () => {
     const scope = 'minion_id:stays;master:salt';
     const on = { tgt_type: 'minion', minion_id: 'stays', master: 'salt' };
     const moment = await cli.pipe(['pillar', 'create', 'moment', '--root', '--value', '1', '--json']);
@@ -44,7 +44,7 @@ describe('commands on the history', () => {
     assert.equal((JSON.parse(again.stdout) as typeof all).delete.length, 0, 'what is as it was is no change');
   });
 
-  test('a pillar tree with "*" is told to reach the minions of other masters too', async () => {
+  test('warns that "*" in a pillar tree also reaches the minions of other masters', async () => {
     const tree = path.join(cli.dir, 'tree');
     await mkdir(tree);
     await writeFile(path.join(tree, 'top.sls'), "base:\n  '*':\n    - all\n");

@@ -15,7 +15,10 @@ echo "hello $RUDDER_NODE_ID"
 exit 33
 `;
 
-/** A minion with a generation of its own, which is kept; and one whose policies came about in two steps, untouched by the commands. */
+/**
+ * Sets up a minion with its own retained generation, and another whose policies were built in two steps and that the
+ * commands leave alone.
+ */
 async function prepare({ api, stack, addMaster }: TestStack): Promise<string> {
   const estate = writeEstate(api);
   await addMaster('salt');
@@ -78,7 +81,7 @@ describe('commands for hooks and generations', () => {
   // The other tests do not depend on the mode.
   if (!MODES.includes('pipe')) return;
 
-  test('a viewer sees hooks, and runs none', async () => {
+  test('a viewer can list hooks but not run them', async () => {
     const body = fromPlain({ sub: 'ann', roles: ['viewer'] });
     const { token } = toPlain((await stack.api.call('POST', '/tokens', body)).value ?? null) as {
       token: string;
@@ -92,7 +95,7 @@ describe('commands for hooks and generations', () => {
     assert.match(refused.stderr, /hook:run/u);
   });
 
-  test('hooks test warns of variables of Rudder that a hook would find empty', async () => {
+  test('hooks test warns about Rudder variables that would be empty', async () => {
     const event = 'policy-generation-failed';
     const scripts = {
       '60-old': 'echo "$RUDDER_NODE_IDS" "$RUDDER_NODEID" "$RUDDER_GENERATION_DATETIME"',

@@ -15,7 +15,7 @@ import { bundledCli, type Cli, environmentOf, MODES, privateFile, testSteps } fr
 
 const skip = await skipWithoutMongo();
 
-/** A database with one document as Salt.Box keeps them. */
+/** Creates a database with one document in Salt.Box's format. */
 async function saltBox(cli: Cli, owned: AsyncDisposableStack, kept: Record<string, string>): Promise<void> {
   if (skip !== false) return;
   const mongo = owned.use(await mongoForTests());
@@ -47,7 +47,7 @@ async function saltBox(cli: Cli, owned: AsyncDisposableStack, kept: Record<strin
 const POISON =
   '{"apiVersion":"audit.k8s.io/v1","auditID":"poison-1","kind":"Event","level":"None","stage":"Panic"}';
 
-/** As audit-sink writes one down. */
+/** Writes a dead letter the way audit-sink does. */
 async function writeDeadLetter({ stack }: TestStack): Promise<void> {
   await using sink = await connectBus({
     servers: stack.nats.url,
@@ -71,7 +71,7 @@ async function writeDeadLetter({ stack }: TestStack): Promise<void> {
   await sink.publishDurable(message, startCall(5000));
 }
 
-/** A service outside publishes what its schema refuses. */
+/** Publishes an event from an outside service that its schema rejects. */
 async function publishBadEvent({ api }: TestStack): Promise<void> {
   const call = async (method: string, url: string, body: unknown, token?: string) =>
     toPlain(
@@ -87,7 +87,7 @@ async function publishBadEvent({ api }: TestStack): Promise<void> {
   await call('POST', '/events', { ...event, data: { total: 1 } }, token);
 }
 
-describe('commands beside the estate', () => {
+describe('operations commands', () => {
   const owned = new AsyncDisposableStack();
   const kept: Record<string, string> = {};
   let cli: Cli;

@@ -4,7 +4,7 @@ import { testOutlines } from './outlines.ts';
 import { PILLAR_STEPS } from './steps/pillars.ts';
 import { bundledCli, type Cli, environmentOf, testSteps } from './support.ts';
 
-describe('commands on pillars', () => {
+describe('pillar commands', () => {
   let stack: TestStack;
   let cli: Cli;
   before(async () => {

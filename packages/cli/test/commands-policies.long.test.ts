@@ -26,7 +26,7 @@ describe('commands for policies', () => {
   // The other tests do not depend on the mode.
   if (!MODES.includes('pipe')) return;
 
-  test('a reload takes only the commit, and a broken technique keeps its loaded version', async () => {
+  test('a reload uses only committed files, and a broken technique keeps its loaded version', async () => {
     await sh(`git init -q library; mkdir -p library/salt/techniques/c/{a,b}; cd library/salt
       for one in a/1 a/2 b/1; do cp -r ~/motd techniques/c/$one; done
       git add .; git commit -qm one; colonnade technique reload --yes
@@ -43,7 +43,7 @@ describe('commands for policies', () => {
     assert.match(await sh('colonnade directive create site b --root', 3), /use b\/1/);
   });
 
-  test('a rule that loses a directive says so', async () => {
+  test('warns when a rule loses a directive', async () => {
     const set = 'colonnade rule set two --root --directive a';
     assert.match(await sh(`${set} --directive b; ${set}`), /warning: rule\/two loses b /);
   });

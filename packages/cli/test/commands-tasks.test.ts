@@ -3,7 +3,7 @@ import { stackForTests, writeEstate } from '../../../test/support/stack.ts';
 import { TASK_FILES, TASK_STEPS } from './steps/tasks.ts';
 import { bundledCli, type Cli, environmentOf, privateFile, testSteps } from './support.ts';
 
-describe('commands on templates and tasks', () => {
+describe('template and task commands', () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   before(async () => {

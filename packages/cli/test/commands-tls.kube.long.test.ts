@@ -26,7 +26,7 @@ import { bundledCli, type Cli, privateFile, testSteps } from './support.ts';
 
 const skip = (await skipWithoutKube()) || (await skipWithout('nats'));
 
-describe('commands that ask tls-rotator', { skip }, () => {
+describe('commands that query tls-rotator', { skip }, () => {
   const owned = new AsyncDisposableStack();
   let cluster: Cluster;
   let bus: RealBus;
@@ -82,12 +82,12 @@ describe('commands that ask tls-rotator', { skip }, () => {
 
   testSteps(() => cli, TLS_STEPS);
 
-  test('plan has written nothing', async () => {
+  test('plan writes nothing', async () => {
     assert.equal(await cluster.textsOf('bare'), undefined);
     assert.equal((await cluster.textsOf('other'))?.['tls.crt'], 'old');
   });
 
-  test('health names a source that ends soon, and a rotation whose source is not allowed', async () => {
+  test('health reports a source that expires soon, and a rotation whose source is not allowed', async () => {
     const sourceSecretRef = { namespace: 'bare', name: 'ingress-tls' };
     await cluster.apply('refused', { sourceSecretRef, namespaces: ['default'] });
     await using health = await startHealthApi(bus);
@@ -95,17 +95,17 @@ describe('commands that ask tls-rotator', { skip }, () => {
     await health.untilNamed('rotation', /The rotation of refused needs you: NotAllowed\. .*kubectl edit/u);
   });
 
-  test('one that is not there is told, with the exit code of that', async () => {
+  test('an unknown IngressTLS exits with 3', async () => {
     for (const words of [['status'], ['plan']])
       assert.equal((await cli.pipe(['tls', ...words, 'nobody'])).code, 3, words.join());
   });
 
-  test('status misses a rotator that is away only where one is expected, and tls then says that nobody answers', async () => {
+  test('status reports a stopped rotator only if one is expected, and tls reports that none responds', async () => {
     const missing = async (...args: string[]) => {
       const { stdout } = await cli.pipe(['status', '--json', ...args]);
       return (JSON.parse(stdout) as { missing: string[] }).missing.includes('tls-rotator');
     };
-    // Somebody has to be there: a bus without any service is another fault.
+    // Run at least one service, because a bus with none is a different failure.
     const sink = await bus.as('audit-sink');
     owned.use(await sink.serve({ name: 'audit-sink', version: '0.1.0', description: 'stands in' }, []));
     assert.equal(await missing('--expect', 'tls-rotator'), false);
@@ -116,7 +116,7 @@ describe('commands that ask tls-rotator', { skip }, () => {
     assert.equal(code, 6, stderr);
   });
 
-  test('status works with a rotator that does not know served certificates', async () => {
+  test('status works with a rotator that does not support served certificates', async () => {
     const older = { ...tlsStatus, request: tlsStatus.request.refine(({ served }) => served === undefined) };
     const service = { name: 'tls-rotator', version: '0.1.0', description: 'stands in' } as const;
     owned.use(

@@ -1,4 +1,5 @@
-// The everyday commands on a terminal, a real one where a person types. By themselves, these files run them in a pipe.
+// Runs the everyday commands on a terminal, using a real one for steps that need typed input. On their own, the
+// imported files use a pipe.
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
 import './commands-history.test.ts';

@@ -1,4 +1,4 @@
-// The other commands on a terminal. By themselves, these files run them in a pipe.
+// Runs the remaining commands on a terminal. On their own, the imported files use a pipe.
 import './commands-hooks.long.test.ts';
 import './commands-operate.long.test.ts';
 import './commands-policies.long.test.ts';

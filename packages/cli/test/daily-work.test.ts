@@ -20,11 +20,11 @@ const ESTATE = [
   { kind: 'pillar', tgt_type: 'root', name: 'pin', value: 'hidden', is_secret: true },
 ];
 
-describe('the work of an operator', () => {
+describe("an operator's daily work", () => {
   const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let cli: Cli;
-  /** @returns standard output, or standard error if the command is to fail */
+  /** @returns standard output, or standard error if the command is expected to fail */
   const run = async (line: string, code = 0, stdin = '') => {
     const ended = await cli.pipe(line.split(' '), { stdin });
     assert.equal(ended.code, code, `${line}: ${ended.stdout}${ended.stderr}`);
@@ -43,7 +43,7 @@ describe('the work of an operator', () => {
   });
   after(() => owned.disposeAsync());
 
-  test('the audit names each pillar of an import and of a scope restore, and marks dry runs', async () => {
+  test('the audit log lists each pillar in an import or a scope restore, and marks dry runs', async () => {
     await run('scope restore base --at 0 --yes');
     await logged(/"name":"pin".*"verb":"delete"/u);
     const lines =
@@ -71,7 +71,7 @@ describe('the work of an operator', () => {
     assert.match(await run('pillar restore pin --root', 2), /is not deleted/u);
   });
 
-  test('the audit names the minion of a pillar', async () => {
+  test("the audit log shows a pillar's minion", async () => {
     const pillar = 'port --minion web-1 --master west';
     await run(`pillar create ${pillar} --value 81`);
     await run(`pillar delete ${pillar} --yes`);
@@ -117,7 +117,7 @@ describe('the work of an operator', () => {
     await run('collection rule delete shop --yes');
   });
 
-  test('what a list writes as CSV is imported without a change', async () => {
+  test('the CSV output of a list imports with no changes', async () => {
     for (const [kind, unchanged] of Object.entries({ pillar: 2, minion: 5, collection: 1 })) {
       await privateFile(cli.dir, 'list.CSV', await run(`${kind} list --csv`));
       const { counts } = JSON.parse(await run('import list.CSV --dry-run --json'));
@@ -131,7 +131,7 @@ describe('the work of an operator', () => {
     assert.match(said, /may hold secrets.*: db_password\.[\s\S]*line 3/u);
   });
 
-  test('names are completed, and a slip in a name is answered with the right one', async () => {
+  test('completes names, and suggests the right one after a typo', async () => {
     assert.equal(await run('__complete minion get east we'), 'web-1\tminion\nweb-2\tminion\n');
     assert.equal(await run('__complete pillar get --collection shop mo'), 'motd\tpillar\n');
     assert.equal(await run('__complete pillar get motd --collection '), 'shop\tcollection\n');
@@ -142,12 +142,12 @@ describe('the work of an operator', () => {
     assert.match(await run('explain web-1', 2), /add --master east or --master west/u);
   });
 
-  test('"help" before a command is its --help', async () => {
+  test('"help COMMAND" is the same as "COMMAND --help"', async () => {
     assert.equal(await run('help pillar create'), await run('pillar create --help'));
     assert.match(await run('help'), /Options and examples: colonnade COMMAND --help/u);
   });
 
-  test('"help" runs no command, and names an unknown one', async () => {
+  test('"help" never runs a command, and reports an unknown one', async () => {
     const help = await run('pillar create --help');
     for (const rest of ['unwanted --value', '-- unwanted'])
       assert.equal(await run(`help pillar create ${rest}`), help);
@@ -156,7 +156,7 @@ describe('the work of an operator', () => {
     assert.equal(await run('help help'), await run('help'));
   });
 
-  test('explain finds the master, and a terminal of the C locale gets ASCII', async () => {
+  test('explain finds the master, and a terminal in the C locale gets ASCII', async () => {
     for (const words of [
       ['explain', '--help'],
       ['explain', '--größe'],
@@ -166,7 +166,7 @@ describe('the work of an operator', () => {
     assert.match(output, /web-2 of east[\s\S]*\|- motd = \{"z":"\\u00fc"/u);
   });
 
-  test('an import asks a person about each likely secret', async () => {
+  test('an import asks about each likely secret', async () => {
     await privateFile(cli.dir, 'cache-1.yaml', 'cache_password: hunter2\nmap_key: size');
     const types = [
       { expect: 'cache_password may hold', send: 'yes\r' },
@@ -188,7 +188,7 @@ describe('the work of an operator', () => {
     return stderr;
   };
 
-  test('an SSH key, a PEM chain and a file with CRLF come out of a file, a pipe and an import as they went in', async () => {
+  test('an SSH key, a PEM chain and a CRLF file survive a file, a pipe and an import unchanged', async () => {
     for (const [name, text] of Object.entries(await makeExactTexts())) {
       const record = { kind: 'pillar', tgt_type: 'root', name, value: text, is_secret: true };
       await privateFile(cli.dir, name, text);
@@ -212,7 +212,7 @@ describe('the work of an operator', () => {
     }
   });
 
-  test('empty input replaces nothing, unless the empty text is written down', async () => {
+  test('empty input replaces nothing unless the empty string is given explicitly', async () => {
     await run('pillar create token --root --secret', 0, 'kept');
     await run('pillar create ntp --root --value kept');
     for (const file of ['empty.yaml', 'empty.txt']) {
@@ -227,7 +227,7 @@ describe('the work of an operator', () => {
     assert.match(await notesOf('pillar replace token --root --as json', '""'), /text, 0 characters/u);
   });
 
-  test('a secret keeps its type, or the change is named', async () => {
+  test('a secret keeps its type, or the change is reported', async () => {
     const replace = 'pillar replace db --root';
     assert.match(
       await notesOf('pillar create db --root --secret --as json', '{"a":1}'),
@@ -264,14 +264,14 @@ describe('the work of an operator', () => {
     assert.doesNotMatch(stdout + stderr, /12_?345/u);
   });
 
-  test('a terminal shows the whole reason of a refused row', async () => {
+  test('a terminal shows the full reason for a refused row', async () => {
     await privateFile(cli.dir, 'bad.csv', 'target,name,value\ncollection:no-such-collection,a,1\n');
     const { output } = await cli.terminal(['import', 'bad.csv', '--dry-run'], { columns: 40 });
     assert.match(output, /refused: line 2\b[^…\n]{25,}$/mu);
     assert.doesNotMatch(output, /KIND/u);
   });
 
-  test('an import warns where YAML cuts a secret, and a refused import says that it wrote nothing', async () => {
+  test('an import warns when YAML truncates a secret, and a refused import says that it wrote nothing', async () => {
     const pillar = (name: string, more: string) =>
       `kind: pillar\ntgt_type: root\nname: ${name}\n${more}\n---\n`;
     const records = [
@@ -286,7 +286,7 @@ describe('the work of an operator', () => {
     );
   });
 
-  test('the editor of another scope is not told the type of a secret', async () => {
+  test("an editor of another scope cannot learn a secret's type", async () => {
     const { pid } = JSON.parse(await run('pillar create typed --root --secret --json', 0, 'x'));
     const { token } = JSON.parse(await run('token create eve --scope editor:collections=shop --json'));
     const ask = (bearer: string) =>
@@ -295,7 +295,7 @@ describe('the work of an operator', () => {
     assert.equal((await ask(token)).status, 403);
   });
 
-  test('what is stored otherwise than it looks is pointed out, and a value over its limit names that limit', async () => {
+  test('warns about input that is not stored as it looks, and states the limit for an oversized value', async () => {
     const { stderr } = await cli.pipe(['pillar', 'create', 'pad ', '--root', '--value', '1.10']);
     assert.match(stderr, /the name "pad " begins or ends with a blank\n.*1\.10 becomes 1\.1.*--as text\n$/u);
     assert.match(await run('pillar create big --root', 7, 'x'.repeat(600_000)), /at most 262144 bytes/u);
@@ -307,7 +307,7 @@ describe('the work of an operator', () => {
     assert.deepEqual(places, places.toSorted());
   });
 
-  test('messages lead on: to the file of a token, and to the pillars of a collection', async () => {
+  test("messages point to a token's file and to a collection's pillars", async () => {
     assert.match(await notesOf('token create ci --role viewer --save ci'), /token is in ci\/token\n/u);
     assert.match(await run('token create ci --role viewer --save ci', 2), /ci\/token exists/u);
     assert.match(await run('pillar create a --collection nope --value 1', 7), /to do: .*collection list/u);
@@ -318,10 +318,10 @@ describe('the work of an operator', () => {
       /^colonnade: this pillar is not a secret\n.*pillar set.*pillar seal/u,
     );
     const refused = await run('collection delete used --yes', 5);
-    assert.match(refused, /to do: .*"colonnade collection get used" names them/u);
+    assert.match(refused, /to do: .*"colonnade collection get used" lists them/u);
   });
 
-  test('an import whose client has left stops, changes nothing, and lets the next one in', async () => {
+  test('an import stops when its client disconnects, changes nothing, and does not block the next one', async () => {
     const { api, secrets } = stack.stack;
     const headers = {
       authorization: `Bearer ${secrets.adminToken}`,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runWithStub } from './stub-api.ts';
 
-test('a pipe gets the secret of a webhook without a label', async () => {
+test("a pipe gets a webhook's secret without a label", async () => {
   const { text } = await runWithStub(['subscription', 'secret', 'cmdb'], {
     'POST /services/cmdb/webhook-secret': { body: { secret: 'whsec_AP8=' } },
   });

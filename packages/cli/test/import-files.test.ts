@@ -37,7 +37,7 @@ async function folderOf(name: string, files: Readonly<Record<string, string>>): 
   return folder;
 }
 
-test('a minion is read from a file with an ending in capital letters, and each skipped file is named', async () => {
+test("reads a minion's file with an uppercase extension, and reports each skipped file", async () => {
   const folder = await folderOf('minions', {
     'web-1.example.YAML': 'a: 1',
     'web-2.example.yaml': 'a: 1',
@@ -59,7 +59,7 @@ test('a minion is read from a file with an ending in capital letters, and each s
   assert.match(one.changes[0] ?? '', /"id":"web-1\.example"/u);
 });
 
-test('files that are no part of a pillar tree are named', async () => {
+test('reports files that are not part of a pillar tree', async () => {
   const folder = await folderOf('tree', {
     'top.sls': "base:\n  '*': [a]\n",
     'a.sls': 'x: 1',
@@ -102,7 +102,7 @@ test('a glob becomes the rule of a collection that has none, and other targets g
 
 const LINES = '{"kind":"master","id":"a"}\n{"kind":"master","id":"b"}\n';
 
-test('a JSON list of records is imported as lines of records are', async () => {
+test('a JSON list imports the same as one record per line', async () => {
   const list = LINES.trim().split('\n').join(',\n  ');
   const folder = await folderOf('json', {
     'list.json': `[ ${list} ]`,
@@ -121,7 +121,7 @@ test('a JSON list of records is imported as lines of records are', async () => {
   assert.equal(await sent('lists.json'), `[]\n${LINES.trimEnd()}`);
   for (const [file, why] of [
     ['cut.json', /cut\.json: .*\(line 2, column \d+\)/u],
-    ['empty.json', /holds no record/u],
+    ['empty.json', /contains no records/u],
     ['objects.json', /on one line: jq -c/u],
   ] as const) {
     const { thrown, changes } = await run(file);
@@ -130,7 +130,7 @@ test('a JSON list of records is imported as lines of records are', async () => {
   }
 });
 
-test('a file without records is refused, and one of something else is told what it is for', async () => {
+test('refuses a file without records, and explains what to do with other kinds of file', async () => {
   const folder = await folderOf('yaml', {
     'empty.yaml': '',
     'notes.yaml': '# later\n---\n',
@@ -140,7 +140,7 @@ test('a file without records is refused, and one of something else is told what 
     runWithStub(['import', path.join(folder, file), '--dry-run'], answers);
   for (const file of ['empty.yaml', 'notes.yaml']) {
     const { thrown, changes } = await run(file, DRY_RUN);
-    assert.match(String(thrown), /holds no record/u);
+    assert.match(String(thrown), /contains no records/u);
     assert.deepEqual(changes, []);
   }
   const problems = [{ line: 1, code: 'unprocessable', field: 'kind', detail: 'kind: is missing' }];
@@ -152,14 +152,14 @@ test('a file without records is refused, and one of something else is told what 
   assert.equal(text, '');
 });
 
-test('what cannot be imported is named once, before anything is sent', async () => {
+test('reports each unusable file once, before sending anything', async () => {
   const folder = await folderOf('slips', {
     'comment.json': `// note\n[\n${LINES}]`,
     'nul.csv': 'target,name,value\nroot,a,x\0y\n',
     'many.jsonl': '{}\n'.repeat(100_001),
   });
   for (const [file, why] of [
-    ['comment.json', /JSON has no comments \(line 1\)/u],
+    ['comment.json', /JSON does not allow comments \(line 1\)/u],
     ['nul.csv', /a NUL character in line 2/u],
     ['many.jsonl', /has 100001 records/u],
   ] as const) {
@@ -169,7 +169,7 @@ test('what cannot be imported is named once, before anything is sent', async () 
   }
 });
 
-test("a minion's YAML that is read otherwise than written gets a warning without the value", async () => {
+test("warns, without showing the value, when a minion's YAML is not read as written", async () => {
   const folder = await folderOf('digits', { 'web-1.yaml': 'a: 1\npin: 0012_345' });
   const words = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
   const { notes } = await runWithStub(words, DRY_RUN);
@@ -177,13 +177,13 @@ test("a minion's YAML that is read otherwise than written gets a warning without
   assert.doesNotMatch(notes, /345/u);
 });
 
-test("a secret that a minion's YAML cuts gets a warning, and a plain pillar's comment gets none", async () => {
+test("warns when a comment truncates a secret in a minion's YAML, but not for a plain pillar", async () => {
   const folder = await folderOf('cut', { 'web-1.yaml': 'a: 1 # note\npin: ab #cd' });
   const words = ['import', '--master', 'salt', '--dry-run', '--secret', 'pin', '--minion-yaml', folder];
   assert.match((await runWithStub(words, DRY_RUN)).notes, /^web-1\.yaml:2: warning: a comment after/u);
 });
 
-test('Ctrl-C at the question says that nothing was imported', async () => {
+test('Ctrl-C at the prompt reports that nothing was imported', async () => {
   const folder = await folderOf('interrupted', { 'lines.json': LINES });
   const { notes } = await runWithStub(['import', path.join(folder, 'lines.json')], DRY_RUN, '\u0003');
   assert.match(notes, /interrupted: nothing was imported\n$/u);

@@ -1,11 +1,14 @@
-// Starting the command costs ten times what most commands do, so most tests run it in their own process.
+// Starting the CLI takes ten times as long as most commands, so most tests run it inside the test process.
 import process from 'node:process';
 import { PassThrough, Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { Ended, RunOptions, TerminalEnded } from '../../../test/support/terminal.ts';
 import { run } from '../src/run.ts';
 
-/** The command that runs now. It has the streams, folder and environment of the process, so the next one waits. */
+/**
+ * The running command. It takes over the process's streams, working directory and environment, so the next one must
+ * wait.
+ */
 let running: Promise<unknown> = Promise.resolve();
 
 type Streams = { stdin: Readable; stdout: PassThrough; stderr: PassThrough };
@@ -25,7 +28,10 @@ export async function runInProcess(
   return { code, stdout: out, stderr: err };
 }
 
-/** Runs a command line in this process, as if on a terminal of 200 columns. @param options.typed nothing unless given */
+/**
+ * Runs a command line in this process, as if on a 200-column terminal.
+ * @param options.typed the user's input, empty by default
+ */
 export async function runAsOnTerminal(
   words: readonly string[],
   { typed, ...options }: RunOptions & { typed?: string },
@@ -64,7 +70,7 @@ async function runAlone(
   return await run(words, process.env, '0.0.0');
 }
 
-/** Puts a stream in the place of one of the process, until disposed of. */
+/** Replaces one of the process's standard streams until disposed. */
 function replaceStream(name: 'stdin' | 'stdout' | 'stderr', stream: Readable): Disposable {
   const before = Object.getOwnPropertyDescriptor(process, name) ?? {};
   Object.defineProperty(process, name, { value: stream, configurable: true });

@@ -45,7 +45,7 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true, force: true }));
 
-/** Commands that take something away though their names do not say so, and what they say about it. */
+/** Commands that remove something although their names don't suggest it, with their expected warnings. */
 const LOSSES: readonly [line: string, says: RegExp][] = [
   ['minion set salt web-1 --collection linux', /web-1 loses shop \(collections: linux, shop -> linux\)/u],
   ['minion set salt web-1', /web-1 loses linux, shop \(collections: linux, shop -> none\)/u],
@@ -82,7 +82,7 @@ for (const [line, says] of LOSSES) {
   });
 }
 
-test('a person who has ended the input is warned, since no answer can follow', async () => {
+test('warns instead of asking once input has ended', async () => {
   const words = ['pillar', 'replace', '0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12', '--value-file', '-'];
   assert.match((await runWithStub(words, ANSWERS, '[1]')).notes, /^warning: /u);
 });
@@ -102,7 +102,7 @@ test('technique write asks before it deletes a file', async () => {
   assert.deepEqual(await readdir(target), await readdir(source));
 });
 
-test('nothing is asked where nothing is lost', async () => {
+test('does not ask when nothing is lost', async () => {
   for (const line of [
     'minion set salt web-1 --collection shop --collection linux --collection new',
     'minion set salt web-2 --collection shop',
@@ -125,7 +125,7 @@ test('minion add and minion remove leave the other collections as they are', asy
   assert.deepEqual(unknown.changes, []);
 });
 
-test('a list that was empty is told without what it was before', async () => {
+test('omits the old value when a list was empty', async () => {
   const answers = { [`PUT ${MINION}`]: { body: minion } };
   const { notes } = await runWithStub('minion set salt web-1 --collection web'.split(' '), answers, '');
   assert.equal(notes, 'web-1 gets collections: web\n');

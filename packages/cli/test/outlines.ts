@@ -7,7 +7,10 @@ import { type Cli, privateFile } from './support.ts';
 
 /** Tests of secret fields, references and generated values. They need the collection `shop` with the minion `web-1`. */
 export function testOutlines(cli: () => Cli): void {
-  /** Runs a command about a pillar of `shop`. @returns standard output, then standard error */
+  /**
+   * Runs a command on a pillar in `shop`.
+   * @returns standard output followed by standard error
+   */
   const run = async (line: string, { code = 0, stdin = '', env = {} } = {}) => {
     const target = /^(?:explain|import)/u.test(line) ? [] : ['--collection', 'shop'];
     const ended = await cli().pipe([...line.split(' '), ...target], { stdin, env });
@@ -31,7 +34,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.equal(await run('pillar reveal pg --field password'), 'a\r\nb\n');
   });
 
-  test('what would lose a secret field is refused, with the command to use', async () => {
+  test('refuses changes that would lose a secret field, and suggests the right command', async () => {
     await create('kept', '{port: 1, password: !secret one}');
     await refused('pillar set kept --field password --value x', 5, /replace --field/u);
     await refused('pillar set kept --value 1', 5, /give --field/u);
@@ -61,7 +64,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.equal(await run('pillar reveal kept --field password'), 'one');
   });
 
-  test('a person is asked for a new secret field', async () => {
+  test('prompts for a new secret field', async () => {
     await privateFile(cli().dir, 'asked.yaml', 'pin: !secret\n');
     const words = 'pillar create asked --collection shop --value-file asked.yaml'.split(' ');
     const types = ['Secret for pin: ', 'again: '].map((expect) => ({ expect, send: 'hunter2\r' }));
@@ -105,7 +108,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.equal(output, '!!binary "AP8KyAo="\n');
   });
 
-  test('a generated value is dropped only after a question', async () => {
+  test('a generated value is dropped only after confirmation', async () => {
     await create('mail', '{port: 25}');
     assert.match(
       await run('pillar set mail --field a --generate password --hidden'),
@@ -121,7 +124,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.equal(await run('pillar reveal mail --field a'), made);
   });
 
-  test('the editor moves a secret with its list item, and takes no text of a secret', async () => {
+  test('the editor moves a secret with its list item, and rejects a secret typed in plain text', async () => {
     await create('users', '[!secret one, !secret two]');
     await run('pillar edit users', { env: { EDITOR: "sed -i '1{h;d};2G'" } });
     assert.equal(await run('pillar reveal users --field 0'), 'two');
@@ -134,7 +137,7 @@ export function testOutlines(cli: () => Cli): void {
     );
   });
 
-  test('undo goes between plain values and outlines, and names an earlier secret', async () => {
+  test('undo switches between plain values and outlines, and mentions an earlier secret', async () => {
     await create('back', '{host: a}');
     await run('pillar set back --field host --text b');
     assert.match(await run('diff back'), /\n- \/host: "a"\n\+ \/host: !text "b"\n$/u);
@@ -148,7 +151,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.equal(await run('pillar reveal back --field pin'), 'one');
   });
 
-  test('explain has a row for each field, also of a preview', async () => {
+  test('explain shows a row for each field, including in a preview', async () => {
     await privateFile(cli().dir, 'web-1.yaml', 'app: {host: !ref "db:host", password: !secret one, 80: "1"}');
     await run('pillar create db --hidden --value {"host":"db-1.example"}');
     assert.doesNotMatch(
@@ -176,7 +179,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(await run('pillar set state', { stdin: '!ref db:host' }), /warning: .* has !ref/u);
   });
 
-  test('a rotation says what it replaced, and a reveal names the own value of a minion', async () => {
+  test("a rotation says what it replaced, and a reveal mentions a minion's own value", async () => {
     await create('turn', '{all: !generate password, own: !generate {type: password, per: minion}}');
     assert.match(await run('pillar rotate turn --field all'), /turn:all is replaced for all minions/u);
     const one = await run('pillar rotate turn --field own --minion salt/web-1');
@@ -195,7 +198,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(restored, /warning: this brought back the earlier secret,/u);
   });
 
-  test('tables tell secret fields from none, and cut a long outline to its change', async () => {
+  test('tables show whether a pillar has secret fields, and trim a long outline to the part that changed', async () => {
     await run('pillar create bare --hidden --value 1');
     await create('wide', `{note: ${'x'.repeat(80)}, pin: !secret {value: 1}}`);
     assert.match(await run('pillar replace wide --field pin', { stdin: '1234' }), /is saved: number/u);
@@ -226,6 +229,6 @@ export function testOutlines(cli: () => Cli): void {
     const { stdout } = await cli().pipe('pillar list --name linked --csv'.split(' '));
     assert.match(stdout, /,linked,outline,\*{7},/u);
     await privateFile(cli().dir, 'linked.csv', stdout);
-    await refused('import linked.csv --dry-run', 2, /:2: skipped: a table cannot hold an outline/u);
+    await refused('import linked.csv --dry-run', 2, /:2: skipped: a table cannot hold a value with markers/u);
   });
 }

@@ -1,4 +1,4 @@
-// How the command reaches pillar-api: through a proxy, or at another of its addresses.
+// Tests how the CLI reaches pillar-api through a proxy or at a fallback address.
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { apiSettings, saveProfile } from '../src/host/profiles.ts';
 
 const tunnels: string[] = [];
-/** Answers as pillar-api, and refuses as a proxy. */
+/** Responds to requests like pillar-api, but refuses to act as a proxy. */
 const server = createServer((_request, response) =>
   response.setHeader('content-type', 'application/json').end('{"items":[],"next_cursor":null}'),
 ).on('connect', (request, socket) => {
@@ -32,7 +32,7 @@ const errorsOf = (env: NodeJS.ProcessEnv) =>
     );
   });
 
-test('HTTPS_PROXY is obeyed and named in the error, and this host is reached directly', async () => {
+test('uses HTTPS_PROXY and mentions it in errors, but reaches localhost directly', async () => {
   const COLONNADE_URL = 'https://pillars.invalid';
   assert.match(await errorsOf({ COLONNADE_URL, HTTPS_PROXY: url }), /the proxy answers 407/u);
   assert.deepEqual(tunnels, ['pillars.invalid:443']);
@@ -53,7 +53,7 @@ test('login tries the other addresses, and saves the first one', async () => {
   assert.equal(JSON.parse((await login).stdout).url, down);
 });
 
-test('the sign-in of a profile goes to the other addresses of its installation, unless --url names one', async () => {
+test("a profile's sign-in is sent to its installation's other addresses, unless --url is given", async () => {
   await using dir = await tempDir('reach');
   const env = { XDG_CONFIG_HOME: dir.path, COLONNADE_TOKEN: '', COLONNADE_URLS: `${down},${url}` };
   await saveProfile(env, 'default', { url: down, token: 'x' });

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { OPERATIONS, WORKLOAD_PERMISSIONS } from '@colonnade/contracts';
 
 // The types ensure that a command calls an operation that exists. This test covers the other direction.
-test('every operation for people is called by a command', () => {
+test('every user-facing operation is called by a command', () => {
   const sources = globSync(path.join(import.meta.dirname, '../src/**/*.ts'))
     .filter((file) => !file.endsWith('.test.ts'))
     .map((file) => readFileSync(file, 'utf8'))

@@ -4,10 +4,10 @@ import path from 'node:path';
 import { runInPipe } from '../../../test/support/terminal.ts';
 import type { Cli } from './support.ts';
 
-/** Runs a script in the command's home, expects an exit code (default: 0), and returns both output streams. */
+/** Runs a script in the CLI's home directory, checks its exit code (default: 0), and returns both output streams. */
 export type Shell = (script: string, code?: number) => Promise<string>;
 
-/** Puts `colonnade` on the command's PATH, and gives git an author. */
+/** Puts `colonnade` on the PATH and configures a git author. */
 export async function openShell({ dir, env }: Cli): Promise<Shell> {
   const starter = `#!/bin/sh\nexec '${process.execPath}' '${path.join(dir, 'colonnade.cjs')}' "$@"\n`;
   await writeFile(path.join(dir, 'colonnade'), starter, { mode: 0o755 });
@@ -20,7 +20,7 @@ export async function openShell({ dir, env }: Cli): Promise<Shell> {
   };
 }
 
-/** The words of a line that has no shell syntax other than quotes around whole words. */
+/** Splits a line into words. The only shell syntax it supports is quotes around whole words. */
 export function splitWords(line: string): string[] {
   return [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(([, a, b, c]) => a ?? b ?? c ?? '');
 }

@@ -13,17 +13,16 @@ import { createTable } from '../src/terminal/table.ts';
 
 const COMMANDS = await loadCommands();
 
-/** By method and path, such as `GET /masters`. */
+/** Stub responses, keyed by method and path, such as `GET /masters`. */
 export type Answers = Readonly<Record<string, { status?: number; etag?: string; body: unknown }>>;
 export type Ran = {
-  /** What the command threw. */
   thrown: unknown;
   code: number | undefined;
   /** Standard output. */
   text: string;
   /** Standard error. */
   notes: string;
-  /** Requests that change something: method, path and body. A JSON body has its keys sorted. */
+  /** The method, path and body of each write request. JSON bodies have their keys sorted. */
   changes: string[];
 };
 
@@ -33,8 +32,9 @@ const MISSING: Answers[string] = {
 };
 
 /**
- * Runs a command in this process against a stub of pillar-api on loopback. What has no answer is missing.
- * @param typed what a person answers on a terminal. Without it there is no terminal.
+ * Runs a command in this process against a pillar-api stub on loopback. Requests without a stubbed response are
+ * reported as not found.
+ * @param typed the user's input on a terminal; without it, there is no terminal
  */
 export async function runWithStub(words: readonly string[], answers: Answers, typed?: string): Promise<Ran> {
   const ran: Ran = { thrown: undefined, code: undefined, text: '', notes: '', changes: [] };
@@ -104,7 +104,7 @@ function outputInto(ran: Ran): Output {
   };
 }
 
-/** Makes standard input and standard error a terminal on which this is typed, until disposed of. */
+/** Makes standard input and standard error act as a terminal with this input, until disposed. */
 function terminalWith(typed: string | undefined): Disposable {
   const before = {
     stdin: Object.getOwnPropertyDescriptor(process, 'stdin') ?? {},

@@ -10,40 +10,40 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { type Ended, runInPipe, runInTerminal, type TerminalEnded } from '../../../test/support/terminal.ts';
 import { runAsOnTerminal, runInProcess } from './in-process.ts';
 
-/** How a command is run: `pipe` with JSON where it changes something, and both ways where it only reads. */
+/** How a step is run. In `pipe` mode, writes run with JSON output, and reads run with both text and JSON. */
 export type Mode = 'pipe' | 'terminal';
 /** A test file with `.terminal.` in its name runs its steps on a terminal. */
 export const MODES: readonly Mode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
-/** What a step may use: names of its own mode, and what earlier steps have kept. */
+/** The state available to a step: names unique to its mode, and values kept by earlier steps. */
 export type Memory = {
   mode: Mode;
-  /** A name that the other mode does not use. */
+  /** Returns a name that the other mode does not use. */
   own(name: string): string;
-  /** Files of this mode. */
+  /** The folder for this mode's files. */
   dir: string;
   kept: Record<string, string>;
 };
 
 /** One run of one command. */
 export type Step = {
-  /** Words of the command, as in the table. */
+  /** The command's name, as listed in the command table. */
   command: string;
   args: (memory: Memory) => readonly string[];
-  /** What must stand in its output for a person. */
+  /** A pattern that the human-readable output must match. */
   shows: RegExp;
-  /** It changes nothing, so a pipe tries it twice: as text and as JSON. */
+  /** The step changes nothing, so pipe mode runs it twice: as text and as JSON. */
   reads?: true;
   code?: number;
   stdin?: string;
-  /** What a person types on a terminal. */
+  /** The user's input on a terminal. */
   types?: readonly { expect: string; send: string }[];
   env?: (memory: Memory) => Record<string, string>;
-  /** Not one JSON document: lines of them, or none. */
+  /** Set when the output is not a single JSON document, but JSON lines or no JSON at all. */
   json?: 'lines' | 'none';
-  /** Fields of the answer that later steps need, under the names they are kept by. */
+  /** The response fields that later steps need, keyed by the name to keep them under. */
   keep?: Readonly<Record<string, string>>;
-  /** More to see in what a terminal shows. */
+  /** Makes further assertions about the terminal output. */
   looks?: (output: string) => void;
   after?: (memory: Memory) => Promise<void>;
 };
@@ -56,18 +56,18 @@ type RunWithPipes = (
 export type Cli = AsyncDisposable & {
   dir: string;
   env: NodeJS.ProcessEnv;
-  /** With pipes for its streams, inside the test's process. */
+  /** Runs with pipes, inside the test process. */
   pipe: RunWithPipes;
-  /** With pipes, as a process of its own. */
+  /** Runs with pipes, in a separate process. */
   spawn: RunWithPipes;
-  /** On a terminal, as a process of its own. */
+  /** Runs on a terminal, in a separate process. */
   terminal(
     args: readonly string[],
     more?: { types?: Step['types']; env?: Record<string, string>; columns?: number },
   ): Promise<TerminalEnded>;
 };
 
-/** The command as it is shipped, one file, with a home of its own. */
+/** Sets up the CLI as it is shipped, in a single file, with its own home directory. */
 export async function bundledCli(env: Record<string, string> = {}): Promise<Cli> {
   const dir = await tempDir('cli');
   const bundle = path.join(dir.path, 'colonnade.cjs');
@@ -100,7 +100,7 @@ export async function bundledCli(env: Record<string, string> = {}): Promise<Cli>
   };
 }
 
-/** Address, token and bus of a stack, as environment variables give them. */
+/** Returns the environment variables for a stack's address, token and bus. */
 export function environmentOf({ stack }: TestStack): Record<string, string> {
   return {
     COLONNADE_URL: stack.api.url,
@@ -118,8 +118,8 @@ async function createMemory(cli: Cli, mode: Mode, kept: Record<string, string> =
 }
 
 /**
- * Tests of all steps in each mode; a mode has a memory of its own.
- * @param more what a mode begins with, and why a step is skipped
+ * Defines a test for every step in each mode. Each mode has its own memory.
+ * @param more the values that a mode starts with, and the reasons for skipping steps
  */
 export function testSteps(
   cli: () => Cli,
@@ -139,13 +139,13 @@ export function testSteps(
   }
 }
 
-/** Runs a step in its mode, and holds it to what every command promises. */
+/** Runs a step in its mode, and checks the guarantees that every command makes. */
 async function runStep(cli: Cli, step: Step, memory: Memory): Promise<void> {
   const args = [...step.command.split(' '), ...step.args(memory)];
   const env = step.env?.(memory) ?? {};
   const code = step.code ?? 0;
   if (memory.mode === 'terminal') {
-    // Only a step at which a person types needs a process and a terminal of its own.
+    // Only a step with typed input needs its own process and terminal.
     const raw = step.types
       ? await cli.terminal(args, { types: step.types, env })
       : await runAsOnTerminal(args, { env: { ...cli.env, ...env }, cwd: cli.dir });
@@ -183,7 +183,7 @@ async function runStep(cli: Cli, step: Step, memory: Memory): Promise<void> {
   await step.after?.(memory);
 }
 
-/** A private file for a command to read. */
+/** Writes a private file for a command to read. */
 export async function privateFile(dir: string, name: string, content: string): Promise<string> {
   const file = path.join(dir, name);
   await writeFile(file, content, { mode: 0o600 });

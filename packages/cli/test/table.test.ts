@@ -21,8 +21,8 @@ const COMMANDS = await loadCommands();
 
 const names = COMMANDS.map(({ path }) => path.join(' '));
 
-describe('the table of commands', () => {
-  test('every command that is more than one request has a step', () => {
+describe('the command table', () => {
+  test('every command that is more than a single request has a step', () => {
     const run = new Set(
       [
         ...ESTATE_STEPS,
@@ -52,7 +52,7 @@ describe('the table of commands', () => {
     assert.deepEqual([...run].sort(), names.toSorted());
   });
 
-  test('every group says what it is about', () => {
+  test('every group has a description', () => {
     const groups = new Set(
       COMMANDS.flatMap(({ path }) => path.slice(0, -1).map((_, i) => path.slice(0, i + 1).join(' '))),
     );
@@ -61,7 +61,7 @@ describe('the table of commands', () => {
   });
 
   for (const command of COMMANDS) {
-    test(`${command.path.join(' ')} has examples, and they are read as what they say`, async () => {
+    test(`${command.path.join(' ')} has examples that parse as that command`, async () => {
       assert.ok(command.examples.length > 0);
       for (const [line] of command.examples) {
         const own = line.replace(/^(?:.*?[ (])?colonnade /u, '').replace(/ [|<>)].*$|\)$/u, '');
@@ -71,7 +71,7 @@ describe('the table of commands', () => {
     });
   }
 
-  test('an argument too many is refused before anything is done', async () => {
+  test('refuses an extra argument before doing anything', async () => {
     for (const { path, args, options } of COMMANDS) {
       const specs = Object.values(args);
       if (specs.some(({ repeat }) => repeat)) continue;
@@ -86,7 +86,7 @@ describe('the table of commands', () => {
     }
   });
 
-  test('an argument that was meant for an option is answered with that option', async () => {
+  test('suggests the option that an extra argument was meant for', async () => {
     for (const [line, hint] of [
       ['minion set salt-east shop-1.example web-shop', '--collection web-shop'],
       ['audit find greeting', '--name greeting'],
@@ -119,7 +119,7 @@ describe('the table of commands', () => {
     }
   });
 
-  test('completion offers commands, options, choices and nothing where a file may stand', () => {
+  test('completion offers commands, options and choices, and nothing where a file is expected', () => {
     const words = (...typed: string[]) => candidates(COMMANDS, typed, {}).map(({ word }) => word);
     assert.ok(words('').includes('pillar'));
     assert.deepEqual(words('pil'), ['pillar']);

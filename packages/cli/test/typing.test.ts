@@ -11,7 +11,7 @@ const ANSWERS: Answers = {
 };
 const run = (words: readonly string[], answers = ANSWERS) => runWithStub(words, answers);
 
-test('text needs no quotes of JSON', async () => {
+test('a string does not need JSON quotes', async () => {
   for (const [given, stored] of [
     ['evening', '"evening"'],
     ['Europe/Berlin', '"Europe/Berlin"'],
@@ -45,10 +45,10 @@ test('a lifetime is a number of seconds or a span', async () => {
     assert.match(master.changes[0] ?? '', new RegExp(`"token_lifetime_s":${seconds}\\b`, 'u'));
   }
   const { thrown } = await run(['token', 'create', 'ann', '--expires-in', 'soon']);
-  assert.match(String(thrown), /neither a number of seconds nor a span such as/u);
+  assert.match(String(thrown), /not a number of seconds, a span such as/u);
 });
 
-test('a slip in a command or an option is answered with what was probably meant', async () => {
+test('suggests a correction for a mistyped command or option', async () => {
   for (const [line, hint] of [
     ['pilar list', /no command "pilar"; did you mean "pillar"\?/u],
     ['pillar lst', /did you mean "list"\?/u],
@@ -64,7 +64,7 @@ test('a slip in a command or an option is answered with what was probably meant'
   }
 });
 
-test('a secret on the command line is answered with where it belongs, and is not repeated', async () => {
+test('explains how to pass a secret given on the command line, without repeating it', async () => {
   for (const [rest, hint] of [
     ['--value hunter2', /use --value-file or standard input/u],
     ['--value=hunter2', /use --value-file or standard input/u],
@@ -79,7 +79,7 @@ test('a secret on the command line is answered with where it belongs, and is not
   }
 });
 
-test('a name without its target is answered with where it is', async () => {
+test('lists the targets of a pillar that was named without one', async () => {
   const items = [
     { pid: 'p1', tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' },
     { pid: 'p2', tgt_type: 'collection', tgt_id: 'shop', pillarenv: 'collection:shop;user:ann' },

@@ -40,7 +40,7 @@ const replace = (file: string, ...more: string[]) =>
     ANSWERS,
   );
 
-test("a file's ending decides what a secret is, as for a plain pillar", async () => {
+test('the file extension decides how a secret is parsed, as for a plain pillar', async () => {
   for (const secrecy of [[], ['--secret']]) {
     for (const file of ['a.json', 'a.JSON', 'a.yaml', 'a.Yml']) {
       const words = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, file), ...secrecy];
@@ -54,7 +54,7 @@ test("a file's ending decides what a secret is, as for a plain pillar", async ()
   assert.equal(valueIn((await replace('a.key')).changes), JSON.stringify(MAPPING));
 });
 
-test('where an earlier pillar-api does not tell the old type, replace warns of signs of another', async () => {
+test('replace warns about a likely type change when an older pillar-api does not report the old type', async () => {
   assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n/u);
   assert.match(
     (await replace('a.key')).notes,
@@ -62,17 +62,17 @@ test('where an earlier pillar-api does not tell the old type, replace warns of s
   );
   assert.match(
     (await replace('b.key')).notes,
-    /^\S+ has one line; .*\nthe secret is saved: text, 3 characters\n$/u,
+    /^\S+ has only one line, .*\nthe secret is saved: text, 3 characters\n$/u,
   );
   assert.equal((await replace('a.yaml', '--as', 'yaml')).notes, 'the secret is saved: mapping, 2 keys\n');
 });
 
-test('YAML is read as Salt and an import read it', async () => {
+test('reads YAML the way Salt and imports do', async () => {
   const words = ['pillar', 'create', 'db', '--root', '--value-file', path.join(dir, 'salt.yaml')];
   assert.equal(valueIn((await runWithStub(words, ANSWERS)).changes), '{"mode":644,"on_boot":true}');
 });
 
-test('only a secret gets a warning where YAML may have cut it', async () => {
+test('warns about possible YAML truncation only for secrets', async () => {
   const file = path.join(dir, 'cut.yaml');
   await writeFile(file, 'user: a\npassword: #Xy12\n');
   const create = (...more: string[]) =>
@@ -84,7 +84,7 @@ test('only a secret gets a warning where YAML may have cut it', async () => {
   assert.equal((await create()).notes, '');
 });
 
-test('a number past 64 bits is told how to become text', async () => {
+test('suggests --as text for a number that exceeds 64 bits', async () => {
   const words = ['pillar', 'create', 'n', '--root', '--value', '12345678901234567890123'];
   assert.match(String((await runWithStub(words, ANSWERS)).thrown), /--as text/u);
 });

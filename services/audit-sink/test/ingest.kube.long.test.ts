@@ -216,7 +216,7 @@ describe('a real kube-apiserver', { skip: await skipWithoutKube() }, () => {
     assert.deepEqual([whole.code, whole.compared, whole.added], [0, 2, 1]);
     for (const [file, fault] of [
       [await save('wide.log', Buffer.from(`\ufeff${line(3)}`, 'utf16le')), /is UTF-16/u],
-      [path.join(import.meta.dirname, 'fixtures/legacy-lines.txt'), /has the legacy format/u],
+      [path.join(import.meta.dirname, 'fixtures/legacy-lines.txt'), /is in the legacy format/u],
     ] as const)
       assert.match((await importing(file)).stderr, fault);
   });

@@ -2,14 +2,17 @@ import { LIMITS } from '@colonnade/contracts';
 import type { SaltBox, SaltBoxCollection, SaltBoxMinion } from '@colonnade/estate-store/salt-box';
 import type { Ledger } from './ledger.ts';
 
-/** An adopted collection. `branch` has the ids from the root down to it. `members` has the ids of minions. */
+/**
+ * An adopted collection. `branch` lists the collection IDs from the root down to this one, and `members` holds minion
+ * IDs.
+ */
 type Node = { title: string; branch: readonly string[]; members: ReadonlySet<string> };
-/** By id. A parent comes before its children, and an older sibling before a younger one. */
+/** Collections by ID. Parents come before their children, and older siblings before younger ones. */
 export type Tree = ReadonlyMap<string, Node>;
 
 export type Member = SaltBoxMinion & { collections: readonly string[] };
 
-/** @param owner undefined: the caller */
+/** @param owner the tree's owner, or undefined for the caller */
 export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefined): Tree {
   const tree = new Map<string, Node>();
   const children = Map.groupBy(source.collections, ({ parentId }) => parentId);
@@ -19,7 +22,7 @@ export function planTree(ledger: Ledger, source: SaltBox, owner: string | undefi
     const { id, title, parentId } = collection;
     unseen.delete(collection);
     if (parent.branch.length >= LIMITS.collectionDepth) {
-      const why = `a tree may have ${LIMITS.collectionDepth} levels`;
+      const why = `a tree can have at most ${LIMITS.collectionDepth} levels`;
       return ledger.omit(originOf(collection), 'misfit', why);
     }
     const fields = { id, name: title, parent_id: parentId || null, ...(owner && { owner }) };
@@ -42,7 +45,10 @@ function matchesOf(ledger: Ledger, { id, title, matches }: SaltBoxCollection): R
   return new Set();
 }
 
-/** Plans the accepted masters and their minions. @returns the adopted minions, by id */
+/**
+ * Plans the accepted masters and their minions.
+ * @returns the adopted minions, by ID
+ */
 export function planMinions(ledger: Ledger, source: SaltBox, tree: Tree): ReadonlyMap<string, Member> {
   const masters = new Set<string>();
   for (const { name, status } of source.masters) {
@@ -62,7 +68,10 @@ export function planMinions(ledger: Ledger, source: SaltBox, tree: Tree): Readon
   return adopted;
 }
 
-/** A member of a collection gets the pillars of its parents anyway. */
+/**
+ * Finds the deepest collections that match a minion. That is enough, because members inherit the pillars of parent
+ * collections.
+ */
 function findDeepest(tree: Tree, minionId: string): string[] {
   const deepest = new Set<string>();
   for (const [id, { branch, members }] of tree) {
@@ -74,9 +83,9 @@ function findDeepest(tree: Tree, minionId: string): string[] {
 }
 
 /**
- * Salt.Box has no order among branches, since a request names the collections. `auto` merges them all, so this warns
- * wherever the order of the memberships decides.
- * @param names of the adopted pillars, by collection
+ * Warns wherever the order of a minion's memberships decides which pillar wins. Salt.Box doesn't order branches,
+ * because each request names its collections, but `auto` merges them all.
+ * @param names the names of the adopted pillars, by collection
  */
 export function warnOfRivals(
   ledger: Ledger,

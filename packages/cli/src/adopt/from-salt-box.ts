@@ -17,7 +17,10 @@ import { showAdoption, sourceOf } from './show.ts';
 
 type Report = Answer<'POST /import'>;
 
-/** `adopt --from`: reads a database of Salt.Box, and imports it through pillar-api. @returns the exit code */
+/**
+ * Implements `adopt --from`: reads a Salt.Box database and imports it through pillar-api.
+ * @returns the exit code
+ */
 export async function adoptSaltBox(session: Session, url: string, options: AdoptChoices): Promise<number> {
   const { 'dry-run': dryRun, 'leave-out': leaveOut, 'key-file': keyFile } = options;
   const key = keyFile === undefined ? undefined : readKey(keyFile);
@@ -51,7 +54,7 @@ function readKey(file: string): KeyObject {
   if (text === undefined) throw refusal(`${file} does not exist`);
   const bytes = decodeBase64(text.trim());
   if (bytes?.length === KEY_BYTES) return createSecretKey(bytes);
-  throw refusal(`${file} must hold only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`);
+  throw refusal(`${file} must contain only Salt.Box's pillars_kek_b64: ${KEY_BYTES} bytes in base64`);
 }
 
 async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> {
@@ -63,12 +66,12 @@ async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> 
       thrown.code === 'unavailable'
         ? '. Check its address and --ca-file. If you cannot reach the members of its replica set by their own names, add ?directConnection=true'
         : '';
-    // Without the cause, which may repeat the URL.
+    // Drop the cause, because it may contain the URL.
     throw new ColonnadeError(thrown.code, `--from: ${thrown.message}${advice}`);
   });
 }
 
-/** What an earlier run, or anybody since, has left in the estate. */
+/** Reads the tree's owner and the secrets that are already in the estate, from an earlier run or from later edits. */
 async function readEstate(api: Api, { collections }: SaltBox): Promise<Circumstances> {
   const id = collections.find(({ parentId }) => parentId === '')?.id;
   const root = id ? await api.tryCall('GET /collections/:id', { params: { id } }) : undefined;
@@ -83,7 +86,7 @@ async function readEstate(api: Api, { collections }: SaltBox): Promise<Circumsta
   return { owner: root?.owner, secretTimes };
 }
 
-/** Plans, and lets pillar-api judge the plan. What it refuses becomes a misfit of the next plan. */
+/** Builds a plan and checks it with a dry run. If pillar-api refuses any records, plans again with those as misfits. */
 async function compare(
   session: Session,
   source: SaltBox,
@@ -96,24 +99,25 @@ async function compare(
   if (report.acceptable) return { plan, report };
   const refused = report.problems.map(({ line, code, detail }) => {
     const { kind, id, name } = plan.entries[Number(line) - 1] as Entry;
-    // Another token could adopt it, so it must not be left out.
+    // A token with more permissions could adopt this record, so fail instead of leaving it out.
     if (code === 'forbidden') throw new ColonnadeError(code, `${kind} ${name}: ${detail}; adopt as an admin`);
     return { kind, id, name, why: detail };
   });
-  // A record that names a refused one is refused too. But a task can do without its template.
+  // Records that refer to a refused record are refused too, so blame only the first kind. A task can still be adopted
+  // without its template.
   const causes = refused.filter(({ kind }) => kind === refused[0]?.kind);
   const next = { ...circumstances, refused: [...(circumstances.refused ?? []), ...causes] };
   return await compare(session, source, next);
 }
 
-/** If no secret decrypts, the key is at fault, and a list of all secrets would hide that. */
+/** If no secret decrypts, the key is wrong. Say so instead of listing every secret. */
 function checkKey({ decrypted, findings }: Plan, key: KeyObject | undefined): void {
   const count = findings.filter(({ verdict }) => verdict === 'unreadable').length;
   if (count === 0 || decrypted > 0) return;
   const has = `the database has ${quantity(count, 'secret')}`;
   throw refusal(
     key === undefined
-      ? `${has}: give Salt.Box's pillars_kek_b64 in --key-file`
+      ? `${has}: pass Salt.Box's pillars_kek_b64 with --key-file`
       : `${has}, and none decrypts: --key-file must hold the pillars_kek_b64 of this Salt.Box`,
   );
 }
@@ -125,7 +129,7 @@ async function send(
 ): Promise<Report> {
   session.signal.throwIfAborted();
   try {
-    // The plan holds a secret that exists only if Salt.Box has the newer one.
+    // Replacing is safe: the plan includes an existing secret only if Salt.Box's version is newer.
     return await upload(session, sourceOf(entries), { ...query, replace_secrets: 'true' });
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large') throw thrown;

@@ -16,12 +16,15 @@ import type { Session } from '../session.ts';
 import { confirm } from '../terminal/prompt.ts';
 import type { AdoptChoices } from './options.ts';
 
-/** `adopt --store`: turns documents of one collection into pillars of an estate on the same server. @returns the exit code */
+/**
+ * Implements `adopt --store`: turns the documents of a MongoDB collection into pillars of an estate on the same server.
+ * @returns the exit code
+ */
 export async function adoptIntoStore(session: Session, url: string, options: AdoptChoices): Promise<number> {
   if (options.by === undefined) throw usageError('--store needs --by USER');
   const place = await readPlace('store', url, options);
   if (place.kind !== 'mongodb')
-    throw usageError('--store must be mongodb://…: the collection to adopt is there');
+    throw usageError('--store must be mongodb://…, the server that holds the collection to adopt');
   const source = {
     ...(options['source-database'] === undefined ? {} : { database: options['source-database'] }),
     ...(options['source-collection'] === undefined ? {} : { collection: options['source-collection'] }),
@@ -50,7 +53,7 @@ export async function adoptIntoStore(session: Session, url: string, options: Ado
 }
 
 function pointToReader(count: number): string {
-  const what = `${quantity(count, 'document is', 'documents are')} as Salt.Box stores them, which --store cannot take`;
+  const what = `${quantity(count, 'document is', 'documents are')} in Salt.Box's format, which --store cannot read`;
   return `${what}; use "colonnade adopt --from URL --key-file FILE"`;
 }
 

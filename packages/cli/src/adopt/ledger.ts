@@ -1,23 +1,23 @@
 import { type BulkRecord, ColonnadeError, decodeTree, LIMITS, zBulkRecord } from '@colonnade/contracts';
 import { orderedText, type Value } from '@colonnade/value';
 
-/** A document of Salt.Box, as people find it again: `id` is its `_id`, or the name of a master. */
+/** Identifies a Salt.Box document so that the user can find it. `id` is its `_id`, or the name of a master. */
 export type Origin = { kind: BulkRecord['kind']; id: string; name: string };
 
 /**
  * Why a document is not imported.
- * - `unused`: no minion needs it, so nobody is asked.
- * - `kept`: the estate's secret in its place was written later.
- * - `misfit`: only `--leave-out` lets the others go on.
- * - `unreadable`: a secret that does not decrypt. Nothing is adopted.
+ * - `unused`: no minion needs it, so it is skipped without asking.
+ * - `kept`: the estate has a newer secret in its place.
+ * - `misfit`: it blocks the adoption unless `--leave-out` is given.
+ * - `unreadable`: it is a secret that does not decrypt, so nothing is adopted.
  */
 export type Verdict = 'unused' | 'kept' | 'misfit' | 'unreadable';
 export type Finding = Origin & { verdict: Verdict; why: string };
 
-/** A line of the import. It may hold a plain secret. */
+/** One line of the import, which may contain a plaintext secret. */
 export type Entry = Origin & { line: string };
 
-/** What becomes of each document. */
+/** Records whether each document is imported or left out, and why. */
 export type Ledger = {
   entries: Entry[];
   findings: Finding[];
@@ -27,7 +27,7 @@ export type Ledger = {
   omit(origin: Origin, verdict: Verdict, why: string): void;
 };
 
-/** @param refused what pillar-api has refused in a dry run */
+/** @param refused the records that pillar-api refused in a dry run */
 export function createLedger(refused: readonly (Origin & { why: string })[]): Ledger {
   const keyOf = ({ kind, id }: Origin) => `${kind} ${id}`;
   const reasons = new Map(refused.map((one) => [keyOf(one), one.why]));
@@ -48,10 +48,10 @@ export function createLedger(refused: readonly (Origin & { why: string })[]): Le
   return ledger;
 }
 
-/** pillar-api checks this too. But it names only a hundred faults, and stops at a record that is too large. */
+/** pillar-api runs the same checks, but it reports only 100 errors and stops at the first oversized record. */
 function findFault(record: Value, line: string): string | undefined {
   if (Buffer.byteLength(line) > LIMITS.importRecordBytes)
-    return `it has more than ${LIMITS.importRecordBytes} bytes`;
+    return `it is larger than ${LIMITS.importRecordBytes} bytes`;
   try {
     decodeTree(zBulkRecord, record);
     return undefined;

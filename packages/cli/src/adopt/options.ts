@@ -2,20 +2,20 @@ import type { Options } from '../command.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 
 export const ADOPT_OPTIONS = {
-  from: { value: 'URL', help: 'the database of Salt.Box: mongodb://host:port/database' },
+  from: { value: 'URL', help: 'the Salt.Box database: mongodb://host:port/database' },
   'key-file': { value: 'FILE', help: 'with --from: file (0600) with Salt.Box’s pillars_kek_b64' },
-  user: { value: 'NAME', help: 'user of MongoDB' },
-  'password-file': { value: 'FILE', help: 'file (0600) with its password' },
-  'auth-database': { value: 'NAME', help: 'database that knows the user (default: admin)' },
-  'ca-file': { value: 'FILE', help: 'CA of MongoDB; turns on TLS' },
+  user: { value: 'NAME', help: 'MongoDB user' },
+  'password-file': { value: 'FILE', help: 'file (0600) with the user’s password' },
+  'auth-database': { value: 'NAME', help: 'database in which the user is defined (default: admin)' },
+  'ca-file': { value: 'FILE', help: 'CA certificate for MongoDB; turns on TLS' },
   'leave-out': {
     help: 'skip documents that do not fit; with --store, the source must not be the estate’s own collection',
   },
   'dry-run': { help: 'show the plan and change nothing' },
-  confirm: { value: 'WORD', help: 'confirm exactly this plan, as --dry-run printed it' },
+  confirm: { value: 'WORD', help: 'apply only the plan for which --dry-run printed this word' },
   ...YES_OPTION,
   store: { value: 'URL', help: 'instead of --from: the estate to write to, mongodb://host:port/database' },
-  by: { value: 'USER', help: 'needed with --store: the user to record for documents that name no creator' },
+  by: { value: 'USER', help: 'required with --store: the user to record for documents that have no creator' },
   'source-database': {
     value: 'NAME',
     help: 'with --store: database of the collection to adopt (default: the estate’s own)',

@@ -7,7 +7,7 @@ import type { Member, Tree } from './fleet.ts';
 import type { Finding, Ledger } from './ledger.ts';
 import { openPillar } from './secrets.ts';
 
-/** What has been adopted. */
+/** The adopted records that pillars can be assigned to. */
 export type Targets = {
   tree: Tree;
   owner: string | undefined;
@@ -16,10 +16,10 @@ export type Targets = {
   tasks: ReadonlySet<string>;
 };
 
-/** When the estate last changed each of its secrets, in milliseconds, by `placeOf`. */
+/** The time in milliseconds at which each secret in the estate last changed, keyed by `placeOf`. */
 export type SecretTimes = ReadonlyMap<string, number>;
 
-const WRONG_ENV = 'its pillarenv does not fit its tgt_type';
+const WRONG_ENV = 'its pillarenv does not match its tgt_type';
 
 type Omission = Pick<Finding, 'verdict' | 'why'>;
 type Target = { fields: Record<string, string> } | Omission;
@@ -28,7 +28,7 @@ export function placeOf({ pillarenv, name }: { pillarenv: string; name: string }
   return `${pillarenv} ${name}`;
 }
 
-/** The user in the `pillarenv` of most pillars of collections. In a tie, the user who wrote first wins. */
+/** Finds the user named in the `pillarenv` of the most collection pillars. In a tie, the user who wrote first wins. */
 export function findMainAuthor({ pillars, collections }: SaltBox): string | undefined {
   const ids = new Set(collections.map(({ id }) => id));
   const authors = pillars.flatMap(({ pillarenv }) => {
@@ -39,7 +39,7 @@ export function findMainAuthor({ pillars, collections }: SaltBox): string | unde
   return groups.sort((a, b) => b.length - a.length)[0]?.[0];
 }
 
-/** @returns how many secrets decrypted, and the names of the pillars of each collection */
+/** @returns the number of secrets decrypted, and the pillar names in each collection */
 export function planPillars(
   ledger: Ledger,
   source: SaltBox,
@@ -54,7 +54,8 @@ export function planPillars(
 
   const read = (pillar: SaltBoxPillar): { fields: Record<string, Value> } | Omission => {
     const { name, modifiedMs } = pillar;
-    if (newest.get(placeOf(pillar)) !== pillar) return unused('a newer pillar has its name and pillarenv');
+    if (newest.get(placeOf(pillar)) !== pillar)
+      return unused('a newer pillar has the same name and pillarenv');
     const target = findTarget(pillar);
     if ('why' in target) return target;
     const opened = openPillar(pillar, key);
@@ -71,9 +72,9 @@ export function planPillars(
     // With `replace_secrets`, the import would let a plain value replace secret fields.
     if (secretMs !== undefined && !isSecret)
       return misfit(
-        'it is plain, and the estate has a secret in its place; to replace that, delete it first',
+        'it is plain, and the estate has a secret in its place; to replace the secret, delete it first',
       );
-    // `value` is always data. Markers count only in `outline`.
+    // `value` is always treated as data. Markers are interpreted only in `outline`.
     return { fields: { ...target.fields, name, value, is_secret: isSecret } };
   };
 
@@ -89,15 +90,18 @@ export function planPillars(
 const unused = (why: string): Omission => ({ verdict: 'unused', why });
 const misfit = (why: string): Omission => ({ verdict: 'misfit', why });
 
-/** What is data in Salt.Box must not become an instruction to Colonnade. */
+/** Returns a reason if Colonnade would treat this plain Salt.Box data as an instruction. */
 function findMeaning(name: string, value: Value): string | undefined {
   if (hasEncMarker(value) || hasNestedEncMarker(value))
-    return 'its value has a key "$enc", which Colonnade keeps for encrypted values';
-  if (name === MERGE_OPTIONS) return 'Colonnade would read it as options of the merge';
-  return claimsToDefine(name, value) ? 'Colonnade would read it as the definition of a policy' : undefined;
+    return 'its value has a key "$enc", which Colonnade reserves for encrypted values';
+  if (name === MERGE_OPTIONS) return 'Colonnade would read it as merge options';
+  return claimsToDefine(name, value) ? 'Colonnade would read it as a policy definition' : undefined;
 }
 
-/** Salt.Box merges by `pillarenv` alone. The `tgt_id` of a minion's pillar may be that of an earlier registration. */
+/**
+ * Finds targets by `pillarenv` alone, as Salt.Box does when it merges. A minion pillar's `tgt_id` may belong to an
+ * earlier registration.
+ */
 function createTargetFinder(source: SaltBox, targets: Targets): (pillar: SaltBoxPillar) => Target {
   const envOf = ({ name, master }: { name: string; master: string }) => minionEnv(name, master);
   const registered = new Set(source.minions.map(envOf));

@@ -71,7 +71,7 @@ test('a skipped query leaves its branch without members', () => {
   assert.match(String(plan.warnings), /"A".*no members: why/u);
 });
 
-test('orphans, circles and too many levels do not fit', () => {
+test('orphaned, circular and too deeply nested collections are misfits', () => {
   const chain = Array.from({ length: LIMITS.collectionDepth + 1 }, (_, i) =>
     collection(`c${i}`, i === 0 ? '' : `c${i - 1}`),
   );
@@ -80,7 +80,7 @@ test('orphans, circles and too many levels do not fit', () => {
   assert.deepEqual(verdicts(plan), ['c32 misfit', 'x misfit', 'y misfit', 'z misfit']);
 });
 
-test('the main author owns the tree, unless it has an owner already', () => {
+test('the main author owns the tree, unless it already has an owner', () => {
   const pillars = ['bob', 'ann', 'ann'].map((user, i) => pillar(`collection:root;user:${user}`, `p${i}`));
   const plan = planSaltBox(estate({ pillars }));
   assert.deepEqual([records(plan, 'collection')[0].owner, verdicts(plan)], ['ann', ['p0 misfit']]);
@@ -88,7 +88,7 @@ test('the main author owns the tree, unless it has an owner already', () => {
   assert.equal(records(planSaltBox(estate({})), 'collection')[0].owner, undefined);
 });
 
-test('older twins, and pillars of deleted minions and ended tasks, go without asking', () => {
+test('skips older duplicates and the pillars of deleted minions and ended tasks without asking', () => {
   const pillars = [
     pillar('minion_id:web-1;master:m', 'a', { id: 'new', createdMs: 2, value: 2n }),
     pillar('minion_id:web-1;master:m', 'a', { id: 'old' }),
@@ -100,7 +100,7 @@ test('older twins, and pillars of deleted minions and ended tasks, go without as
   assert.equal(findObstacle(plan, false), undefined);
 });
 
-test('every other loss needs --leave-out', () => {
+test('skipping anything else requires --leave-out', () => {
   const minions = Array.from({ length: 501 }, (_, i) => ({ id: `${i}`, master: 'm', name: `web-${i}` }));
   const misfits = [
     ...['_errors', 'colonnade', 'colonnade_merge'].map((name) => pillar('base', name)),
@@ -132,7 +132,7 @@ test('every other loss needs --leave-out', () => {
   assert.match(findObstacle(planSaltBox({ ...source, pillars: misfits }, { key }), true) ?? '', /no pillar/u);
 });
 
-test('a task whose template is absent or refused gets the stand-in', () => {
+test('a task whose template is missing or refused gets the placeholder template', () => {
   const templates = ['good', 'bad'].map((id) => ({ id, title: id, schema: {} }));
   const tasks = [task('a', 'created', ['1', '1', 'gone'], 'good'), task('b', 'wait_minions', ['2'], 'bad')];
   const refused = [{ kind: 'template', id: 'bad', name: 'bad', why: 'no' } as const];
@@ -144,7 +144,7 @@ test('a task whose template is absent or refused gets the stand-in', () => {
   );
 });
 
-test('what is marked or encrypted stays a secret; one that does not decrypt stops everything', () => {
+test('marked or encrypted values stay secret, and one that does not decrypt stops the adoption', () => {
   const pillars = [
     pillar('base', 'marked', { isSecret: true, value: 'a' }),
     pillar('base', 'unmarked', { value: seal('root:f00:base:unmarked', 'b') }),
@@ -157,7 +157,7 @@ test('what is marked or encrypted stays a secret; one that does not decrypt stop
   assert.match(findObstacle(plan, true) ?? '', /1 secret does not decrypt/u);
 });
 
-test('only a newer secret replaces a secret of the estate', () => {
+test('a secret in the estate is replaced only by a newer secret', () => {
   const pillars = [
     pillar('base', 'older', { isSecret: true }),
     pillar('base', 'older plain'),
@@ -170,7 +170,7 @@ test('only a newer secret replaces a secret of the estate', () => {
   assert.equal(String(records(plan, 'pillar').map(({ name }) => name)), 'newer');
 });
 
-test('a secret that decrypts to what JSON lacks is a misfit, and no fault of the key', () => {
+test('a secret that decrypts to a non-JSON value is a misfit, not a key error', () => {
   const [aad, dek, nonce] = ['root:f00:base:nan', Buffer.alloc(32, 2), Buffer.alloc(12)];
   const $enc = {
     v: 1n,
@@ -186,14 +186,14 @@ test('a secret that decrypts to what JSON lacks is a misfit, and no fault of the
   assert.deepEqual(verdicts(plan), ['nan misfit']);
 });
 
-test('more than one import takes is refused before anything is sent', () => {
+test('refuses a plan that is too large for one import before sending anything', () => {
   const entry = { kind: 'pillar', id: '', name: '', line: '{}' } as const;
   checkSize(Array(LIMITS.importRecords).fill(entry));
   assert.throws(() => checkSize(Array(LIMITS.importRecords + 1).fill(entry)), /100001 records.*a copy/u);
   assert.throws(() => checkSize(Array(1025).fill({ ...entry, line: 'x'.repeat(2 ** 19) })), /a copy/u);
 });
 
-test('the schema of a template is its pillar part, with the definitions that it uses', () => {
+test('a template gets the pillar part of its schema, with the definitions that part uses', () => {
   const part = (whole: object) => toPlain(pillarSchemaOf(fromPlain(whole)));
   const ref = (name: string) => ({ $ref: `#/definitions/${name}` });
   const used = { 'a b': { items: ref('a%20b'), not: ref('c') }, c: { type: 'null' } };

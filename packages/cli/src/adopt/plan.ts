@@ -7,30 +7,30 @@ import { findMainAuthor, planPillars, type SecretTimes } from './pillars.ts';
 import { planTasks, planTemplates } from './tasks.ts';
 
 export type Plan = {
-  /** The records of the import, each after those that it names. */
+  /** The records to import, each listed after the records that it refers to. */
   entries: readonly Entry[];
   findings: readonly Finding[];
   warnings: readonly string[];
-  /** The owner of the tree of collections. If undefined, the caller owns it. */
+  /** The owner of the collection tree, or undefined for the caller. */
   owner: string | undefined;
-  /** How many secrets the key has opened. */
+  /** The number of secrets that the key decrypted. */
   decrypted: number;
 };
 
 export type Circumstances = {
-  /** Salt.Box's key. */
+  /** Salt.Box's encryption key. */
   key?: KeyObject | undefined;
-  /** The owner of the tree, if an earlier run has created it. */
+  /** The owner of the tree, if an earlier run created it. */
   owner?: string | undefined;
   secretTimes?: SecretTimes;
-  /** What pillar-api has refused in a dry run. What depends on it is left out too. */
+  /** The records that pillar-api refused in a dry run. Anything that depends on them is left out too. */
   refused?: readonly (Origin & { why: string })[];
 };
 
 export const IN_PARTS =
   'adopt a copy of the database that has only some of the pillars, then a copy with the others';
 
-/** Turns a database of Salt.Box into the records of an import, and says what it leaves out. */
+/** Converts a Salt.Box database into import records, and reports what is left out. */
 export function planSaltBox(source: SaltBox, circumstances: Circumstances = {}): Plan {
   const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = circumstances;
   const ledger = createLedger(refused);
@@ -45,16 +45,16 @@ export function planSaltBox(source: SaltBox, circumstances: Circumstances = {}):
   return { entries, findings, warnings: [...warnings], owner, decrypted };
 }
 
-/** @throws ColonnadeError `too_large` for more than one import takes */
+/** @throws ColonnadeError `too_large` if the entries don't fit in one import */
 export function checkSize(entries: readonly Entry[]): void {
   const bytes = entries.reduce((sum, { line }) => sum + Buffer.byteLength(line) + 1, 0);
   if (entries.length <= LIMITS.importRecords && bytes <= LIMITS.importBytes) return;
-  const has = `the database gives ${entries.length} records of ${bytes} bytes`;
-  const takes = `an import takes ${LIMITS.importRecords} records of ${LIMITS.importBytes} bytes`;
+  const has = `the database has ${entries.length} records totaling ${bytes} bytes`;
+  const takes = `an import is limited to ${LIMITS.importRecords} records and ${LIMITS.importBytes} bytes`;
   throw new ColonnadeError('too_large', `${has}, and ${takes}: ${IN_PARTS}`);
 }
 
-/** Why the plan must not be applied, and what to do. Undefined: it may. */
+/** Explains why the plan can't be applied and what to do, or returns undefined if it can be applied. */
 export function findObstacle({ entries, findings }: Plan, leaveOut: boolean): string | undefined {
   const count = (wanted: Verdict) => findings.filter(({ verdict }) => verdict === wanted).length;
   if (count('unreadable') > 0) {

@@ -11,10 +11,10 @@ const LABELS: Readonly<Record<Verdict, string>> = {
   misfit: 'does not fit',
   unreadable: 'cannot be read',
 };
-/** Years of ended tasks would hide what needs a decision. */
+/** Limits the list of unused documents, so that years of ended tasks don't bury the findings that need a decision. */
 const SHOWN_PER_REASON = 20;
 
-/** The records as a file of an import. It exists only in memory. */
+/** Presents the records as an import file that exists only in memory. */
 export function sourceOf(entries: readonly Entry[]): ImportSource {
   async function* lines() {
     for (const { line } of entries) yield Buffer.from(`${line}\n`);
@@ -22,7 +22,7 @@ export function sourceOf(entries: readonly Entry[]): ImportSource {
   return { format: 'json', open: async () => lines(), describe: (line) => entries[line - 1]?.id ?? '' };
 }
 
-/** Shows what the import changes, what is left out, and what differs from Salt.Box afterwards. */
+/** Shows what the import changes, what it leaves out, and how Colonnade will behave differently from Salt.Box. */
 export async function showAdoption(
   session: Session,
   { entries, findings, warnings, owner }: Plan,
@@ -37,7 +37,7 @@ export async function showAdoption(
   const has = (wanted: Entry['kind']) => entries.some(({ kind }) => kind === wanted);
   if (report.counts.masters.created > 0)
     out.note(
-      'new masters get no token or Redis user: "colonnade master token create" gives a token, and only "colonnade master create" before the adoption gives both',
+      'new masters get no token or Redis user: create a token with "colonnade master token create", or run "colonnade master create" before adopting to get both',
     );
   const { minions } = report.counts;
   if (minions.unchanged + minions.updated > 0) {
@@ -49,7 +49,7 @@ export async function showAdoption(
   }
   if (has('collection')) out.note(`the collections belong to ${owner ?? 'you'}`);
   if (has('minion')) out.note('memberships are fixed from now on: Colonnade does not run the queries again');
-  if (has('task')) out.note('adopted tasks go on until you end them with "colonnade task state"');
+  if (has('task')) out.note('adopted tasks stay active until you end them with "colonnade task state"');
 }
 
 function* describeFindings(findings: readonly Finding[]): Generator<string> {

@@ -3,28 +3,32 @@ import type { Member } from './fleet.ts';
 import type { Ledger } from './ledger.ts';
 import { ANY_PILLARS, pillarSchemaOf } from './template-schema.ts';
 
-/** A task that waits may have run before, and a task of Colonnade cannot go back to `created`. */
+/**
+ * `wait_minions` maps to `running` because a waiting task may already have run, and Colonnade tasks cannot return to
+ * `created`.
+ */
 const STATES: ReadonlyMap<string, string> = new Map([
   ['created', 'created'],
   ['wait_minions', 'running'],
   ['running', 'running'],
 ]);
 
-/** Every task of Colonnade has a template. */
+/** A placeholder template, because every Colonnade task needs one. */
 const STAND_IN = { id: 'salt-box', name: 'Tasks of Salt.Box without a template' };
 
-/** @returns the ids of the adopted templates */
+/** @returns the IDs of the adopted templates */
 export function planTemplates(ledger: Ledger, { templates }: SaltBox): ReadonlySet<string> {
   const adopted = new Set<string>();
   for (const { id, title: name, schema } of templates) {
     const origin = { kind: 'template', id, name } as const;
-    if (schema === undefined) ledger.omit(origin, 'misfit', 'its schema has a type that JSON lacks');
+    if (schema === undefined)
+      ledger.omit(origin, 'misfit', 'its schema has a type that JSON does not support');
     else if (ledger.admit(origin, { id, name, schema: pillarSchemaOf(schema) })) adopted.add(id);
   }
   return adopted;
 }
 
-/** @returns the ids of the adopted tasks */
+/** @returns the IDs of the adopted tasks */
 export function planTasks(
   ledger: Ledger,
   { tasks }: SaltBox,
@@ -41,7 +45,7 @@ export function planTasks(
       .flatMap((one) => members.get(one) ?? [])
       .map(({ master, name }) => ({ master, minion_id: name }));
     if (state === undefined || minions.length === 0) {
-      // If it has pillars, they are misfits.
+      // Any pillars of this task become misfits.
       ledger.omit(origin, 'unused', state ? 'it has no adopted minion' : 'its status is unknown');
       continue;
     }

@@ -4,12 +4,12 @@ import { entriesOf, isMapping, objectOf, type Value, type ValueObject } from '@c
 const PATH = ['properties', 'kwargs', 'properties', 'pillar'];
 const DEFINITION = /^#\/(definitions|\$defs)\/([^/]+)/u;
 
-/** The schema of a template that takes any pillars. */
+/** A template schema that accepts any pillars. */
 export const ANY_PILLARS = { type: 'object' };
 
 /**
- * The part of a Salt.Box schema that describes the pillars, with the definitions that it uses. It names no draft, because
- * pillar-api refuses draft 4.
+ * Extracts the part of a Salt.Box schema that describes the pillars, with the definitions that it uses. Drops
+ * `$schema`, because pillar-api refuses draft 4.
  */
 export function pillarSchemaOf(whole: Value): Value {
   const part = PATH.reduce<Value | undefined>(
@@ -25,12 +25,12 @@ function memberOf(value: Value | undefined, key: string): Value | undefined {
   return value !== undefined && isMapping(value) && Object.hasOwn(value, key) ? value[key] : undefined;
 }
 
-/** A step of a JSON pointer in a URI. */
+/** Decodes one segment of a JSON pointer in a URI. */
 function keyOf(step: string): string {
   return unescapeUri(step).replaceAll('~1', '/').replaceAll('~0', '~');
 }
 
-/** Follows `$ref` as far as it leads. A reference that is broken or circular stays, and pillar-api refuses it. */
+/** Follows a chain of `$ref`s to its end. A broken or circular reference is left in place for pillar-api to refuse. */
 function follow(whole: Value, schema: Value | undefined, seen: readonly string[] = []): Value | undefined {
   const ref = memberOf(schema, '$ref');
   if (typeof ref !== 'string' || !ref.startsWith('#/') || seen.includes(ref)) return schema;

@@ -7,16 +7,19 @@ import { isUtf16 } from '@colonnade/value';
 import { refusal, refuseFile } from '../errors.ts';
 import { listCommitted, readCommitted } from './git.ts';
 
-// The texts of an estate's folder, from the disk or from a commit. Small files are read fastest one after the other.
+// Reads an estate folder from disk or from a commit. The files are small, so reading them sequentially is fastest.
 
-/** The texts by their paths in the folder. The problems name files that cannot be read as text. */
+/** File contents by relative path. `problems` lists the files that cannot be read as text. */
 export type FolderTexts = { texts: Map<string, string>; problems: Problem[] };
 
 const FILE_BYTES = 16 * 1024 * 1024;
-const LINK = 'a link or a submodule; git would not give its content, so copy the files here';
+const LINK = 'a link or a submodule, whose content git does not store; copy the files here instead';
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
-/** Whether a plan must look at an entry. A link or a submodule may stand for a folder of files. */
+/**
+ * Whether a directory entry is relevant to a plan. A link or submodule may be, because it could point to a folder of
+ * files.
+ */
 function matters(file: string, isPlain: boolean): boolean {
   const isRead = (one: string) => placeOfFile(one).kind !== 'ignored';
   return isRead(file) || (!isPlain && placeOfFile(`${file}/a.yaml`).kind === 'scope');
@@ -24,7 +27,7 @@ function matters(file: string, isPlain: boolean): boolean {
 
 function addText({ texts, problems }: FolderTexts, file: string, size: number, read: () => Buffer): void {
   if (size > FILE_BYTES)
-    return void problems.push({ file, reason: `it has more than ${FILE_BYTES} bytes; split it` });
+    return void problems.push({ file, reason: `it is larger than ${FILE_BYTES} bytes; split it` });
   const bytes = read();
   try {
     texts.set(file, UTF8.decode(bytes));
@@ -33,7 +36,10 @@ function addText({ texts, problems }: FolderTexts, file: string, size: number, r
   }
 }
 
-/** A folder that is missing has no texts. @throws ColonnadeError `misconfigured` */
+/**
+ * Treats a missing folder as empty.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readWorkingTree(folder: string): FolderTexts {
   const found: FolderTexts = { texts: new Map(), problems: [] };
   let entries = 0;
@@ -43,7 +49,7 @@ export function readWorkingTree(folder: string): FolderTexts {
       const place = path.join(folder, file);
       entries += 1;
       if (entries > 2 * LIMITS.importRecords)
-        throw refusal(`${folder} has too many files to be the folder of an estate`);
+        throw refusal(`${folder} has too many files to be an estate folder`);
       if (entry.name.startsWith('.')) continue;
       if (entry.isDirectory()) walk(file);
       else if (!matters(file, entry.isFile())) continue;
@@ -67,8 +73,9 @@ export async function readCommit(folder: string, commit: string): Promise<Folder
 }
 
 /**
- * Writes each file whole. estate.yaml comes last, so that an interrupted pull never claims to have seen what it lacks.
- * @param texts undefined: the file goes
+ * Replaces each file atomically. estate.yaml is written last, so an interrupted pull never claims to be more current
+ * than it is.
+ * @param texts the new contents by path; undefined deletes the file
  * @throws ColonnadeError `misconfigured`
  */
 export function writeTexts(folder: string, texts: ReadonlyMap<string, string | undefined>): void {
@@ -80,7 +87,7 @@ export function writeTexts(folder: string, texts: ReadonlyMap<string, string | u
       const draft = path.join(path.dirname(place), `.${path.basename(place)}.part`);
       mkdirSync(path.dirname(place), { recursive: true });
       const mode = statSync(place, { throwIfNoEntry: false })?.mode ?? 0o666;
-      // A pull may write thousands of files, and can be repeated, so it does not wait for the disk.
+      // Skip fsync: a pull may write thousands of files, and it can safely be repeated.
       replaceFileSync(place, text, { mode, draft, sync: false });
     });
   }

@@ -1,12 +1,12 @@
 import { execFile } from 'node:child_process';
 import { refusal } from '../errors.ts';
 
-/** The files of one commit may be as large as a plan, and somewhat more for their comments. */
+/** Limits git's output. A commit's files can be as large as a plan, plus their comments. */
 const MOST_BYTES = 512 * 1024 * 1024;
 
 type Ran = { code: number; stdout: Buffer; stderr: string };
 
-/** @throws ColonnadeError `misconfigured` without git */
+/** @throws ColonnadeError `misconfigured` if git cannot be run */
 function runGit(folder: string, args: readonly string[], input = ''): Promise<Ran> {
   return new Promise((resolve, reject) => {
     const options = { encoding: 'buffer', maxBuffer: MOST_BYTES } as const;
@@ -21,12 +21,12 @@ function runGit(folder: string, args: readonly string[], input = ''): Promise<Ra
           ),
         );
     });
-    // git reads no input for most commands, and may have ended already.
+    // Ignore write errors: most git commands read no input and may already have exited.
     child.stdin?.on('error', () => {}).end(input);
   });
 }
 
-/** @throws ColonnadeError `misconfigured` with what git says */
+/** @throws ColonnadeError `misconfigured` with git's error message */
 async function git(folder: string, args: readonly string[], input?: string): Promise<Buffer> {
   const { code, stdout, stderr } = await runGit(folder, args, input);
   if (code === 0) return stdout;
@@ -35,14 +35,17 @@ async function git(folder: string, args: readonly string[], input?: string): Pro
 
 const listOf = (output: Buffer) => String(output).split('\0').slice(0, -1);
 
-/** The commit that is checked out. @throws ColonnadeError `misconfigured` outside of git, and before the first commit */
+/**
+ * Reads the checked-out commit.
+ * @throws ColonnadeError `misconfigured` outside a git repository, or before the first commit
+ */
 export async function readHead(folder: string): Promise<{ commit: string; subject: string }> {
   const shown = await git(folder, ['log', '-1', '--no-show-signature', '--format=%H%x00%s%x00']);
   const [commit = '', subject = ''] = listOf(shown);
   return { commit, subject };
 }
 
-/** Undefined: the clone lacks one of the commits. A commit counts as its own ancestor. */
+/** Returns undefined if either commit is missing from the clone. A commit counts as its own ancestor. */
 export async function isAncestor(
   folder: string,
   earlier: string,
@@ -52,7 +55,10 @@ export async function isAncestor(
   return code > 1 ? undefined : code === 0;
 }
 
-/** The files below a folder that differ from a commit, or are not in git. Undefined: git cannot tell. */
+/**
+ * Lists the files under a folder that are untracked or differ from a commit. Returns undefined if git cannot compare
+ * them.
+ */
 export async function findChanged(folder: string, commit: string): Promise<string[] | undefined> {
   const changed = await runGit(folder, [
     'diff',
@@ -70,7 +76,7 @@ export async function findChanged(folder: string, commit: string): Promise<strin
 
 export type CommittedFile = { path: string; id: string; isPlain: boolean };
 
-/** The entries below a folder in a commit. Links and submodules are not plain. */
+/** Lists a commit's entries under a folder. `isPlain` is false for links and submodules. */
 export async function listCommitted(folder: string, commit: string): Promise<CommittedFile[]> {
   return listOf(await git(folder, ['ls-tree', '-r', '-z', commit, '--', '.'])).map((entry) => {
     const [, mode = '', id = '', path = ''] = /^(\d+) \w+ (\w+)\t(.*)$/su.exec(entry) ?? [];
@@ -78,7 +84,7 @@ export async function listCommitted(folder: string, commit: string): Promise<Com
   });
 }
 
-/** The contents of committed files, in their order. */
+/** Reads the contents of committed files, in the order given. */
 export async function readCommitted(folder: string, files: readonly CommittedFile[]): Promise<Buffer[]> {
   const output = await git(
     folder,
@@ -89,7 +95,7 @@ export async function readCommitted(folder: string, files: readonly CommittedFil
   return files.map(({ path }) => {
     const start = output.indexOf('\n', at) + 1;
     const size = Number(output.toString('ascii', at, start));
-    if (Number.isNaN(size)) throw refusal(`git cannot read ${path}: this clone lacks its content`);
+    if (Number.isNaN(size)) throw refusal(`git cannot read ${path}: its content is missing from this clone`);
     at = start + size + 1;
     return output.subarray(start, start + size);
   });

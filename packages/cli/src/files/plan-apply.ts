@@ -20,16 +20,16 @@ const SHARED_OPTIONS = {
     choices: ['text', 'markdown'],
     help: 'text (default), or markdown for a pull request',
   },
-  'no-values': { help: 'show only what changes, not its values; for public repositories' },
+  'no-values': { help: 'show what changes, but not the values; for public repositories' },
   after: {
     value: 'COMMIT',
-    help: 'the applied commit, if HEAD does not descend from it after a rewrite of the history',
+    help: 'the last applied commit, if history was rewritten and HEAD no longer descends from it',
   },
 } as const;
 
 type Looks = { format: 'text' | 'markdown' | undefined; 'no-values': boolean };
 
-/** In the order in which they count. */
+/** In order of precedence: the first match decides the exit code. */
 const EXIT_OF_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], number>> = {
   invalid: EXIT.usage,
   forbidden: EXIT.denied,
@@ -43,18 +43,18 @@ const EXIT_OF_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], number>
 
 const planCommand = defineCommand({
   path: 'plan',
-  summary: 'show what the files of a folder would change, also for each minion',
+  summary: 'show what the files in a folder would change, overall and for each minion',
   details:
-    'It reads the files as they are on the disk, and changes nothing. The exit code is 0 for a plan that can be applied, 2 for wrong files, 5 if it would overwrite changes made by hand, and 7 for broken references or schemas, or too many deletions.',
+    'Reads the files from disk and changes nothing. The exit code is 0 if the plan can be applied, 2 for invalid files, 5 if it would overwrite manual changes, and 7 for broken references, schema violations or too many deletions.',
   args,
   options: {
     ...SHARED_OPTIONS,
-    check: { help: 'exit with 8 if files and estate differ in any way, or a minion breaks a schema' },
+    check: { help: 'exit with 8 if the files differ from the estate at all, or a minion violates a schema' },
   },
   examples: [
-    ['plan estate', 'the changes, and their effects'],
-    ['plan estate --format markdown', 'as a comment for a pull request'],
-    ['plan estate --check', 'every night, to find changes made by hand'],
+    ['plan estate', 'show the changes and their effects'],
+    ['plan estate --format markdown', 'format the plan as a pull request comment'],
+    ['plan estate --check', 'run nightly to find manual changes'],
   ],
   async run(session, { args: { folder }, options }) {
     const files = checkFiles(folder, readWorkingTree(folder));
@@ -70,16 +70,16 @@ const planCommand = defineCommand({
 
 const applyCommand = defineCommand({
   path: 'apply',
-  summary: 'write the committed files of a folder to Colonnade, all or nothing',
+  summary: 'apply the committed files in a folder to Colonnade, all or nothing',
   details:
-    'It reads the commit HEAD, not the disk. On a terminal it shows the plan and asks. It deletes what the files lack. A commit that is older than the applied one changes nothing. The reason is the subject of the commit, unless you give one. If a protection holds the changes, they become a proposal, and the exit code is 9. The other exit codes are those of "plan".',
+    'Reads the HEAD commit, not the working tree, and deletes anything that is missing from the files. On a terminal, it shows the plan and asks for confirmation. A commit older than the last applied one changes nothing. The reason defaults to the commit subject. If a protection holds the changes, they become a proposal and the exit code is 9. The other exit codes are the same as for "plan".',
   args,
   options: {
     ...SHARED_OPTIONS,
     confirm: { value: 'DIGEST', help: 'apply only the plan with this digest' },
-    yes: { short: 'y', help: 'do not ask on a terminal' },
+    yes: { short: 'y', help: 'do not ask for confirmation on a terminal' },
   },
-  examples: [['apply estate', 'the files as they are committed']],
+  examples: [['apply estate', 'apply the committed files']],
   async run(given, { args: { folder }, options }) {
     checkDigest(options.confirm, 'plan');
     const { commit, subject } = await readHead(folder);
@@ -145,7 +145,7 @@ async function showPlan({ out, json }: Session, plan: PlacedPlan, looks: Looks):
   return worst?.[1] ?? EXIT.ok;
 }
 
-/** A reason is one short line. A character takes at most three bytes. */
+/** Shortens a commit subject to one line that fits in a reason, allowing three bytes per character. */
 function reasonOf(subject: string): string {
   return clipText(subject.replaceAll(/\p{Cc}/gu, ' '), Math.floor(LIMITS.reasonBytes / 3));
 }
@@ -160,7 +160,7 @@ async function warnOfEdits({ out }: Session, folder: string): Promise<void> {
     );
 }
 
-/** The jobs of two merges may run in the wrong order. The later commit holds the earlier one. */
+/** CI jobs for two merges can run out of order. That is harmless, because the later commit includes the earlier one. */
 async function tellOutdated({ out, json }: Session, applied: string): Promise<number> {
   if (json) await out.json(fromPlain({ outdated: true, applied }));
   else await out.line(`Nothing to do: the later commit ${applied.slice(0, 12)} is applied already.`);

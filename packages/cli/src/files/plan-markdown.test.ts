@@ -25,13 +25,13 @@ function markdownOf(count: number, values = true): string {
   return planMarkdown(viewPlan(plan, { values }));
 }
 
-test('text of users stays inside a longer fence, and begins no line', () => {
+test('user text stays inside a longer fence and never starts a line', () => {
   const [before, inside = '', after] = markdownOf(1).split('`````');
   assert.match(inside, /^diff\n~ base .*@everyone.*\n$/u);
   assert.doesNotMatch(`${before}${after}`, /everyone|img/u);
 });
 
-test('a long plan is cut, counts what it left out, and still shows its effects', () => {
+test('a long plan is truncated, counts what was left out, and still shows its effects', () => {
   const markdown = markdownOf(1000);
   assert.ok(markdown.length <= 30_000);
   const shown = markdown.match(/^~ base/gmu)?.length ?? 0;

@@ -1,18 +1,18 @@
 import type { PlanView } from './plan-view.ts';
 
-/** CI finds its earlier comment by this. */
+/** CI uses this marker to find its earlier comment. */
 const MARK = '<!-- colonnade plan -->';
 
-/** GitHub takes 65,536 characters in a comment. Half of that leaves room for what CI adds. */
+/** GitHub allows 65,536 characters in a comment. Using half of that leaves room for whatever CI adds. */
 const MOST_CHARS = 30_000;
-/** For the titles, the fences, the counts of what is left out, and the digest. */
+/** Reserved for the titles, fences, counts of omitted lines, and digest. */
 const FRAME_CHARS = 2000;
 
-/** All text of users stands in code fences, so it cannot become a link, a mention or HTML. */
+/** Puts all user text inside code fences, so that it cannot turn into a link, a mention or HTML. */
 export function planMarkdown({ summary, sections, digest }: PlanView): string {
   let room = MOST_CHARS - FRAME_CHARS;
   const parts = sections.map(({ title, lines, more }, i) => {
-    // Each later section keeps some room, so that many changes cannot push the effects out.
+    // Leave room for later sections, so that a long list of changes cannot crowd out the effects.
     const { block, count } = fenced(lines, i === sections.length - 1 ? room : Math.floor(room / 2));
     room -= block.length;
     const leftOut = more + lines.length - count;
@@ -26,7 +26,7 @@ export function planMarkdown({ summary, sections, digest }: PlanView): string {
   return [MARK, '### Plan', summary, ...parts.flat(), ...confirmation].join('\n\n');
 }
 
-/** As many of the first lines as fit, in a fence that is longer than any run of backticks in them. */
+/** Wraps as many lines as fit in a fence that is longer than any run of backticks in them. */
 function fenced(lines: readonly string[], room: number): { block: string; count: number } {
   let fence = 3;
   let chars = 0;

@@ -12,15 +12,17 @@ import { z } from 'zod';
 import { escapeLine } from '../terminal/escape.ts';
 import { outlineText } from '../terminal/outline-text.ts';
 
-/** A plan as people read it, in any format. Its titles and its summary hold no text of users, and its lines are escaped. */
+/**
+ * A plan prepared for display in any format. The titles and summary contain no user text, and the lines are escaped.
+ */
 export type PlanView = {
   summary: string;
   sections: { title: string; lines: string[]; more: number }[];
-  /** Undefined: the plan cannot be applied, or changes nothing. */
+  /** Undefined if the plan cannot be applied or changes nothing. */
   digest: string | undefined;
 };
 
-/** A plan whose problems name their files. With wrong files it has only these. */
+/** A plan whose problems include file names. If the files are invalid, it contains only the problems. */
 const zPlacedPlan = zPlan.partial().extend({
   problems: z.array(zPlan.shape.problems.element.extend({ file: z.string().optional() })),
 });
@@ -51,7 +53,7 @@ export function viewPlan(plan: PlacedPlan, { values }: { values: boolean }): Pla
   };
 }
 
-/** The sections on the changed records, and on what minions get. */
+/** Builds the sections that show the changed records and their effects on minions. */
 export function viewChanges(
   { changes = [], changes_more: more = 0, effects }: Pick<PlacedPlan, 'changes' | 'changes_more' | 'effects'>,
   { values, valueChars = VALUE_CHARS }: { values: boolean; valueChars?: number },
@@ -75,8 +77,8 @@ function summaryOf(
 ): string {
   if (problems.length > 0)
     return `The files cannot be applied: ${quantity(problems.length + more, 'problem')}.`;
-  if (counts === undefined || total === 0) return 'No changes. The files equal the estate.';
-  const reach = effects?.affected === 0 ? ' The changes reach no present minion.' : '';
+  if (counts === undefined || total === 0) return 'No changes. The files match the estate.';
+  const reach = effects?.affected === 0 ? ' The changes affect no existing minion.' : '';
   return `${counts.created} to create, ${counts.updated} to change, ${counts.deleted} to delete.${reach}`;
 }
 
@@ -90,7 +92,7 @@ function problemText({ code, file, line, detail }: PlacedPlan['problems'][number
   return `! ${escapeLine(`${code === 'drift' || code === 'schema' ? `${code}: ` : ''}${place}${detail}`)}`;
 }
 
-/** Losses and secrets come first. */
+/** Lists removed values first, then secrets. */
 function effectRows(effects: Effects | undefined, sidesOf: (sides: Sides) => string): string[][] {
   const rank = ({ after, secret }: Effects['changes'][number]) => (after === undefined ? 0 : secret ? 1 : 2);
   return (effects?.changes ?? [])
@@ -130,7 +132,7 @@ function aligned(rows: readonly (readonly string[])[], cellChars: number): strin
   );
 }
 
-/** The API's answer, with the file and the line of each problem. */
+/** The API's response, with a file and line added to each problem. */
 export function planJson(plan: PlacedPlan, { values }: { values: boolean }): Value {
   const bare = <R extends Sides>(rows: R[]) =>
     values ? rows : rows.map(({ before: _, after: __, ...row }) => row);

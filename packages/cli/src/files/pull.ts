@@ -32,8 +32,8 @@ export const pullCommand = defineCommand({
   path: 'pull',
   summary: 'write pillars and collections as YAML files for git, or update the files',
   details:
-    'It changes only what differs, and keeps comments. Files hold no secret, only the marker !secret. Without a repository it writes all scopes, which "plan" can compare but "apply" cannot apply.',
-  args: { folder: { help: 'the folder of the files; it is created if it is missing' } },
+    'Changes only what differs, and preserves comments. The files never contain secrets, only the !secret marker. Without a repository, it writes all scopes; you can then run "plan" on the files, but not "apply".',
+  args: { folder: { help: 'the folder to write to; created if it does not exist' } },
   options: {
     repository: {
       value: 'NAME',
@@ -54,7 +54,7 @@ export const pullCommand = defineCommand({
     const repository = options.repository ?? settings?.repository;
     if (repository !== (settings?.repository ?? repository))
       throw refusal(
-        `${folder} holds the files of the repository ${settings?.repository}; pull ${repository} into another folder`,
+        `${folder} belongs to the repository ${settings?.repository}; pull ${repository} into another folder`,
       );
 
     const { head, records } = await download(session, repository, settings?.seen);
@@ -83,7 +83,7 @@ export const pullCommand = defineCommand({
 async function download(session: Session, repository: string | undefined, seen: number | undefined) {
   const query = { repository, seen: seen === undefined ? undefined : String(seen) };
   const cutOff = (cause?: unknown) =>
-    new ColonnadeError('unavailable', 'the answer was cut off; nothing was written', { cause });
+    new ColonnadeError('unavailable', 'the response was cut off; nothing was written', { cause });
   const response = await session.api().stream('GET /estate-files', { query });
   const text = await response.text().catch((cause) => Promise.reject(cutOff(cause)));
   const [head, ...records] = text
@@ -111,7 +111,10 @@ async function refusePull(
   return EXIT.usage;
 }
 
-/** Git never forgets, so a secret must not get there even once. @returns whether there are any */
+/**
+ * Refuses plain values that look like secrets, because anything committed stays in git's history.
+ * @returns whether any were found
+ */
 async function refuseSuspects(
   session: Session,
   folder: string,
@@ -125,7 +128,7 @@ async function refuseSuspects(
   const paths = [...new Set(found.flatMap((one) => one.refused))].sort();
   if (paths.length === 0) return false;
   out.note(
-    `Nothing was written, because ${quantity(paths.length, 'plain value sounds', 'plain values sound')} like a secret.`,
+    `Nothing was written, because ${quantity(paths.length, 'plain value looks', 'plain values look')} like a secret.`,
   );
   out.note(
     `Encrypt each secret with "colonnade pillar seal". List the other paths in ${path.join(folder, SETTINGS_FILE)}:`,
@@ -136,7 +139,7 @@ async function refuseSuspects(
 }
 
 /**
- * A pull makes the files equal to the estate, so it would undo every edit that is not applied yet.
+ * Protects edits that haven't been applied yet, which a pull would otherwise overwrite.
  * @param replaced the existing files that the pull changes or removes
  * @throws ColonnadeError `conflict` | `misconfigured`
  */
@@ -160,7 +163,7 @@ async function guardEdits(
   if (edited === undefined)
     throw new ColonnadeError(
       'conflict',
-      `${folder} is in no clone that has the applied commit ${applied.commit}; run "git fetch"`,
+      `${folder} is not in a clone that has the applied commit ${applied.commit}; run "git fetch"`,
     );
   const differing = edited.filter((file) => placeOfFile(file).kind === 'scope');
   if (differing.length === 0) return;
@@ -172,7 +175,7 @@ async function guardEdits(
     'git switch - && git merge drift && git branch --delete drift',
     'git stash pop                    # if you had such changes',
   ];
-  const why = `the pull would undo what is not applied yet, in ${nameFiles(differing)}. Pull at the applied commit, and merge:`;
+  const why = `the pull would undo unapplied changes in ${nameFiles(differing)}. Pull at the applied commit, then merge:`;
   throw new ColonnadeError('conflict', [why, ...steps].join('\n  '));
 }
 
@@ -192,7 +195,7 @@ async function tellPulled(
     [...texts].flatMap(([file, text]) => ((text === undefined) === go ? file : [])).sort();
   const [written, removed] = [filesThat(false), filesThat(true)];
   if (json) return await out.json(fromPlain({ clock: BigInt(clock), written, removed }));
-  if (texts.size === 0) return await out.line('The files equal the estate.');
+  if (texts.size === 0) return await out.line('The files match the estate.');
   const rows = [...removed.map((file) => ['removed', file]), ...written.map((file) => ['wrote', file])];
   await out.fields(
     rows.slice(0, FILES_NAMED).map(([verb = '', file = '']) => [verb, path.join(folder, file)]),

@@ -21,40 +21,44 @@ import { isAncestor, readHead } from './git.ts';
 import type { PlacedPlan } from './plan-view.ts';
 import { describeDoubt, findSuspects } from './suspects.ts';
 
-/** The files of a folder, checked as far as that needs no server. */
+/** A folder's files after all the checks that can run without a server. */
 export type CheckedFiles = EstateFolder & { folder: string };
 
 const PROBLEMS_SHOWN = 100;
 const LINES_AT_ONCE = 500;
 
-/** @param where for messages: the folder, or the folder in a commit @throws ColonnadeError `misconfigured` for a folder without an estate */
+/**
+ * @param where how messages refer to the folder, possibly with a commit
+ * @throws ColonnadeError `misconfigured` if the folder doesn't contain an estate
+ */
 export function checkFiles(folder: string, { texts, problems }: FolderTexts, where = folder): CheckedFiles {
   if (!texts.has(SETTINGS_FILE) && !problems.some(({ file }) => file === SETTINGS_FILE))
     throw refusal(
       `${where} has no ${SETTINGS_FILE}; "colonnade pull ${folder}" writes the files of an estate`,
     );
   const files = readEstateFolder(texts);
-  // A failed checkout or a wrong command leaves such a folder, and a small estate is below max_deletions.
+  // A failed checkout or a mistyped command can leave only estate.yaml, and max_deletions wouldn't stop a small estate
+  // from being wiped.
   if (texts.size === 1 && problems.length === 0)
     throw refusal(
-      `${where} has no file beside ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
+      `${where} has no files besides ${SETTINGS_FILE}; restore the files, or write one with "pillars: {}"`,
     );
   const all = [...problems, ...files.problems, ...suspectsOf(files)];
   if (all.length === 0 && files.records.length >= LIMITS.importRecords)
     throw refusal(
-      `${where} has ${files.records.length} records, and one plan takes fewer than ${LIMITS.importRecords}`,
+      `${where} has ${files.records.length} records, but a plan must have fewer than ${LIMITS.importRecords}`,
     );
   return { ...files, folder, problems: all, notes: [...files.notes, ...doubtsOf(files)] };
 }
 
 function suspectsOf({ records, settings }: EstateFolder): Problem[] {
-  // Without its settings, every listed path would be refused too.
+  // Without readable settings, even the paths listed in `not_secret` would be refused.
   if (settings === undefined) return [];
   return records.flatMap(({ record, file, line }) =>
     findSuspects(record, settings).refused.map((suspect) => ({
       file,
       line: line(),
-      reason: `${suspect} sounds like a secret, and is plain. If it is none, list its path under not_secret in ${SETTINGS_FILE}`,
+      reason: `${suspect} looks like a secret but is not encrypted. If it is not a secret, list its path under not_secret in ${SETTINGS_FILE}`,
     })),
   );
 }
@@ -69,7 +73,7 @@ function doubtsOf({ records, settings }: EstateFolder): Problem[] {
   );
 }
 
-/** The plan of files that cannot be sent. */
+/** Presents the errors in invalid files as a plan, without contacting the server. */
 export function planOfWrong({ folder, problems }: CheckedFiles): PlacedPlan {
   return {
     problems: problems.slice(0, PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
@@ -82,7 +86,7 @@ export function planOfWrong({ folder, problems }: CheckedFiles): PlacedPlan {
   };
 }
 
-/** The commit that the repository has applied last. Undefined: none, or the files name no repository. */
+/** Returns the repository's last applied commit, or undefined if there is none or the files have no repository. */
 export async function readApplied(session: Session, { settings }: CheckedFiles): Promise<string | undefined> {
   const id = settings?.repository;
   return id === undefined
@@ -91,8 +95,8 @@ export async function readApplied(session: Session, { settings }: CheckedFiles):
 }
 
 /**
- * Files that do not descend from the applied commit would undo it.
- * @param named the commit of --after
+ * Checks that HEAD descends from the applied commit, because applying it would otherwise undo that commit.
+ * @param named the commit given with --after
  * @throws ColonnadeError `precondition_failed` | `misconfigured`
  */
 export async function requireDescent(
@@ -112,10 +116,10 @@ export async function requireDescent(
     descends === undefined
       ? `this clone lacks the applied commit ${applied}; fetch the whole history`
       : `HEAD does not descend from the applied commit ${applied}, so it would undo that commit; merge or rebase first`;
-  throw stale(`${why}. After a rewrite of the history, name that commit with --after`);
+  throw stale(`${why}. If history was rewritten, pass that commit with --after`);
 }
 
-/** Sends the files for a plan or an apply, and says in which file each problem lies. */
+/** Sends the files for a plan or an apply, and maps each problem back to its file and line. */
 export async function sendFiles(
   session: Session,
   files: CheckedFiles,
@@ -133,7 +137,7 @@ export async function sendFiles(
     : session.api().upload('POST /estate-files/apply', { ...request, query: apply }));
   const plan = decodeTree(tolerant(zPlan), answer);
   const problems = plan.problems.map(({ line, ...problem }) => {
-    // The head is the first line.
+    // Line numbers start at 1, and line 1 is the head record.
     const placed = line === undefined ? undefined : files.records[line - 2];
     return placed === undefined
       ? problem

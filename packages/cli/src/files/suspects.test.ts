@@ -17,7 +17,7 @@ test('the CLI guesses the same secrets as the Salt export', () => {
       assert.equal(looksSecret(path.split(':'), text), kind === 'secret', path);
 });
 
-test('files may hold what the export leaves plain', () => {
+test('accepts the values that the export leaves unencrypted', () => {
   const proxy = {
     locations: [{ proxy_pass: 'http://127.0.0.1:8001' }],
     ssl_certificate_key: '/etc/ssl/site.key',
@@ -25,7 +25,7 @@ test('files may hold what the export leaves plain', () => {
   assert.deepEqual(suspectsIn('proxy', { ...proxy, pass: 2n }), { refused: [], doubted: [] });
 });
 
-test('a value that earlier releases accepted gets a warning, and is not refused', () => {
+test('warns about a value that earlier releases accepted, instead of refusing it', () => {
   const site = { auth_salt: 'Hq7nD4sYc1Jf6XeA', users: [{ password: 'hunter' }], passwords: { ann: 1234n } };
   assert.deepEqual(suspectsIn('site', site), {
     refused: ['site:users:*:password', 'site:passwords'],

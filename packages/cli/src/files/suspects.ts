@@ -3,10 +3,13 @@ import { fitsGlob, type Settings } from '@colonnade/estate-files';
 import { writeReference } from '@colonnade/value/outline';
 import { suspectedPaths } from '../host/likely-secrets.ts';
 
-/** Releases up to 0.3 refused a value only below such a key, so stored estates and their files may hold any other. */
+/**
+ * Releases up to 0.3 refused values only under these keys. Existing estates and files may contain other suspects, so
+ * those only get a warning.
+ */
 const REFUSED_KEY = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 
-/** The paths of plain values that look like secrets, unless `not_secret` lists them or a path above them. */
+/** Finds the paths of plain values that look like secrets, unless `not_secret` lists the path or one of its parents. */
 export function findSuspects(
   record: FileRecord,
   settings: Settings | undefined,
@@ -27,7 +30,7 @@ export function findSuspects(
   return { refused: [...refused], doubted: [...doubted] };
 }
 
-/** The warning for a path that is doubted but not refused. */
+/** The warning for a path that looks like a secret but is not refused. */
 export function describeDoubt(path: string): string {
   return `${path} looks like a secret but is not encrypted. Seal it with "colonnade pillar seal", or list its path under not_secret`;
 }

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { readEventFiles } from './audit-files.ts';
 
-test('the event behind the zero bytes that copytruncate leaves is read', async () => {
+test('reads the event after the zero bytes that copytruncate leaves', async () => {
   await using dir = await tempDir('audit-files');
   const file = path.join(dir.path, 'audit.log');
   const at = '2026-01-01T00:00:00.000000Z';

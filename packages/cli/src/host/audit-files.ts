@@ -10,7 +10,7 @@ import {
 import { ColonnadeError } from '@colonnade/contracts';
 import { refuseFile, usageError } from '../errors.ts';
 
-/** Reads an audit policy. @throws ColonnadeError `misconfigured`: the file cannot be read, or is refused */
+/** @throws ColonnadeError `misconfigured` if the file is unreadable or the policy is invalid */
 export async function readPolicy(file: string): Promise<LoadedPolicy> {
   try {
     return loadPolicy(await readFile(file), { strict: false });
@@ -21,10 +21,10 @@ export async function readPolicy(file: string): Promise<LoadedPolicy> {
 }
 
 /**
- * What the policy of a backend lets through, as audit-sink applies it.
- * @param file undefined: everything
- * @param note gets the policy's warnings
- * @throws as `readPolicy`
+ * Builds a filter that applies a backend's policy the way audit-sink does.
+ * @param file the policy, or undefined to let everything through
+ * @param note receives the policy's warnings
+ * @throws the same errors as `readPolicy`
  */
 export async function readFilter(
   file: string | undefined,
@@ -39,9 +39,9 @@ export async function readFilter(
 export type LoggedEvent = { event: ParsedEvent; bytes: Uint8Array };
 
 /**
- * The events of files with one Event or EventList in each line, as a kube-apiserver writes them; plain or `.gz`.
- * @param onUnreadable gets the place and the fault of each line that is no event
- * @throws ColonnadeError `not_found`: a file is missing or damaged; `misconfigured`: it has another format
+ * Reads events from plain or `.gz` files with one Event or EventList per line, as kube-apiserver writes them.
+ * @param onUnreadable receives the location and error for each line that is not an event
+ * @throws ColonnadeError `not_found` if a file is missing or damaged, or `misconfigured` if it is in another format
  */
 export async function* readEventFiles(
   files: readonly string[],
@@ -54,7 +54,7 @@ export async function* readEventFiles(
         line += 1;
         // logrotate's copytruncate leaves zero bytes before the first event.
         const start = bytes.findIndex((byte) => byte !== 0);
-        // `trim` also takes off a byte order mark.
+        // `trim` also removes a byte order mark.
         const text = start === -1 ? '' : bytes.toString('utf8', start).trim();
         if (line === 1) requireJsonLines(file, text);
         for (const read of text === '' ? [] : readMessage(Buffer.from(text))) {
@@ -72,12 +72,15 @@ export async function* readEventFiles(
 const OTHER_FORMATS = [
   [/^\x1f\ufffd/u, 'is compressed: give it a name that ends in .gz'],
   [/^\ufffd\ufffd.?\0/u, 'is UTF-16: save it as UTF-8'],
-  [/^\S+ AUDIT: /u, 'has the legacy format, which lacks fields: only the format json can be read'],
-  [/^\{$/u, 'has JSON over several lines: convert it with jq -c .'],
+  [/^\S+ AUDIT: /u, 'is in the legacy format, which lacks some fields: only the json format can be read'],
+  [/^\{$/u, 'has JSON that spans several lines: convert it with jq -c .'],
   [/^\[(?:$|\{)/u, "is a JSON array: convert it with jq -c '.[]'"],
 ] as const;
 
-/** Judges a log by its first line. @throws ColonnadeError `misconfigured` that names its format */
+/**
+ * Detects a log's format from its first line.
+ * @throws ColonnadeError `misconfigured` if it is not JSON Lines
+ */
 export function requireJsonLines(file: string, firstLine: string): void {
   const [, fault] = OTHER_FORMATS.find(([pattern]) => pattern.test(firstLine)) ?? [];
   if (fault !== undefined) throw usageError(`${file} ${fault}`);

@@ -30,11 +30,11 @@ const SHOWN = 20;
 
 type Row = Record<'time' | 'audit_id' | 'stage' | 'user' | 'verb' | 'uri', string>;
 
-/** One run of the command. */
+/** The state of one import. */
 type Import = {
   files: readonly string[];
   log: string;
-  /** Keys of the events that have not been seen in Colonnade's log. */
+  /** The keys of the events not yet found in Colonnade's log. */
   missing: Set<string>;
   signal: AbortSignal;
   say(progress: string): void;
@@ -43,24 +43,24 @@ type Import = {
 
 export const auditImport = defineCommand({
   path: 'audit import',
-  summary: 'add the events of a kube-apiserver’s own log that the audit log lacks',
+  summary: 'fill gaps in the audit log from a kube-apiserver’s own log',
   details:
-    'Run it on the host of audit-sink. It compares events by audit id, stage and time of the request. It sends the missing ones to audit-sink, and waits until they are in the log. You can repeat it. Exit code 8: events are still missing, or lines are unreadable.',
-  args: { file: { help: 'a file of --audit-log-path, plain or .gz', repeat: true } },
+    'Run this on the audit-sink host. It matches events by audit ID, stage and request time, sends the missing ones to audit-sink, and waits until they appear in the log. It is safe to repeat. Exits with 8 if events are still missing or lines are unreadable.',
+  args: { file: { help: 'a file written to --audit-log-path, plain or .gz', repeat: true } },
   options: {
     ...LOG_OPTION,
     'webhook-config': {
       value: 'FILE',
-      help: 'the API server’s --audit-webhook-config-file; its address names the cluster',
+      help: 'the API server’s --audit-webhook-config-file, whose address identifies the cluster',
     },
     ...TIME_OPTIONS,
     policy: {
       value: 'FILE',
-      help: 'the log’s own policy; what it leaves out is not missing (default: AUDIT_LOG_POLICY_FILE)',
+      help: 'the log’s policy; events it excludes do not count as missing (default: AUDIT_LOG_POLICY_FILE)',
     },
     wait: { value: 'SPAN', help: 'how long to wait for the events to reach the log (default: 60s)' },
     all: { help: `list every missing event, not only the first ${SHOWN}` },
-    'dry-run': { help: 'only say what is missing' },
+    'dry-run': { help: 'only report what is missing' },
   },
   examples: [
     ['audit import cp-1.log cp-2.log --log audit.log --webhook-config webhook.yaml', 'fill the gaps'],
@@ -73,7 +73,7 @@ export const auditImport = defineCommand({
     const config = options['dry-run'] ? undefined : options['webhook-config'];
     if (config === undefined && !options['dry-run'])
       throw usageError(
-        'give --webhook-config with the kubeconfig by which the API server reaches audit-sink, or --dry-run',
+        'give --webhook-config with the kubeconfig that the API server uses to reach audit-sink, or use --dry-run',
       );
     const waitMs = Number(secondsIfGiven('wait', options.wait) ?? 60n) * 1000;
     const isInTime = createMatcher(readQuery(options, Date.now()));
@@ -105,7 +105,10 @@ export const auditImport = defineCommand({
   },
 });
 
-/** A client can choose its audit id, so the id and the stage alone would let one request hide another. */
+/**
+ * Includes the request time, because clients can choose their audit ID and could otherwise hide one request behind
+ * another.
+ */
 function keyOf({ auditID, stage, requestReceivedTimestamp }: ParsedEvent): string {
   return hash('sha256', `${stage} ${requestReceivedTimestamp} ${auditID}`, 'binary');
 }
@@ -113,9 +116,9 @@ function keyOf({ auditID, stage, requestReceivedTimestamp }: ParsedEvent): strin
 async function requireComparable({ files, log }: Import): Promise<void> {
   for (const file of files) {
     if (!(await stat(file).catch(refuseFile(file))).isFile())
-      throw usageError(`${file} is a folder or a pipe: name the log files themselves`);
+      throw usageError(`${file} is a folder or a pipe: specify the log files themselves`);
   }
-  // In a log of the legacy format, every event would seem to be missing.
+  // If the log were in the legacy format, every event would appear to be missing.
   const newest = (await listReadable(log)).at(-1)?.log ?? log;
   for await (const { bytes } of readRawLines(newest)) return requireJsonLines(newest, bytes.toString('utf8'));
 }
@@ -148,7 +151,10 @@ async function strikeOutLogged(job: Import, options: FindOptions): Promise<void>
   }
 }
 
-/** Sends the missing events, if there is a poster. @returns the first `shown` of them, and the times of all */
+/**
+ * Sends the missing events if a poster is given.
+ * @returns the first `shown` events, and the time range of all of them
+ */
 async function addMissing(job: Import, poster: ReloadingPoster | undefined, shown: number) {
   const found = { rows: [] as Row[], missing_from: null as string | null, missing_to: null as string | null };
   let done = 0;
@@ -165,7 +171,7 @@ async function addMissing(job: Import, poster: ReloadingPoster | undefined, show
   return found;
 }
 
-/** Each missing event once, even if several files have it. */
+/** Yields the missing events in batches, once each even if they appear in several files. */
 async function* missingLists({ files, missing, signal }: Import): AsyncGenerator<LoggedEvent[]> {
   const waiting = new Set(missing);
   let list: LoggedEvent[] = [];
@@ -206,13 +212,13 @@ async function send(
     note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
 }
 
-/** Only the log proves that an event was added: the kubeconfig may name another audit-sink. */
+/** Only the log can prove that an event was added, because the kubeconfig might point to a different audit-sink. */
 async function waitForLog(job: Import, startMs: number, waitMs: number): Promise<void> {
   const endMs = Date.now() + waitMs;
   while (job.missing.size > 0 && Date.now() < endMs) {
     await sleep(500);
     job.signal.throwIfAborted();
-    // A file can be rotated or compressed while it is read. The next round has its new name.
+    // A file can be rotated or compressed while we read it. The next pass finds it under its new name.
     await strikeOutLogged(job, { writtenSinceMs: startMs - 60_000 }).catch((thrown: { code?: string }) => {
       if (thrown.code !== 'not_found' && thrown.code !== 'ENOENT') throw thrown;
     });

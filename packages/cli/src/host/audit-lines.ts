@@ -5,9 +5,9 @@ import type { Output } from '../terminal/output.ts';
 import type { Column } from '../terminal/table.ts';
 
 const WRITES: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
-/** Subresources that take a POST and change nothing. */
+/** Subresources that accept a POST but change nothing. */
 const QUESTIONS: readonly unknown[] = ['reveal', 'explain'];
-/** Requests whose end is waited for. Beyond that, the oldest is shown without its end. */
+/** The maximum number of unfinished requests to track. Beyond that, the oldest is shown without its result. */
 const MAX_OPEN = 10_000;
 
 const fieldsOf = (part: unknown) => (part ?? {}) as Readonly<Record<string, unknown>>;
@@ -20,7 +20,7 @@ function objectOf({ objectRef, requestURI }: ParsedEvent): string {
   return [resource, namespace, name, subresource].filter(Boolean).join('/') || String(requestURI);
 }
 
-/** Records of an earlier release show the dry run of an import only in their URI. */
+/** In records from earlier releases, only the URI shows that an import was a dry run. */
 function isDryRun({ annotations, requestURI }: ParsedEvent): boolean {
   return (
     fieldsOf(annotations)[AUDIT_DRY_RUN] === 'true' ||
@@ -36,7 +36,7 @@ function resultOf(event: ParsedEvent): string {
   return [code ?? 'no end', reason, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
 }
 
-/** Whether a request changed something, or may have: no read, no dry run and no refusal. */
+/** Whether a request may have changed something, that is, it was not a read, a dry run or refused. */
 export function isWrite(event: ParsedEvent): boolean {
   const code = Number(fieldsOf(event.responseStatus).code);
   const isRefused = code >= 400 && code < 500;
@@ -63,7 +63,10 @@ export const REQUEST_COLUMNS: readonly Column<ParsedEvent>[] = [
   },
 ];
 
-/** Prints the record of one stage. Scripts read its seven words, so a mark joins a word, and a remark goes to standard error. */
+/**
+ * Prints the record for one stage. Scripts expect exactly seven fields, so the dry-run marker is attached to a field
+ * and remarks go to standard error.
+ */
 export async function showStage(out: Output, event: ParsedEvent): Promise<void> {
   const { stageTimestamp, stage, verb, responseStatus, auditID } = event;
   const words = [
@@ -79,7 +82,7 @@ export async function showStage(out: Output, event: ParsedEvent): Promise<void> 
   if (isEnd(event) && event.impersonatedUser) out.note(`request ${auditID} was made by ${userOf(event)}`);
 }
 
-/** The last record of each request. Requests without an end come after all others. */
+/** Yields the last record of each request. Unfinished requests come last. */
 export async function* lastStages<T extends { event: ParsedEvent }>(
   records: AsyncIterable<T>,
 ): AsyncGenerator<T> {

@@ -14,14 +14,14 @@ import { TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import { createProgress } from '../terminal/output.ts';
 import { isWrite, lastStages, REQUEST_COLUMNS, showStage } from './audit-lines.ts';
 
-/** Which records; the names are those of an audit.k8s.io/v1 Event. */
+/** Record filters, named after the fields of an audit.k8s.io/v1 Event. */
 export const QUERY_OPTIONS = {
-  user: { value: 'NAME', help: 'only requests of this user' },
+  user: { value: 'NAME', help: 'only requests by this user' },
   verb: { value: 'VERB', help: 'only this verb, such as create or reveal' },
-  resource: { value: 'NAME', help: 'kind of object, such as pillars or pillars/reveal' },
-  namespace: { value: 'NAME', help: 'its namespace: target type or collection' },
-  name: { value: 'NAME', orArgument: true, help: 'the object' },
-  cluster: { value: 'NAME', help: 'the Kubernetes cluster that sent it' },
+  resource: { value: 'NAME', help: 'only this kind of object, such as pillars or pillars/reveal' },
+  namespace: { value: 'NAME', help: 'only this namespace: a target type or collection' },
+  name: { value: 'NAME', orArgument: true, help: 'only the object with this name' },
+  cluster: { value: 'NAME', help: 'only records from this Kubernetes cluster' },
   'audit-id': { value: 'ID', help: 'only the request with this Audit-ID' },
   ...TIME_OPTIONS,
 } satisfies Record<string, OptionSpec>;
@@ -30,7 +30,7 @@ export const LOG_OPTION = {
   log: { value: 'FILE', help: 'the audit log (default: COLONNADE_AUDIT_LOG)' },
 } satisfies Record<string, OptionSpec>;
 
-/** The first rows decide the widths of the columns. */
+/** The first batch of rows determines the column widths. */
 const ROWS_AT_ONCE = 500;
 
 export const auditFind = defineCommand({
@@ -38,7 +38,7 @@ export const auditFind = defineCommand({
   group: 'find out who did what, and verify the audit log',
   summary: 'find records in the audit log and its rotated files, oldest first',
   details:
-    'A terminal shows a table: one row for each request, and for each change of a batch. A pipe gets one line for each stage of a request. --json prints the records unchanged. Lines that are not in the journal are left out, with exit code 8.',
+    'On a terminal, prints a table with one row per request and per change in a batch. In a pipe, prints one line per request stage. --json prints the records unchanged. Lines that are not in the journal are skipped, and the exit code is 8.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
@@ -47,8 +47,8 @@ export const auditFind = defineCommand({
   },
   examples: [
     ['audit find --log audit.log --name motd --writes', 'who changed a pillar'],
-    ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what she has revealed this week'],
-    ['audit find --log audit.log --resource pillars --name motd --json', 'all about one pillar'],
+    ['audit find --log audit.log --user ann --verb reveal --since 7d', 'what Ann revealed this week'],
+    ['audit find --log audit.log --resource pillars --name motd --json', 'everything about one pillar'],
   ],
   async run({ out, env, json, csv, signal }, { options }) {
     using progress = createProgress();
@@ -73,7 +73,7 @@ export const auditFind = defineCommand({
         else if (rows.push(event) === ROWS_AT_ONCE) await table.add(rows.splice(0));
       }
     } finally {
-      // Also what was found before a damaged file.
+      // Print the rows found so far, even if a damaged file stopped the search.
       if (rows.length > 0) await table.add(rows);
     }
     if (isTable && found === 0) out.note('no record matches');
@@ -84,7 +84,7 @@ export const auditFind = defineCommand({
 export const auditTail = defineCommand({
   path: 'audit tail',
   summary: 'show the last records of the audit log, then new ones',
-  details: 'It follows the log across rotations, until Ctrl-C. --json prints the records unchanged.',
+  details: 'Follows the log across rotations until you press Ctrl-C. --json prints the records unchanged.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
@@ -93,7 +93,7 @@ export const auditTail = defineCommand({
   },
   examples: [
     ['audit tail --log audit.log --verb delete', 'deletions as they happen'],
-    ['audit tail --log audit.log --lines 100 --once', 'the last hundred'],
+    ['audit tail --log audit.log --lines 100 --once', 'the last 100 records'],
   ],
   async run({ out, env, json, signal }, { options }) {
     const last = options.lines ?? '10';
@@ -122,7 +122,7 @@ export const auditTail = defineCommand({
 
 type QueryOptions = { [K in keyof typeof QUERY_OPTIONS]?: string | undefined };
 
-/** @throws ColonnadeError `misconfigured` naming a time that is none */
+/** @throws ColonnadeError `misconfigured` for an invalid time */
 export function readQuery(options: QueryOptions, nowMs: number): Query {
   const { user, verb, resource, namespace, name, 'audit-id': auditID } = options;
   const [since, until] = [timeOf('since', options.since, nowMs), timeOf('until', options.until, nowMs)];
@@ -132,20 +132,18 @@ export function readQuery(options: QueryOptions, nowMs: number): Query {
   return Object.fromEntries(Object.entries(query).filter(([, text]) => text !== undefined));
 }
 
-/** @throws ColonnadeError `misconfigured` when no log is named */
+/** @throws ColonnadeError `misconfigured` if no log is specified */
 export function logPath(options: { log: string | undefined }, env: NodeJS.ProcessEnv): string {
   const file = options.log ?? env.COLONNADE_AUDIT_LOG;
   if (file) return file;
   throw usageError(
-    'no audit log is named: give --log FILE, or set COLONNADE_AUDIT_LOG; the log is on the host of audit-sink',
+    'no audit log was specified: use --log FILE or set COLONNADE_AUDIT_LOG; the log is on the audit-sink host',
   );
 }
 
-/** What to tell of lines that are no part of the log. */
+/** Describes lines that were skipped because they are not part of the log. */
 export function skippedNote({ file, lines }: Skipped): string {
   const what =
-    lines === undefined
-      ? 'has no journal, so it'
-      : `has ${lines} lines that its journal does not know, which`;
+    lines === undefined ? 'has no journal, so it' : `has ${lines} lines that are not in its journal, which`;
   return `${file} ${what} is left out: see audit verify`.replace('which is', 'which are');
 }

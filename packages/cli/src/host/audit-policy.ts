@@ -16,32 +16,32 @@ import { readEventFiles, readPolicy } from './audit-files.ts';
 
 const ARGS = { file: { help: 'the audit policy, YAML or JSON' } };
 const EVENT_OPTION = {
-  event: { value: 'FILE', repeat: true, help: 'recorded events, one in each line, such as an audit log' },
+  event: { value: 'FILE', repeat: true, help: 'recorded events, one per line, such as an audit log' },
 } as const;
 const REQUEST_OPTIONS = {
-  verb: { value: 'VERB', help: 'such as get or create' },
+  verb: { value: 'VERB', help: 'the request’s verb, such as get or create' },
   resource: {
     value: 'NAME',
     help: 'plural, with API group and subresource: secrets, pods/exec, deployments.apps, pillars.colonnade/reveal',
   },
-  path: { value: 'PATH', help: 'instead of a resource, such as /healthz' },
+  path: { value: 'PATH', help: 'a URL path instead of a resource, such as /healthz' },
   namespace: { value: 'NAME', help: 'namespace of the object' },
   name: { value: 'NAME', help: 'name of the object' },
-  user: { value: 'NAME', help: 'who sends the request' },
-  group: { value: 'NAME', repeat: true, help: 'a group of that user, such as system:authenticated' },
+  user: { value: 'NAME', help: 'the user who sends the request' },
+  group: { value: 'NAME', repeat: true, help: 'one of the user’s groups, such as system:authenticated' },
 } as const;
 
 const check = defineCommand({
   path: 'audit policy check',
-  group: 'try an audit policy before it is rolled out',
-  summary: 'check an audit policy, and count the events that each rule decides',
+  group: 'test an audit policy before you roll it out',
+  summary: 'check an audit policy, and count the events that each rule matches',
   details:
-    'Needs no server. Warns of unknown fields, of rules that an earlier rule hides, and of rules that record Secrets of Kubernetes. Exit code 2: the policy is refused. Exit code 8: there are warnings.',
+    'Works without a server. Warns about unknown fields, rules shadowed by an earlier rule, and rules that record Kubernetes Secrets. Exits with 2 if the policy is invalid, or 8 if there are warnings.',
   args: ARGS,
   options: EVENT_OPTION,
   examples: [
-    ['audit policy check policy.yaml', 'before it is rolled out'],
-    ['audit policy check policy.yaml --event audit.log', 'what it would keep of this log'],
+    ['audit policy check policy.yaml', 'check it before rolling it out'],
+    ['audit policy check policy.yaml --event audit.log', 'see what it would keep from this log'],
   ],
   async run({ out, json, signal }, { args, options }) {
     const { policy, warnings: ofFile } = await readPolicy(args.file);
@@ -80,14 +80,14 @@ const check = defineCommand({
 
 const explain = defineCommand({
   path: 'audit policy explain',
-  summary: 'show which rule of an audit policy decides a request',
+  summary: 'show which rule of an audit policy applies to a request',
   details:
-    'Needs no server. Describe one request with options, or give recorded events. Rules count from 0. Colonnade records its own changes, reveals and merges whatever the rule says.',
+    'Works without a server. Describe one request with options, or pass recorded events. Rules are numbered from 0. Colonnade always records its own changes, reveals and merges, regardless of the rule.',
   args: ARGS,
   options: { ...REQUEST_OPTIONS, ...EVENT_OPTION },
   examples: [
     ['audit policy explain policy.yaml --verb get --resource secrets --namespace shop', 'one request'],
-    ['audit policy explain policy.yaml --event audit.log --json', 'a line for each event'],
+    ['audit policy explain policy.yaml --event audit.log --json', 'one line per event'],
   ],
   async run({ out, json, signal }, { args, options }) {
     const { policy, warnings } = await readPolicy(args.file);
@@ -104,7 +104,7 @@ const explain = defineCommand({
     if (options.event.length === 0) return show(describedRequest(options));
     const extra = Object.entries(options).find(([name, value]) => name in REQUEST_OPTIONS && value?.length);
     if (extra !== undefined)
-      throw usageError(`--${extra[0]} describes a request: leave it out, or leave out --event`);
+      throw usageError(`--${extra[0]} describes a request, so it cannot be used with --event`);
     for await (const { event } of readEventFiles(options.event, out.note)) {
       signal.throwIfAborted();
       await show(requestOf(event), { audit_id: event.auditID, request: `${event.verb} ${event.requestURI}` });
@@ -113,10 +113,10 @@ const explain = defineCommand({
   },
 });
 
-/** The commands that try an audit policy without a server. */
+/** The commands that test an audit policy without a server. */
 export const AUDIT_POLICY = [check, explain];
 
-/** For a request: the position of its rule or -1, and the stages that are recorded. */
+/** Returns a function that finds a request's rule index (-1 if none matches) and the stages that are recorded. */
 function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at: number; stages: string[] } {
   const [findRule, { evaluate }] = [compileRuleFinder(policy.rules), compilePolicy(policy)];
   return (request) => {
@@ -128,7 +128,10 @@ function createDecider(policy: AuditPolicy): (request: AuditAttributes) => { at:
   };
 }
 
-/** What the policy saw. A kube-apiserver decides before it reads the name of a new object from the body. */
+/**
+ * Reconstructs the request as the policy saw it. kube-apiserver applies the policy before it reads a new object's name
+ * from the body.
+ */
 function requestOf(event: ParsedEvent): AuditAttributes {
   const request = attributesOf(event);
   const isNameOfBody =

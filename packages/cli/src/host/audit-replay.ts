@@ -23,7 +23,7 @@ import { createProgress } from '../terminal/output.ts';
 import { readFilter } from './audit-files.ts';
 import { LOG_OPTION, logPath, QUERY_OPTIONS, readQuery, skippedNote } from './audit-log.ts';
 
-/** As audit-sink's own defaults. */
+/** The same as audit-sink's defaults. */
 const LIMITS = { maxEventBytes: 102_400, maxBatchEvents: 400, maxBatchBytes: 10 * 1024 * 1024 };
 const BURST = 15;
 const INITIAL_BACKOFF_MS = 1000;
@@ -31,27 +31,27 @@ const INITIAL_BACKOFF_MS = 1000;
 type Replayed = Item & { auditID: string; time: string };
 export const auditReplay = defineCommand({
   path: 'audit replay',
-  summary: 'send records of the audit log to the webhook again',
+  summary: 'resend audit log records to the webhook',
   details:
-    'Use it for records that the webhook missed. For a gap record, give colonnade/gap-from as --from-seq, and colonnade/gap-to as --to-seq. Records are sent in order, and may arrive twice. The policy of the webhook applies. After --tries failures in a row, the command stops and names the last record sent.',
+    'Resends records that the webhook missed. To fill a gap, pass the gap record’s colonnade/gap-from as --from-seq and its colonnade/gap-to as --to-seq. Records are sent in order and may arrive twice. The webhook’s policy applies. After --tries consecutive failures, the command stops and reports the last record sent.',
   options: {
     ...LOG_OPTION,
     ...QUERY_OPTIONS,
-    'from-seq': { value: 'N', help: 'the first sequence number, as a gap record names it' },
+    'from-seq': { value: 'N', help: 'the first sequence number, as shown in a gap record' },
     'to-seq': { value: 'N', help: 'the last sequence number' },
     'webhook-config': {
       value: 'FILE',
       required: true,
-      help: 'kubeconfig file of the webhook, as audit-sink has it',
+      help: 'the webhook kubeconfig that audit-sink uses',
     },
     policy: {
       value: 'FILE',
-      help: 'audit policy of the webhook, as audit-sink has it (default: AUDIT_WEBHOOK_POLICY_FILE)',
+      help: 'the webhook audit policy that audit-sink uses (default: AUDIT_WEBHOOK_POLICY_FILE)',
     },
-    qps: { value: 'N', help: 'requests a second (default: 10)' },
-    tries: { value: 'N', help: 'failures in a row before it gives up (default: 5)' },
+    qps: { value: 'N', help: 'requests per second (default: 10)' },
+    tries: { value: 'N', help: 'consecutive failures before giving up (default: 5)' },
     truncate: { help: 'leave out the bodies of records over 100 KiB' },
-    'dry-run': { help: 'only count' },
+    'dry-run': { help: 'only count the records' },
   },
   examples: [
     [
@@ -97,7 +97,7 @@ export const auditReplay = defineCommand({
       if (options['dry-run']) continue;
       const sent = await sendList(list, send, stop).catch((thrown: unknown) => {
         signal.throwIfAborted();
-        const last = `the last record sent is ${result.last}: continue with --since and its time`;
+        const last = `the last record sent was ${result.last}: pass its time to --since to continue`;
         const why = thrown instanceof Error ? thrown.message : String(thrown);
         const message = `${why}; ${result.last === null ? 'none was sent' : last}`;
         throw new ColonnadeError('unavailable', message, { cause: thrown });
@@ -119,7 +119,7 @@ export const auditReplay = defineCommand({
   },
 });
 
-/** @throws ColonnadeError `misconfigured` for what is no sequence, or a range that is none */
+/** @throws ColonnadeError `misconfigured` for an invalid sequence number or a reversed range */
 function readRange(options: Record<'from-seq' | 'to-seq', string | undefined>): SequenceRange | undefined {
   const [from, to] = (['from-seq', 'to-seq'] as const).map((name) => {
     const text = options[name];
@@ -140,7 +140,7 @@ type Chosen = {
   onSkipped: (skipped: Skipped) => void;
 };
 
-/** Lists of one request each; what is filtered or over the limit is counted and left out. */
+/** Yields one batch per request. Filtered and oversized records are counted and skipped. */
 async function* lists(
   log: string,
   { query, range, filter, onSkipped }: Chosen,

@@ -11,18 +11,19 @@ export const auditVerify = defineCommand({
   path: 'audit verify',
   summary: 'check that nobody has changed the audit log',
   details:
-    'It names the first line that was changed, removed, added or moved. It also finds missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. It reads the anchors from the stream AUDIT_ANCHORS, as the NATS user "operator". Without anchors, it cannot detect a log that was rewritten as a whole. Exit code 0 if the log is intact, 8 if it is not, 3 if there is no log.',
+    'Reports the first line that was changed, removed, added or moved, as well as missing files, sequence numbers and anchors. An old file may be missing only if audit-sink recorded its removal. Anchors are read from the AUDIT_ANCHORS stream as the NATS user "operator". Without them, a completely rewritten log cannot be detected. Exits with 0 if the log is intact, 8 if it is not, or 3 if there is no log.',
   options: { ...LOG_OPTION, offline: { help: 'do not read the anchors from NATS' } },
   examples: [
-    ['audit verify --log audit.log', 'with the anchors in NATS'],
-    ['audit verify --log audit.log --offline', 'a copy of the log on another host'],
+    ['audit verify --log audit.log', 'check against the anchors in NATS'],
+    ['audit verify --log audit.log --offline', 'check a copy of the log on another host'],
   ],
   async run(session, { options }) {
     const file = logPath(options, session.env);
     using progress = createProgress();
     progress.say('reading the anchors');
     const anchors = options.offline ? undefined : await readAnchors(session);
-    // Before the walk: the log goes on meanwhile, and may be ahead of the last anchor, never behind it.
+    // Read the anchors before verifying. The log keeps growing, so it may then be ahead of the last anchor, but never
+    // behind it.
     if (anchors === undefined || anchors.length === 0) await listReadable(file);
     progress.say(`checking the hash chain of ${file}`);
     const {
@@ -72,14 +73,14 @@ function describe({ what, file, line, seq, detail }: Fault): string {
   return detail === undefined ? where : `${where}: ${detail}`;
 }
 
-/** Undefined where the bus cannot be asked: the chain alone is still worth walking. */
+/** Returns undefined if NATS is unavailable, because the hash chain is still worth checking without anchors. */
 async function readAnchors(session: Session): Promise<AuditAnchor[] | undefined> {
   try {
     await using inspector = await session.inspector();
     return await inspector.anchors();
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
-    session.out.note(`the anchors are not compared: ${thrown.message}`);
+    session.out.note(`the anchors were not checked: ${thrown.message}`);
     return undefined;
   }
 }

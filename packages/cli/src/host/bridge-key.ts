@@ -8,8 +8,8 @@ export const bridgeKey = defineCommand({
   path: 'bridge-key',
   summary: 'create the key that encrypts pillars on their way to Salt masters',
   details:
-    "The file holds the private key, for BRIDGE_KEY_FILES of all mergers. A file that exists stays as it is. The public key is no secret: it is the option bridge_key of Salt's masters.",
-  args: { file: { help: 'the private key; a missing file is created with mode 0600' } },
+    'The file contains the private key, which goes in BRIDGE_KEY_FILES on every merger. An existing file is left unchanged. The public key is not secret: set it as the bridge_key option on your Salt masters.',
+  args: { file: { help: 'the private key file; created with mode 0600 if it does not exist' } },
   examples: [['bridge-key bridge-key', 'a second run prints the same public key']],
   async run({ out, json }, { args: { file } }) {
     const found = readPrivate(file, 'the bridge key');

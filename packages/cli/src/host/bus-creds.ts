@@ -10,12 +10,12 @@ import { readPrivate } from './profiles.ts';
 type Creds = { user: BusUser; file: string; publicKey: string; made: boolean };
 export const busCreds = defineCommand({
   path: 'bus creds',
-  group: 'create the keys with which services log in to NATS',
-  summary: 'create the keys of the NATS users, and the file with their public keys for nats-server',
-  details: `Writes USER.nk (0600, the secret seed) for each user that has none in the folder, and nkeys.conf, which infra/nats/colonnade.conf includes. Existing keys stay, unless you give --new. After --new, copy the key to its service, reload nats-server (SIGHUP), and restart the service. Users: ${BUS_USERS.join(', ')}.`,
-  args: { user: { help: 'a NATS user; all of them when none is named', optional: true, repeat: true } },
+  group: 'create the keys that services use to log in to NATS',
+  summary: 'create keys for the NATS users, and a file of public keys for nats-server',
+  details: `Writes a secret seed, USER.nk (0600), for each user that has none in the folder, and nkeys.conf, which infra/nats/colonnade.conf includes. Existing keys are kept unless you use --new. After --new, copy the key to its service, reload nats-server (SIGHUP), and restart the service. Users: ${BUS_USERS.join(', ')}.`,
+  args: { user: { help: 'a NATS user (default: all of them)', optional: true, repeat: true } },
   options: {
-    dir: { value: 'DIR', required: true, help: 'folder of the nkeys; made with mode 0700' },
+    dir: { value: 'DIR', required: true, help: 'folder for the nkeys; created with mode 0700' },
     new: { help: 'replace the keys of the named users' },
   },
   examples: [
@@ -25,7 +25,8 @@ export const busCreds = defineCommand({
   async run({ out, json }, { args, options }) {
     const { publicKeysText } = await import('@colonnade/bus');
     const named = usersOf(args.user);
-    if (options.new && named.length === 0) throw usageError('--new: name the users that get another nkey');
+    if (options.new && named.length === 0)
+      throw usageError('--new: name the users whose nkeys you want to replace');
     const dir = path.resolve(options.dir);
     await mkdir(dir, { recursive: true, mode: 0o700 });
     const wanted = named.length > 0 ? named : BUS_USERS;
@@ -67,7 +68,7 @@ async function credsOf(user: BusUser, dir: string, anew: boolean): Promise<Creds
   return { user, file, publicKey, made: true };
 }
 
-/** The public keys of all users whose seed is in the folder. */
+/** Returns the public key of every user whose seed is in the folder. */
 async function knownKeys(dir: string): Promise<Partial<Record<BusUser, string>>> {
   const { readUserNkey } = await import('@colonnade/bus');
   const files = new Set(await readdir(dir));

@@ -8,11 +8,11 @@ import { readPrivate } from './profiles.ts';
 
 export const busExchange = defineCommand({
   path: 'bus exchange',
-  summary: 'create the key and the accounts of the exchange, the nats-server for outside services',
+  summary: 'create the key and accounts for the exchange, the nats-server for outside services',
   details:
-    'Writes exchange.key for EXCHANGE_KEY_FILE of pillar-api, and exchange-accounts.conf, which infra/nats/exchange.conf includes. An existing key is kept. A new key changes the secrets of all webhooks.',
-  options: { dir: { value: 'DIR', required: true, help: 'folder for both files; made with mode 0700' } },
-  examples: [['bus exchange --dir nats', 'both files']],
+    'Writes exchange.key, for pillar-api’s EXCHANGE_KEY_FILE, and exchange-accounts.conf, which infra/nats/exchange.conf includes. An existing key is kept. A new key changes every webhook’s secret.',
+  options: { dir: { value: 'DIR', required: true, help: 'folder for both files; created with mode 0700' } },
+  examples: [['bus exchange --dir nats', 'write both files']],
   async run(session, { options: { dir } }) {
     const { renderExchangeAccounts } = await import('@colonnade/bus');
     await mkdir(dir, { recursive: true, mode: 0o700 });
@@ -20,7 +20,7 @@ export const busExchange = defineCommand({
       key_file: path.resolve(dir, 'exchange.key'),
       accounts_file: path.resolve(dir, 'exchange-accounts.conf'),
     };
-    const kept = readPrivate(files.key_file, 'the key of the exchange')?.replace(/\r?\n$/u, '');
+    const kept = readPrivate(files.key_file, 'the exchange key')?.replace(/\r?\n$/u, '');
     const key = kept ?? randomBytes(32).toString('base64url');
     if (kept === undefined) await replaceFile(files.key_file, `${key}\n`, { mode: 0o600 });
     await replaceFile(files.accounts_file, renderExchangeAccounts(key), { mode: 0o644 });

@@ -5,7 +5,7 @@ import { recordsFromCsv } from './csv-records.ts';
 
 const valuesOf = (text: string) => recordsFromCsv(text).records.map(({ record }) => record.value);
 
-test('separators, line ends, title rows, empty rows and the case of titles do not matter', () => {
+test('ignores separators, line endings, title rows, empty rows and header case', () => {
   for (const text of [
     'target,name,value\nroot,a,80\nBase,b,"x,y"',
     '```csv\ntarget, name, value\nroot, a, 80\nroot, b, "x,y"\n```',
@@ -15,14 +15,14 @@ test('separators, line ends, title rows, empty rows and the case of titles do no
     assert.deepEqual(valuesOf(text), [80n, 'x,y'], text);
 });
 
-test('a formula leaves with an apostrophe and comes back as the same text', () => {
+test('a formula is exported with an apostrophe and imported as the same string', () => {
   const texts = ['=1+1', '@SUM(A1)', '+49 30', '-x', "'=quoted", "'plain", 'two\n"lines"'];
   assert.equal(csvLine(['=1+1', '-5', '-']), "'=1+1,-5,");
   const rows = texts.map((text) => csvLine(['root', 'a', text]));
   assert.deepEqual(valuesOf(['target,name,value', ...rows].join('\n')), texts);
 });
 
-test('a value with two readings is refused with its line, unless its type is given', () => {
+test('an ambiguous value is refused with its line number, unless its type is given', () => {
   for (const cell of ['1.10', '1,5', 'TRUE', '', '#REF!', ' x', '[1', '1E+11', '−5', '(5)', '5-', '５']) {
     const { problems } = recordsFromCsv(`target;name;value\n\nroot;a;${cell}`);
     assert.deepEqual(
@@ -34,13 +34,13 @@ test('a value with two readings is refused with its line, unless its type is giv
   }
 });
 
-test('a secret is text, a masked one is skipped, and a slip cannot make it plain', () => {
+test('a secret is a string, a masked one is skipped, and a typo cannot make it plain', () => {
   assert.deepEqual(valuesOf('target,name,value,secret\nroot,a,1234,Yes\nroot,b,*******,yes'), ['1234']);
   assert.throws(() => valuesOf('target,name,value,secrte\nroot,a,b,yes'), /did you mean "secret"/u);
   assert.equal(recordsFromCsv('target,name,value,secret\nroot,a,b,ja\nroot,a,b,,yes').problems.length, 2);
 });
 
-test('a number that may be a date of a spreadsheet gets a warning', () => {
+test('warns about a number that may be a spreadsheet date', () => {
   const rows = ['target,name,value,type', 'root,renewal,46380,', 'root,port,46380,', 'root,a,46380,json'];
   assert.deepEqual(
     recordsFromCsv(rows.join('\n')).notes.map(({ line }) => line),
@@ -48,13 +48,13 @@ test('a number that may be a date of a spreadsheet gets a warning', () => {
   );
 });
 
-test('line ends inside a cell stay, and count as lines', () => {
+test('line breaks inside a cell are kept and count toward line numbers', () => {
   const text = 'target,name,value,secret\r\nroot,a,"x\r\ny\r\n",yes\r\nroot,b,,\r\n';
   assert.deepEqual(valuesOf(text), ['x\r\ny\r\n']);
   assert.equal(recordsFromCsv(text).problems[0]?.line, 5);
 });
 
-test('a name of `pillar list` keeps its blank, and what is read otherwise than written gets a warning', () => {
+test('a name from `pillar list` keeps its space, and a cell that is not read as written gets a warning', () => {
   const { records, notes } = recordsFromCsv(
     'pid,target,name,value\np1,root,pad ,1\n,root,b ,1\n,root,c,[1.10]',
   );

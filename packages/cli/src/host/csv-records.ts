@@ -15,14 +15,14 @@ import { readCsvTable } from './csv-table.ts';
 type Cells = Readonly<Record<string, string | undefined>>;
 type Remark = { line: number; reason: string };
 type Warn = (reason: string) => void;
-/** `recordOf` gives undefined for a row that is left out. */
+/** A type of table. `recordOf` returns undefined to skip a row. */
 type Kind = {
   needs: readonly string[];
   takes: readonly string[];
   recordOf(cells: Cells, warn: Warn): ValueObject | undefined;
 };
 
-/** The columns are those of `pillar list`, `minion list` and `collection list`. */
+/** The columns match the output of `pillar list`, `minion list` and `collection list`. */
 const KINDS: readonly Kind[] = [
   { needs: ['target', 'name', 'value'], takes: ['secret', 'type'], recordOf: pillarOf },
   {
@@ -52,7 +52,7 @@ const KINDS: readonly Kind[] = [
       }),
   },
 ];
-/** What lists show and nobody can set, and people's own remarks. */
+/** Read-only columns from the list commands, and columns for the user's own notes. */
 const IGNORED = [
   'pid',
   'pillarenv',
@@ -67,7 +67,10 @@ const IGNORED = [
   'description',
 ];
 
-/** Turns a table of pillars, minions or collections into the records of an import. @throws ColonnadeError `value_invalid` for a wrong header */
+/**
+ * Converts a table of pillars, minions or collections into import records.
+ * @throws ColonnadeError `value_invalid` for an invalid header
+ */
 export function recordsFromCsv(text: string) {
   const kindOf = (titles: readonly string[]) =>
     KINDS.find(({ needs }) => needs.every((one) => titles.includes(one)));
@@ -90,7 +93,7 @@ export function recordsFromCsv(text: string) {
       const row = byTitle(titles, cells);
       const record = kind.recordOf(row, (why) => notes.push({ line, reason: `warning: ${why}` }));
       if (titles.includes('value') && row.name !== (cells[titles.indexOf('name')] ?? ''))
-        notes.push({ line, reason: 'warning: the blank at an end of the name is left out' });
+        notes.push({ line, reason: 'warning: spaces around the name were removed' });
       if (record?.is_secret === true && row.value !== (written[titles.indexOf('value')] ?? ''))
         notes.push({ line, reason: APOSTROPHE_WARNING });
       if (mayBeDate(row)) notes.push({ line, reason: DATE_WARNING });
@@ -106,16 +109,16 @@ export function recordsFromCsv(text: string) {
 
 function whySkipped({ secret }: Cells): string {
   return secret === 'outline'
-    ? 'skipped: a table cannot hold an outline; "colonnade export" writes it as YAML or JSON'
+    ? 'skipped: a table cannot hold a value with markers; "colonnade export" writes it as YAML or JSON'
     : 'skipped: the secret is masked';
 }
 
 const APOSTROPHE_WARNING =
-  'warning: an apostrophe that guards a formula is left out of the secret; if it belongs to the secret, write one more';
+  'warning: a leading apostrophe was removed from the secret as a formula guard; if it is part of the secret, double it';
 const DATE_WARNING =
-  'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or write json in a column "type"';
+  'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or put json in a "type" column';
 
-/** Spreadsheets count days from 1900. These numbers are the years 1982 to 2064. */
+/** Spreadsheets store dates as days since 1900, so numbers from 30000 to 59999 could be dates from 1982 to 2064. */
 function mayBeDate({ name = '', value = '', type }: Cells): boolean {
   const isQuantity = /(?:port|[ug]id|size|bytes|count|timeout|seconds|_m?s)$|^max|max$/iu.test(name);
   return !type && !isQuantity && /^[345]\d{4}(?:\.\d+)?$/u.test(value.trim());
@@ -123,7 +126,7 @@ function mayBeDate({ name = '', value = '', type }: Cells): boolean {
 
 const invalid = (why: string) => new ColonnadeError('value_invalid', why);
 
-/** An unknown column is refused: with a slip in "secret", secrets would be stored readable. */
+/** Refuses unknown columns, because a typo in "secret" would otherwise store secrets unencrypted. */
 function checkTitles(titles: readonly string[], known: readonly string[]): void {
   for (const [at, title] of titles.entries()) {
     if (title === '' || IGNORED.includes(title)) continue;
@@ -139,8 +142,8 @@ function checkTitles(titles: readonly string[], known: readonly string[]): void 
 function byTitle(titles: readonly string[], cells: readonly string[]): Cells {
   const stray = cells.findIndex((cell, at) => !titles[at] && cell.trim() !== '');
   if (stray >= 0)
-    throw invalid(`column ${stray + 1} has no title; put a cell that holds the separator in quotes`);
-  // A row with a pid comes from `pillar list`, whose names are exact.
+    throw invalid(`column ${stray + 1} has no title; if a cell contains the separator, put it in quotes`);
+  // A row with a pid came from `pillar list`, so its name is exact and must not be trimmed.
   const exact = cells[titles.indexOf('pid')] ? ['value', 'name'] : ['value'];
   return Object.fromEntries(
     titles.map((title, at) => [title, (exact.includes(title) ? cells[at] : cells[at]?.trim()) ?? '']),
@@ -174,26 +177,29 @@ function targetOf(text: string): ValueObject {
   throw invalid('target: write base, env:NAME, collection:ID, task:ID or minion_id:ID;master:ID');
 }
 
-/** Cells that look like a number or a boolean that a spreadsheet has changed, or like a typing error. */
+/** Patterns for cells that look like a typo, or like a number or boolean that a spreadsheet has reformatted. */
 const DOUBTS: readonly (readonly [RegExp, string])[] = [
-  [/^(?:TRUE|FALSE|True|False)$/u, 'is a boolean only in lower case'],
+  [/^(?:TRUE|FALSE|True|False)$/u, 'is a boolean only in lowercase'],
   [
     /^-?\d[\d.]*(?:[,'’\s]\d+)+(?:\.\d+)?$/u,
-    'is a number only with a decimal point and without groups of digits',
+    'is a number only with a decimal point and no thousands separators',
   ],
   [/^(?:[−–][\d.,]+|\([\d.,]+\)|[\d.,]+-)$/u, 'is a negative number only with a plain "-" in front'],
   [/^－?[０-９][０-９．]*$/u, 'is a number only with the digits 0 to 9'],
-  [/^#(?:N\/A|[A-Z/0]+[!?])$/u, 'is an error of the spreadsheet'],
+  [/^#(?:N\/A|[A-Z/0]+[!?])$/u, 'is a spreadsheet error'],
 ];
 
-/** As `--value`: JSON, or text if it is none. A secret is text. What could be meant in two ways needs its type. */
+/**
+ * Parses a cell like `--value`: as JSON if possible, otherwise as a string. Secrets default to strings, and ambiguous
+ * cells need an explicit type.
+ */
 function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): Value {
   if (!['', 'text', 'json'].includes(type)) throw invalid('type: write text or json, or leave it empty');
   if (type === 'text') return cell;
-  const doubt = (why: string) => invalid(`value: ${why}; to keep it as it is, write text in a column "type"`);
+  const doubt = (why: string) => invalid(`value: ${why}; to keep it as it is, put text in a "type" column`);
   if (cell === '') throw doubt('is empty');
   if (type === '' && (isSecret || isPlainText(cell))) {
-    if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a blank');
+    if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a space');
     const [, why] = DOUBTS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
     if (why !== undefined) throw doubt(why);
     return cell;

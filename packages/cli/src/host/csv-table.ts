@@ -2,20 +2,20 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { CsvError, parse } from 'csv-parse/sync';
 import { unguard } from '../terminal/csv.ts';
 
-/** `written` has the cells with the apostrophes that guard formulas. */
+/** `written` holds the original cells, including any apostrophes that guard formulas. */
 type Row = { line: number; cells: string[]; written: string[] };
-/** Titles are in lower case, with underscores for blanks. */
+/** The header's titles are lowercase, with spaces replaced by underscores. */
 export type CsvTable = { head: Row; rows: Row[]; above: Row[] };
 
 const EMPTY_OR_FENCE = /^(?:```\w*)?$/u;
 const DELIMITERS = [',', ';', '\t', '|'];
-/** The header is looked for in so many rows. */
+/** The number of rows to search for the header. */
 const TOP_ROWS = 20;
 
 /**
- * Reads CSV as spreadsheets save it: any usual separator, title rows above the header, empty rows.
- * @returns undefined if no row is a header
- * @throws ColonnadeError `value_invalid` for a quote that is not closed
+ * Reads CSV the way spreadsheets save it, with any common separator, title rows above the header, and empty rows.
+ * @returns undefined if there is no header row
+ * @throws ColonnadeError `value_invalid` for an unclosed quote
  */
 export function readCsvTable(
   text: string,
@@ -37,7 +37,7 @@ export function readCsvTable(
     });
     const header = top.find((row) => isHeader(titlesOf(row)));
     if (header === undefined) continue;
-    // In "a, b, c" the blank belongs to the separator.
+    // In "a, b, c", the space is part of the separator.
     const isSpaced = header.cells.slice(1).every((cell) => cell.startsWith(' '));
     const rows = readRows(text, { delimiter: isSpaced ? [`${delimiter} `, delimiter] : delimiter });
     const at = rows.findIndex((row) => isHeader(titlesOf(row)));
@@ -62,7 +62,7 @@ function readRows(
       on_record(cells) {
         if (!EMPTY_OR_FENCE.test(cells.join('').trim()))
           rows.push({ line, cells: cells.map(unguard), written: cells });
-        // The library counts CRLF inside a cell as two lines.
+        // Count lines here, because the library counts a CRLF inside a cell as two.
         line += cells.join(' ').split(/\r\n?|\n/u).length;
         return cells;
       },
@@ -70,8 +70,8 @@ function readRows(
     return rows;
   } catch (thrown) {
     if (!(thrown instanceof CsvError)) throw thrown;
-    // The library's message repeats the cell, which may be a secret.
-    const how = 'put the whole cell in quotes, without blanks around them, and double each quote inside it';
+    // Don't use the library's message: it quotes the cell, which may be a secret.
+    const how = 'put the whole cell in quotes, with no spaces around them, and double each quote inside it';
     throw new ColonnadeError('value_invalid', `line ${line} of the CSV has a stray quote: ${how}`);
   }
 }

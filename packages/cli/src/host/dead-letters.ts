@@ -13,7 +13,7 @@ export const DEAD_LETTERS = [
     path: 'audit dead',
     summary: 'show audit records that a backend refused, with the reason',
     details:
-      'It reads the stream AUDIT_DEAD as the NATS user "operator", oldest first. A line has the time, backend, reason, sequence number in AUDIT, and Audit-ID. --json adds the record in base64. Dead letters do not expire. If their stream is full, the log file stops at the next refused record.',
+      'Reads the AUDIT_DEAD stream as the NATS user "operator", oldest first. Each line shows the time, backend, reason, sequence number in AUDIT, and Audit-ID. --json adds the record in base64. Dead letters do not expire. If their stream fills up, writing to the log file stops at the next refused record.',
     options: {
       backend: {
         value: 'NAME',
@@ -23,7 +23,7 @@ export const DEAD_LETTERS = [
     },
     examples: [
       ['audit dead', 'all of them'],
-      ['audit dead --backend webhook --json', 'what the webhook has refused, with the records'],
+      ['audit dead --backend webhook --json', 'the full records that the webhook refused'],
     ],
     async run(session, { options }) {
       for await (const { letter, of, storedAt } of readDeadLetters(session, 'AUDIT_DEAD', options.backend)) {
@@ -36,16 +36,19 @@ export const DEAD_LETTERS = [
   }),
   defineCommand({
     path: 'events dead',
-    summary: 'show events that were refused, or that hooks or a subscriber did not take',
+    summary: 'show events that were refused, or that a hook or subscriber failed to process',
     details:
-      'Without --subscriber, it reads the newest 50 dead letters of each publishing service as the NATS user "operator". RETRIED is when the hooks succeeded after "events retry-hooks". --json adds the beginning of the event in base64, without its data if a schema marks a field as writeOnly.',
+      'Without --subscriber, reads the 50 newest dead letters of each publishing service as the NATS user "operator". RETRIED is the time at which the hooks succeeded after "events retry-hooks". --json adds the start of the event in base64, without its data if a schema marks any field as writeOnly.',
     options: {
-      service: { value: 'NAME', orArgument: true, help: 'only events that this service has published' },
+      service: { value: 'NAME', orArgument: true, help: 'only events that this service published' },
       subscriber: { value: 'NAME', help: 'the events that this service did not acknowledge' },
     },
     examples: [
       ['events dead', 'refused events, and those whose hooks failed'],
-      ['events dead --subscriber billing --json', 'what a subscriber did not take, with the data'],
+      [
+        'events dead --subscriber billing --json',
+        'events that a subscriber did not acknowledge, with their data',
+      ],
     ],
     async run(session, { options: { service, subscriber } }) {
       if (subscriber !== undefined) {
@@ -61,12 +64,12 @@ export const DEAD_LETTERS = [
         session,
         await Array.fromAsync(readDeadLetters(session, 'EVENTS_DEAD', service)),
       );
-      session.out.note('for the dead letters of a subscriber, add --subscriber NAME');
+      session.out.note('to see a subscriber’s dead letters, add --subscriber NAME');
     },
   }),
 ];
 
-/** A letter which says that hooks have succeeded is no row. It marks the earlier letters of its event. */
+/** A letter reporting that hooks succeeded gets no row of its own. It marks the event's earlier letters as retried. */
 async function showServiceLetters(session: Session, letters: readonly StoredDeadLetter[]): Promise<void> {
   const rows = letters.flatMap((one, at) => {
     if (one.hooksSucceeded) return [];
@@ -91,12 +94,12 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
     ID: ({ payload_b64 }) => attributeIn(payload_b64, 'id'),
     RETRIED: ({ retried_at }) => retried_at ?? '-',
   }).map(([title, of]) => ({ title, of }));
-  // A terminal would cut the detail, which is what people look for.
+  // Ignore the terminal's width, which would truncate the detail that users are looking for.
   const table = createTable(columns, { width: undefined, bold: (text) => text });
   if (rows.length > 0) for (const line of table.render(rows)) await session.out.line(line);
 }
 
-/** A refused event may be no event at all, or cut off. */
+/** A refused payload may be truncated, or may not be an event at all. */
 function attributeIn(payload: string, name: 'type' | 'id'): string {
   try {
     return String(JSON.parse(Buffer.from(payload, 'base64').toString())[name] ?? '-');
@@ -105,13 +108,16 @@ function attributeIn(payload: string, name: 'type' | 'id'): string {
   }
 }
 
-/** The payload may be cut off, or be no event, or no JSON at all. */
+/** The payload may be truncated, or may not be an event or even JSON. */
 function auditIdIn(payload: string): string {
   const read = readEvent(Buffer.from(payload, 'base64'));
   return read.ok ? read.event.auditID : '-';
 }
 
-/** Dead letters, oldest first. @param only the backend or service whose letters are wanted */
+/**
+ * Yields dead letters, oldest first.
+ * @param only limits them to one backend or service
+ */
 async function* readDeadLetters(
   session: Session,
   stream: 'AUDIT_DEAD' | 'EVENTS_DEAD',

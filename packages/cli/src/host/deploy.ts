@@ -13,20 +13,20 @@ import { apiSettings, profileToSave, saveProfile } from './profiles.ts';
 import { describeSignIn } from './sign-in-flows.ts';
 
 const FILE = {
-  file: { value: 'FILE', help: 'description of the installation (default: colonnade.yaml)' },
+  file: { value: 'FILE', help: 'file that describes the installation (default: colonnade.yaml)' },
 } as const;
 const RECOVERY_KEY = {
-  'recovery-key': { value: 'FILE', help: 'private key of age, for a root key that "root_key" protects' },
+  'recovery-key': { value: 'FILE', help: 'age private key, for a root key protected with "root_key"' },
 } as const;
 
-/** What works on a whole installation, from its description. */
+/** The commands that manage a whole installation from its colonnade.yaml. */
 export const DEPLOY = [
   defineCommand({
     path: 'deploy apply',
-    group: 'install or upgrade Colonnade on the hosts of colonnade.yaml',
-    summary: 'install, change or upgrade Colonnade on the hosts of colonnade.yaml',
+    group: 'install or upgrade Colonnade on the hosts in colonnade.yaml',
+    summary: 'install, reconfigure or upgrade Colonnade on the hosts in colonnade.yaml',
     details:
-      'Works over SSH, as root or with sudo. Without "release" or "image", it installs the version of this command. A first run creates secrets and certificates in the folder "secrets" beside the description. Restarts only what changed, one process at a time, and stops at the first that does not become ready. Skips a host of a cluster that is down. Asks before it replaces a credential, drops a host, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot check. You can run it again at any point. With --recovery-key, it protects the root key as "root_key" says, and deletes the plain copies. Later runs need that key only for a new host, TPM or HSM.',
+      'Connects over SSH, as root or with sudo. Unless you set "release" or "image", it installs the same version as this CLI. The first run creates secrets and certificates in a "secrets" folder next to colonnade.yaml. It restarts only what changed, one process at a time, and stops if one does not become ready. Cluster hosts that are down are skipped. It asks before it replaces a credential, drops a host, moves an audit log, restarts a server while another is down, or gives Redis a certificate that a master cannot verify. It is always safe to run again. With --recovery-key, it protects the root key as configured in "root_key" and deletes the unprotected copies. Later runs need the recovery key only for a new host, TPM or HSM.',
     options: {
       ...FILE,
       ...RECOVERY_KEY,
@@ -34,13 +34,13 @@ export const DEPLOY = [
       renew: {
         value: 'NAME',
         repeat: true,
-        help: 'make this file of "secrets" anew, and give it to the hosts; repeatable',
+        help: 'regenerate this file in "secrets" and copy it to the hosts; repeatable',
       },
       ...YES_OPTION,
     },
     examples: [
-      ['deploy apply', 'with colonnade.yaml of this folder'],
-      ['deploy apply --dry-run', 'what would change'],
+      ['deploy apply', 'use colonnade.yaml in the current folder'],
+      ['deploy apply --dry-run', 'show what would change'],
     ],
     async run(session, { options }) {
       const opened = await open(session, options, { createSecrets: true });
@@ -54,16 +54,16 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'deploy recover',
-    summary: 'rebuild a lost folder "secrets" from the hosts',
+    summary: 'rebuild a lost "secrets" folder from the hosts',
     details:
-      'Writes each missing file that the hosts hold, the root key too, and those of "files" and "hooks.d". No host holds the keys of the CAs, or the operator\'s own keys and passwords. After asking, the command makes those anew and applies the description, which restarts the servers. Salt masters keep their credentials.',
+      'Copies each missing file back from the hosts, including the root key and the contents of "files" and "hooks.d". The hosts don\'t have the CA keys or the operator\'s own keys and passwords, so the command asks, regenerates those, and applies colonnade.yaml, which restarts the servers. Salt masters keep their credentials.',
     options: { ...FILE, ...YES_OPTION },
     examples: [['deploy recover --yes', 'with only colonnade.yaml in this folder']],
     async run(session, { options }) {
       const opened = await open(session, options, { createSecrets: true });
       const { recovered, lost, changed } = await opened.deploy.recoverFiles(opened.site);
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
-      // After an interruption, the new files are here and not yet on the hosts.
+      // `changed` covers an interrupted run, whose new files are here but not yet on the hosts.
       if (lost.length + changed.length === 0)
         return await report(session, { secrets: opened.site.secrets.path('') });
       if (lost.length > 0) session.out.note(`no host holds ${lost.join(', ')}`);
@@ -72,15 +72,17 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'deploy files',
-    summary: 'write the Kubernetes manifests, or the files of each host, and install nothing',
+    summary: 'write the Kubernetes manifests or each host’s files, without installing anything',
     details:
-      'The files hold secrets: delete them after use. Keep the folder "secrets", which a restore needs.',
+      'The files contain secrets, so delete them after use. Keep the "secrets" folder, which you need for a restore.',
     args: { dir: { help: 'a new folder, or one that this command wrote' } },
     options: {
       ...FILE,
-      renew: { value: 'NAME', repeat: true, help: 'make this file of "secrets" anew; repeatable' },
+      renew: { value: 'NAME', repeat: true, help: 'regenerate this file in "secrets"; repeatable' },
       ...RECOVERY_KEY,
-      'delete-plain-key': { help: 'delete secrets/root-key, once crypto-kms runs with the protected key' },
+      'delete-plain-key': {
+        help: 'delete secrets/root-key once crypto-kms is running with the protected key',
+      },
     },
     examples: [['deploy files out', 'then: kubectl apply -k out']],
     async run(session, { args, options }) {
@@ -89,21 +91,21 @@ export const DEPLOY = [
       if (deletes && site.description.root_key === undefined)
         throw new ColonnadeError(
           'misconfigured',
-          '--delete-plain-key needs "root_key" in the description: the plain file is the only copy',
+          '--delete-plain-key needs "root_key" in colonnade.yaml, because the plain file is the only copy',
         );
       await deploy.checkRetirement(site, options.renew);
       await report(session, { folder: args.dir, files: deploy.writeFiles(site, args.dir, options.renew) });
       for (const news of deploy.forgetAdminToken(site)) session.out.note(news);
       if (deletes && deploy.plainKeysOf(site).length > 0) {
         deploy.deletePlainKeys(site);
-        session.out.note('The plain root key is deleted.');
+        session.out.note('The plain root key has been deleted.');
       }
       if (deploy.plainKeysOf(site).length > 0)
         session.out.note(
-          'The plain root key is still in "secrets". Once crypto-kms runs with these files, run this again with --delete-plain-key.',
+          'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
         );
       session.out.note(
-        `Delete ${args.dir} after use: it holds secrets. Keep the folder "secrets", which a restore needs.`,
+        `Delete ${args.dir} after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
       );
     },
   }),
@@ -111,7 +113,7 @@ export const DEPLOY = [
     path: 'deploy login',
     summary: 'sign in as an admin with the root key, once the bootstrap token is retired',
     details:
-      'Needs no issuer and no SSH, and changes no host. The command opens the root key with --recovery-key, or else with "unwrap". The sign-in lasts an hour, has an audit record, and is kept in a profile, as that of "login" is.',
+      'Works without an issuer or SSH, and changes nothing on the hosts. It decrypts the root key with --recovery-key, or else with "unwrap". The sign-in lasts an hour, is recorded in the audit log, and is saved in a profile, as with "login".',
     options: { ...FILE, ...RECOVERY_KEY },
     examples: [['deploy login --recovery-key recovery.txt', 'while the issuer is down']],
     async run(session, { options }) {
@@ -134,7 +136,7 @@ export const DEPLOY = [
     path: 'deploy master',
     summary: 'register a Salt master, add its user to every Redis, and write its files',
     details:
-      'For a master that is registered, the command makes the files that are missing. Its earlier credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master with a colonnade.conf there stays sealed or plain.',
+      'If the master is already registered, this creates only the missing files, and its existing credentials stay valid. A new master is sealed if secrets/bridge-key exists. A master that already has a colonnade.conf in "secrets" stays sealed or plain, as it was.',
     args: { id: { help: 'logical master: A–Z a–z 0–9 . _ -' } },
     options: FILE,
     examples: [['deploy master salt-east', 'writes secrets/masters/salt-east']],
@@ -148,13 +150,13 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'deploy provision',
-    summary: 'set up the replica set, its users and the streams, on servers that run',
-    details: '"deploy apply" and the Job in Kubernetes do this themselves, without --shrink.',
+    summary: 'set up the replica set, its users and the streams on running servers',
+    details: '"deploy apply" and the Kubernetes Job do this automatically, but without --shrink.',
     options: {
       ...FILE,
-      shrink: { help: 'allow smaller streams, and removing the reader of the audit webhook' },
+      shrink: { help: 'allow shrinking streams and removing the audit webhook’s reader' },
     },
-    examples: [['deploy provision', 'after your own tools installed the files of "deploy files"']],
+    examples: [['deploy provision', 'after installing the output of "deploy files" with your own tools']],
     async run(session, { options }) {
       const { deploy, site } = await open(session, options);
       await deploy.provision(site, options.shrink);
@@ -165,12 +167,12 @@ export const DEPLOY = [
     path: 'doctor',
     summary: 'check the hosts that "deploy" installed',
     details:
-      'Checks every process, majorities, the version of NATS and whether it stores, copies of streams, users of Redis, unsealed masters, standby hook-runners and their hooks, clocks, disks, file rights, certificates, tokens and the ages of the last backup and the last proven backup. Changes nothing. Exit code 8 if a check fails.',
+      'Checks every process, quorums, the NATS version and storage, stream replicas, Redis users, unsealed masters, standby hook-runners and their hooks, clocks, disks, file permissions, certificates, tokens, and the age of the last backup and the last tested backup. Changes nothing. Exits with 8 if a check fails.',
     options: {
       ...FILE,
       timeout: { value: 'SPAN', help: 'how long to wait for a slow process (default: 15s)' },
     },
-    examples: [['doctor', 'one line for each check, faults last']],
+    examples: [['doctor', 'one line per check, with failures last']],
     async run(session, { options }) {
       const { deploy, site } = await open(session, options);
       const findings = await deploy.examine(
@@ -188,13 +190,13 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'backup create',
-    group: 'back up an installation, prove a backup, or restore it',
-    summary: 'back up the estate, keys, streams, audit log and hooks at one moment',
+    group: 'back up an installation, and test or restore a backup',
+    summary: 'take a consistent backup of the estate, keys, streams, audit log and hooks',
     details:
-      'The API pauses while the estate and the streams are copied. Known minions keep getting pillars. A cluster can be backed up with one host down. The backup has no plain root key: keep the folder "secrets" apart from it. For Kubernetes, the command runs kubectl with its current context.',
+      'The API pauses while the estate and the streams are copied, but known minions keep getting their pillars. A cluster can be backed up with one host down. The backup does not contain the plain root key, so store the "secrets" folder separately. For Kubernetes, the command uses the current kubectl context.',
     args: { dir: { help: 'a new folder' } },
     options: FILE,
-    examples: [['backup create backups/monday', 'of the installation of colonnade.yaml']],
+    examples: [['backup create backups/monday', 'back up the installation in colonnade.yaml']],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options);
       const { created_at } = await deploy.createBackup(site, args.dir);
@@ -203,12 +205,12 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'backup drill',
-    summary: 'prove a backup by restoring it on this machine',
+    summary: 'test a backup by restoring it on this machine',
     details:
-      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hook runs. The command needs nats-server on the PATH, and the root key in the folder "secrets". It opens a protected root key with --recovery-key, or else with "unwrap". "doctor" then shows the age of this backup. Exit code 7 if the backup is damaged, and 2 if its backup.json cannot be read.',
-    args: { dir: { help: 'folder of "backup create"' } },
+      'Restores into a temporary folder, counts rows and messages, decrypts every secret, verifies the audit logs, and signs in with a new admin token. No hooks run. Requires nats-server on the PATH and the root key in the "secrets" folder. A protected root key is decrypted with --recovery-key, or else with "unwrap". Afterward, "doctor" shows the age of this backup. Exits with 7 if the backup is damaged, or 2 if its backup.json cannot be read.',
+    args: { dir: { help: 'a folder written by "backup create"' } },
     options: { ...FILE, ...RECOVERY_KEY },
-    examples: [['backup drill backups/monday', 'the installation goes on undisturbed']],
+    examples: [['backup drill backups/monday', 'does not affect the running installation']],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options);
       await report(session, await deploy.drillBackup(site, args.dir));
@@ -216,20 +218,20 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'backup restore',
-    summary: 'install colonnade.yaml with the data of a backup',
+    summary: 'deploy colonnade.yaml with the data from a backup',
     details:
-      'You can restore to one host or several, also to new hosts, or into a new namespace of Kubernetes. The root key in the folder "secrets" is enough, or with "root_key" a recovery key: the command makes the other files anew, and lists what each master needs. Without a folder "hooks.d", it takes that of the backup. It checks backup, key and hosts before it changes anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
-    args: { dir: { help: 'folder of "backup create"' } },
+      'You can restore to one or more hosts, including new ones, or into a new Kubernetes namespace. All you need is the root key in the "secrets" folder, or a recovery key if you use "root_key". The command regenerates the other files and lists what each master needs. If there is no "hooks.d" folder, it uses the one in the backup. It checks the backup, key and hosts before changing anything. After an interruption, run it again with --replace; in Kubernetes, delete the namespace first.',
+    args: { dir: { help: 'a folder written by "backup create"' } },
     options: {
       ...FILE,
       ...RECOVERY_KEY,
-      replace: { help: 'stop what runs on the hosts, and move its data aside' },
-      verify: { help: 'run "backup drill" first, and count the messages of each restored stream' },
+      replace: { help: 'stop the services on the hosts, and move their data aside' },
+      verify: { help: 'run "backup drill" first, and count the messages in each restored stream' },
       ...YES_OPTION,
     },
     examples: [
       ['backup restore backups/monday', 'onto empty hosts'],
-      ['backup restore backups/monday --replace', 'return an installation to the backup'],
+      ['backup restore backups/monday --replace', 'roll an installation back to the backup'],
     ],
     async run(session, { args, options }) {
       const { deploy, site } = await open(session, options, { createSecrets: true });
@@ -240,9 +242,9 @@ export const DEPLOY = [
   }),
   defineCommand({
     path: 'backup verify',
-    summary: 'compare every file of a backup with its checksum',
-    args: { dir: { help: 'folder of "backup create"' } },
-    examples: [['backup verify backups/monday', 'needs no host and no secret']],
+    summary: 'check every file in a backup against its checksum',
+    args: { dir: { help: 'a folder written by "backup create"' } },
+    examples: [['backup verify backups/monday', 'works without hosts or secrets']],
     async run(session, { args }) {
       const { verifyBackup } = await import('@colonnade/deploy');
       const { created_at, version, files } = await verifyBackup(args.dir);
@@ -274,7 +276,7 @@ async function open(
   { createSecrets = false } = {},
 ) {
   const { signal, out } = session;
-  // It brings the clients of all servers, which other commands do not need.
+  // Import lazily, because this package loads every server's client library, which other commands don't need.
   const deploy = await import('@colonnade/deploy');
   const site = deploy.openInstallation(options.file ?? 'colonnade.yaml', {
     version: manifest.version,
@@ -288,7 +290,7 @@ async function open(
   return { deploy, site };
 }
 
-/** The shell may still name the bootstrap token, from the `cli.env` of before its retirement. */
+/** Ignores the retired bootstrap token, which the shell may still point to from an old `cli.env`. */
 function operatorTokenOf({ env, chosen }: Session, { secrets }: Installation) {
   const isStale = env.COLONNADE_TOKEN_FILE === secrets.path('admin-token');
   return apiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);
@@ -299,7 +301,7 @@ async function report({ json, out }: Session, result: Record<string, string | nu
   else await out.fields(Object.entries(result).map(([name, value]) => [name, String(value)]));
 }
 
-/** Other variables may be meant for hooks or for Node.js, so only a name close to a setting gets a warning. */
+/** Warns only about names that resemble a setting, because other variables may be meant for hooks or Node.js. */
 function warnOfTypos(
   settings: Record<string, Record<string, string>>,
   known: Record<string, readonly string[]>,

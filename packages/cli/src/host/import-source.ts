@@ -29,12 +29,12 @@ export type ImportOptions = {
   'dry-run': boolean;
 };
 
-/** Records of one piece that is sent. */
+/** The number of records in each chunk of the upload. */
 const PIECE = 200;
 
 /**
  * Opens a file of records, or converts other files into records.
- * @returns undefined after reporting problems in those files
+ * @returns undefined if the files have problems, which have then been reported
  * @throws ColonnadeError `misconfigured`
  */
 export async function openSource(
@@ -57,8 +57,8 @@ export async function openSource(
     const format = options.format ?? (formatOfFile(file) === 'json' ? 'json' : 'yaml');
     return await openRecords(session.out, file, format as ImportSource['format']);
   }
-  if (options.format !== undefined) throw usageError('--format is for a file of records');
-  if (master === undefined) throw usageError('give --master: the master of these minions');
+  if (options.format !== undefined) throw usageError('--format applies only to a file of records');
+  if (master === undefined) throw usageError('give --master: the master that these minions belong to');
   if (tree === undefined && collection.length > 0) throw usageError('--collection is for --salt-tree');
   const ask = { master, collections: collection, secrets: secret };
   const converted = await (tree === undefined
@@ -78,7 +78,7 @@ export async function openSource(
   };
 }
 
-/** Each record is sent in the line that it has in the file, so that the API's messages name that line. */
+/** Keeps each record on its original line, so that the API's error messages give the right line number. */
 async function openCsv(
   session: Session,
   file: string,
@@ -90,20 +90,20 @@ async function openCsv(
     await tell(session, { problems: problems.map((one) => ({ file, ...one })), notes: [] });
     return undefined;
   }
-  if (records.length === 0) throw usageError(`${file} holds no record`);
+  if (records.length === 0) throw usageError(`${file} contains no records`);
   checkCount(file, records.length);
   await reviewSecrets(
     session.out,
     records.map(({ record }) => record),
     options,
-    'write yes in a column "secret"',
+    'put yes in a "secret" column',
   );
   const lines: string[] = [];
   for (const { line, record } of records) lines[line - 1] = orderedText(record);
   return { format: 'json', open: async () => Readable.from([Buffer.from(`${lines.join('\n')}\n`)]) };
 }
 
-/** In a master's tree, `'*'` means that master's minions. Our root is for all masters. */
+/** Warns that `'*'` in a master's tree means only that master's minions, whereas base applies to every master. */
 async function rootNotes(
   session: Session,
   master: string,
@@ -113,7 +113,7 @@ async function rootNotes(
   const { items } = await session.api().call('GET /masters', { query: { limit: '2' } });
   const other = items.find(({ id }) => id !== master)?.id;
   if (other === undefined) return [];
-  const reason = `"*" becomes pillars of base, which the minions of other masters (${other} …) get too; to limit them to ${master}, name a collection (--collection '*=ID')`;
+  const reason = `"*" is imported into base, which also applies to the minions of other masters (${other} …); to limit it to ${master}, name a collection (--collection '*=ID')`;
   return [{ file: 'top.sls', reason }];
 }
 
@@ -135,7 +135,7 @@ function* piecesOf(records: readonly BulkRecord[]): Generator<Buffer> {
   }
 }
 
-/** A folder that is named by mistake may hold any number of files. */
+/** Guards against a mistyped path, which could contain any number of files. */
 const MAX_FILES = 20_000;
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
 const MAX_BYTES = 256 * 1024 * 1024;
@@ -143,19 +143,22 @@ const MAX_DEPTH = 32;
 
 type FilesAsk = {
   master: string;
-  /** `TARGET=ID` */
+  /** Each entry has the form `TARGET=ID`. */
   collections: readonly string[];
-  /** Globs. */
+  /** Globs for the names of pillars to encrypt. */
   secrets: readonly string[];
 };
 
-/** The pillar tree of Salt in a folder. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads a Salt pillar tree from a folder.
+ * @throws ColonnadeError `misconfigured`
+ */
 async function readSaltTree(
   session: Session,
   folder: string,
   { master, collections, secrets }: FilesAsk,
 ): Promise<Converted> {
-  // Salt itself takes no other ending, nor this one in capital letters.
+  // Salt itself accepts only a lowercase .sls extension.
   const { files, skipped } = await readFolder(folder, /\.sls$/u);
   const named = collections.map((text): [string, string] => {
     const at = text.lastIndexOf('=');
@@ -167,7 +170,7 @@ async function readSaltTree(
   return checkSecrets(withSkipped(recordsFromSaltTree(files, options), skipped, '.sls'), secrets);
 }
 
-/** Leaves out a missing collection: the import refuses its pillars. */
+/** Skips missing collections, because the import will refuse their pillars anyway. */
 async function readCollections(session: Session, ids: Iterable<string>): Promise<StoredCollection[]> {
   const stored: StoredCollection[] = [];
   for (const id of ids) {
@@ -181,25 +184,28 @@ async function readCollections(session: Session, ids: Iterable<string>): Promise
   return stored;
 }
 
-/** One file of a minion, or a folder of them. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads one minion's file, or a folder of such files.
+ * @throws ColonnadeError `misconfigured`
+ */
 async function readMinionFiles(place: string, { master, secrets }: FilesAsk): Promise<Converted> {
   const isFolder = await isDirectory(place);
   const { files, skipped } = isFolder
     ? await readFolder(place, /\.(?:yaml|yml|sls)$/iu)
     : { files: new Map([[path.basename(place), await readText(place, MAX_FILE_BYTES)]]), skipped: [] };
   const endings = '.yaml, .yml or .sls';
-  if (files.size === 0) throw usageError(`${place} holds no file that ends in ${endings}`);
+  if (files.size === 0) throw usageError(`${place} contains no file that ends in ${endings}`);
   const converted = recordsFromMinionFiles(files, { master, secrets });
   return checkSecrets(withSkipped(converted, skipped, endings), secrets);
 }
 
-/** Names each file that was not read, since somebody may have meant it. */
+/** Reports each skipped file, in case the user meant to include it. */
 function withSkipped(converted: Converted, skipped: readonly string[], endings: string): Converted {
-  const reason = `skipped: only files that end in ${endings} are read, and no hidden folders`;
+  const reason = `skipped: only files that end in ${endings} are read, and hidden folders are ignored`;
   return { ...converted, notes: [...converted.notes, ...skipped.map((file) => ({ file, reason }))] };
 }
 
-/** What a record is about, for people. */
+/** Returns a short label for a record, for use in messages. */
 function describeRecord(record: BulkRecord | undefined): string {
   if (record === undefined) return '';
   switch (record.kind) {
@@ -218,14 +224,17 @@ function describeRecord(record: BulkRecord | undefined): string {
   }
 }
 
-/** A glob that matches nothing is a mistake, and would leave a secret readable. */
+/** Refuses a glob that matches nothing, because it is probably a typo that would leave a secret unencrypted. */
 function checkSecrets(converted: Converted, secrets: readonly string[]): Converted {
   const unused = secrets.filter((glob) => !converted.sealed.has(glob));
   if (unused.length === 0 || converted.problems.length > 0) return converted;
-  throw usageError(`--secret: no pillar has a name like ${unused.join(', ')}`);
+  throw usageError(`--secret: no pillar name matches ${unused.join(', ')}`);
 }
 
-/** Files by their path from the folder, with `/`, and the paths of the others. Links are followed, as Salt does. */
+/**
+ * Reads the matching files, keyed by `/`-separated relative path, and lists the skipped ones. Follows links, as Salt
+ * does.
+ */
 async function readFolder(
   folder: string,
   wanted: RegExp,
@@ -238,7 +247,7 @@ async function readFolder(
   const walk = async (dir: string, above: readonly string[]): Promise<void> => {
     const real = await realpath(dir).catch(refuseFile(dir));
     if (above.includes(real) || above.length > MAX_DEPTH)
-      throw usageError(`${dir}: a folder within itself, or nested too deeply: check for a loop of links`);
+      throw usageError(`${dir} contains itself or is nested too deeply: check for a loop of links`);
     const entries = await readdir(dir).catch(refuseFile(dir));
     for (const name of entries.sort()) {
       const place = path.join(dir, name);
@@ -251,7 +260,7 @@ async function readFolder(
         skipped.push(nameOf(place));
         continue;
       }
-      if (files.size >= MAX_FILES) throw usageError(`${folder} holds more than ${MAX_FILES} files`);
+      if (files.size >= MAX_FILES) throw usageError(`${folder} contains more than ${MAX_FILES} files`);
       const text = await readText(place, Math.min(MAX_FILE_BYTES, MAX_BYTES - bytes));
       bytes += text.length;
       files.set(nameOf(place), text);
@@ -272,7 +281,7 @@ async function readText(place: string, maxBytes: number): Promise<string> {
     let bytes = 0;
     for await (const chunk of handle.createReadStream({ autoClose: false })) {
       bytes += (chunk as Buffer).length;
-      if (bytes > maxBytes) throw usageError(`${place} is too large to be read here`);
+      if (bytes > maxBytes) throw usageError(`${place} is too large to import`);
       chunks.push(chunk as Buffer);
     }
     const content = Buffer.concat(chunks);

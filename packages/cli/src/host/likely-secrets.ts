@@ -9,9 +9,9 @@ type Imported = { kind?: unknown; name?: unknown; value?: unknown; outline?: unk
 const MOST_NAMED = 20;
 
 /**
- * Finds plain pillars that seem to hold a secret. It asks a person about each name, and sets
- * `is_secret` in the chosen records, or seals their outlines. A script, a dry run and a long list get a warning instead.
- * @param how what makes them secrets, for the warning
+ * Finds plain pillars that seem to contain a secret, and asks the user about each name. Sets `is_secret` on the chosen
+ * records, or seals their outlines. For scripts, dry runs and long lists, it prints a warning instead.
+ * @param how tells the user how to mark them as secrets, for the warning
  */
 export async function reviewSecrets(
   out: Pick<Output, 'note'>,
@@ -31,7 +31,7 @@ export async function reviewSecrets(
     const names = [...byName.keys()].slice(0, MOST_NAMED).join(', ');
     const more = byName.size > MOST_NAMED ? ` and ${byName.size - MOST_NAMED} more` : '';
     return out.note(
-      `warning: these pillars may hold secrets, and would be stored readable: ${names}${more}. To encrypt them, ${how}`,
+      `warning: these pillars may hold secrets, and would be stored unencrypted: ${names}${more}. To encrypt them, ${how}`,
     );
   }
   for (const [name, pillars] of byName) {
@@ -43,7 +43,7 @@ export async function reviewSecrets(
   }
 }
 
-/** The value of a record, with bytes as text and null for each other marked field. */
+/** Returns a record's value, with bytes decoded as text and non-scalar markers replaced by null. */
 function readablePart({ value, outline }: Imported): unknown {
   if (outline === undefined) return value;
   return mapMarkers(outline as Value, ({ tag, marker }) => {
@@ -53,7 +53,7 @@ function readablePart({ value, outline }: Imported): unknown {
   });
 }
 
-/** The paths of an outline's plain scalars that look like secrets. `*` is a list's item. */
+/** Finds the paths of an outline's plain scalars that look like secrets. `*` represents any list item. */
 export function suspectedPaths(name: string, outline: Value): Step[][] {
   return suspectedIn([name], readablePart({ outline }));
 }

@@ -32,39 +32,42 @@ import {
 } from './sign-in-flows.ts';
 
 const TIMEOUT_MS = 30_000;
-/** Characters of the id of a sign-in's token. Those of API tokens are shorter. */
+/** The length of a sign-in token's ID. API token IDs are shorter. */
 const SIGN_IN_ID_LENGTH = 32;
 
-/** Addresses and tokens kept on this host. */
+/** The commands that manage the addresses and tokens saved on this host. */
 export const PROFILES = [
   defineCommand({
     path: 'login',
-    summary: 'sign in, or save an API token, in a profile',
+    summary: 'sign in or enter an API token, and save it in a profile',
     details:
-      'Where people sign in, the command opens the browser. Otherwise it asks for an API token. A token can also come from standard input or --token-file. The profile is a file with mode 0600. You can leave out --url if the profile has an address.',
+      'If the installation has sign-in enabled, this opens your browser. Otherwise, it asks for an API token. You can also pass a token on standard input or with --token-file. The profile is saved in a file with mode 0600. You can omit --url if the profile already has an address.',
     options: {
       device: { help: 'sign in with a code that you enter on another device' },
       port: {
         value: 'PORT',
-        help: `sign in with the browser, which comes back to this port (default: ${CALLBACK_PORT})`,
+        help: `sign in with the browser, which redirects back to this port (default: ${CALLBACK_PORT})`,
       },
       ci: {
         value: 'RULE',
         help: "sign in as a CI job, with the platform's token from GitHub Actions, standard input or --token-file",
       },
-      token: { help: 'ask for an API token, also where people sign in' },
+      token: { help: 'ask for an API token even if sign-in is enabled' },
       'token-file': { value: 'FILE', help: 'file (0600) that holds the token' },
-      'ca-file': { value: 'FILE', help: 'CA of pillar-api, PEM, where the system does not know it' },
+      'ca-file': {
+        value: 'FILE',
+        help: 'CA certificate (PEM) for pillar-api, if the system does not trust it',
+      },
       'nats-url': { value: 'URL', help: 'NATS servers, for "status" and "audit verify"' },
       'nats-nkey-file': {
         value: 'FILE',
         help: 'file (0600) with the nkey seed of the NATS user "operator"',
       },
-      'nats-ca-file': { value: 'FILE', help: 'CA of the NATS servers' },
+      'nats-ca-file': { value: 'FILE', help: 'CA certificate for the NATS servers' },
     },
     examples: [
       ['login --url https://pillars.example:8080', 'opens the browser, or asks for a token'],
-      ['colonnade login --url https://pillars.example:8080 < token', 'the token from a file'],
+      ['colonnade login --url https://pillars.example:8080 < token', 'read the token from a file'],
       ['login --profile test --url http://127.0.0.1:8080 --token-file token', 'a second profile'],
     ],
     async run(session, { options }) {
@@ -73,7 +76,7 @@ export const PROFILES = [
       const url = await addressOf(session, before);
       if (url.protocol === 'http:' && !/^(?:localhost|127\..*|\[::1\])$/u.test(url.hostname)) {
         out.note(
-          `warning: ${url.origin} is not encrypted; the token and every secret can be read on the way`,
+          `warning: ${url.origin} is not encrypted; the token and every secret can be read in transit`,
         );
       }
       const absolute = (file: string | undefined) => (file === undefined ? undefined : path.resolve(file));
@@ -95,7 +98,7 @@ export const PROFILES = [
       const file = await saveProfile(env, name, profile);
       const winner = ['COLONNADE_TOKEN_FILE', 'COLONNADE_TOKEN'].find((one) => variable(env, one));
       if (signedIn !== undefined && winner !== undefined)
-        out.note(`warning: commands use ${winner}, and not this sign-in, until you unset it`);
+        out.note(`warning: commands will use ${winner} instead of this sign-in until you unset it`);
       if (session.json) return await out.json({ profile: name, url: profile.url, file });
       if (signedIn !== undefined) return await out.line(escapeLine(describeSignIn(signedIn)));
       await out.fields([
@@ -107,9 +110,9 @@ export const PROFILES = [
   }),
   defineCommand({
     path: 'logout',
-    summary: 'delete the token of a profile; its address stays',
-    details: 'A sign-in ends. An API token stays valid: revoke it with "token delete".',
-    examples: [['logout', 'of the current profile']],
+    summary: 'remove the token from a profile, but keep its address',
+    details: 'This ends a sign-in. An API token stays valid until you revoke it with "token delete".',
+    examples: [['logout', 'log out of the current profile']],
     async run(session) {
       const { env, chosen, out, json } = session;
       const { name, profile } = chooseProfile(env, chosen.profile);
@@ -119,13 +122,13 @@ export const PROFILES = [
       await writeProfiles(env, { ...profiles, profiles: { ...profiles.profiles, [name]: rest } });
       await endSignIn(session, profile);
       if (json) return await out.json({ profile: name });
-      out.note(`the token of profile "${name}" is removed`);
+      out.note(`removed the token from profile "${name}"`);
     },
   }),
   defineCommand({
     path: 'profile delete',
     group: 'switch between the installations that you have logged in to',
-    summary: 'remove a profile with its token',
+    summary: 'remove a profile and its token',
     details: 'The token itself stays valid: revoke it with "token delete".',
     args: { name: { help: 'profile' } },
     options: YES_OPTION,
@@ -137,12 +140,12 @@ export const PROFILES = [
       const { [args.name]: _gone, ...rest } = profiles.profiles;
       await writeProfiles(env, { ...profiles, profiles: rest });
       if (json) return await out.json({ deleted: args.name });
-      out.note(`profile "${args.name}" is removed`);
+      out.note(`removed profile "${args.name}"`);
     },
   }),
   defineCommand({
     path: 'profile list',
-    summary: 'list the profiles kept on this host',
+    summary: 'list the profiles saved on this host',
     examples: [['profile list', 'all of them; the current one is marked']],
     async run({ env, out, json }) {
       const { current, profiles } = readProfiles(env);
@@ -168,12 +171,12 @@ export const PROFILES = [
     path: 'profile use',
     summary: 'make a profile the current one',
     args: { name: { help: 'profile' } },
-    examples: [['profile use test', 'from now on']],
+    examples: [['profile use test', 'use it for later commands']],
     async run({ env, out, json }, { args }) {
       chooseProfile(env, args.name);
       await writeProfiles(env, { ...readProfiles(env), current: args.name });
       if (json) return await out.json({ current: args.name });
-      out.note(`profile "${args.name}" is the current one`);
+      out.note(`switched to profile "${args.name}"`);
     },
   }),
 ];
@@ -185,7 +188,7 @@ async function addressOf({ chosen, env }: Session, before: Profile | undefined):
   return checkUrl((await ask('Address of pillar-api: ')).trim());
 }
 
-/** The API at an address, or at another of COLONNADE_URLS unless `--url` has named this one. */
+/** Creates an API client for an address. It fails over to the others in COLONNADE_URLS unless `--url` was given. */
 function apiAt({ env, chosen, signal }: Session, url: string, token: string): Api {
   const otherUrls = chosen.url === undefined ? otherUrlsOf(env, url) : [];
   return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
@@ -193,7 +196,7 @@ function apiAt({ env, chosen, signal }: Session, url: string, token: string): Ap
 
 type Way = { device: boolean; token: boolean } & Record<'port' | 'ci' | 'token-file', string | undefined>;
 
-/** @returns undefined if the user brings an API token instead */
+/** @returns undefined if the user supplies an API token instead */
 async function signIn(session: Session, api: Api, way: Way): Promise<SignedIn | undefined> {
   const { device, port, ci, 'token-file': file } = way;
   const bringsToken = way.token || file !== undefined;
@@ -211,7 +214,7 @@ async function signIn(session: Session, api: Api, way: Way): Promise<SignedIn | 
   return offer?.methods.includes('browser') ? await signInByBrowser(session, api, CALLBACK_PORT) : undefined;
 }
 
-/** The token is gone from this host by now, so a failure is only a warning. */
+/** The token has already been removed from this host, so a failure is only a warning. */
 async function endSignIn(session: Session, { url, token = '', ca_file }: Profile): Promise<void> {
   const { out, env } = session;
   if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;
@@ -234,16 +237,15 @@ async function tokenFrom(file: string | undefined): Promise<string> {
         : await readText(process.stdin);
   const trimmed = token?.trim() ?? '';
   if (trimmed === '') {
-    const hint =
-      file === undefined && !canAsk() ? '. Without a terminal, a person signs in with --device' : '';
+    const hint = file === undefined && !canAsk() ? '. To sign in without a terminal, use --device' : '';
     throw usageError(`there is no token: type it, or give it on standard input or with --token-file${hint}`);
   }
   if (/[^\x21-\x7e]/u.test(trimmed))
-    throw usageError('this is not a token: it contains blanks or other characters');
+    throw usageError('this is not a token: it contains spaces or other invalid characters');
   return trimmed;
 }
 
-/** Finds a wrong token at once. A token that may not list collections is still valid. */
+/** Catches an invalid token right away. A token without permission to list collections is still valid. */
 async function tryToken(api: Api): Promise<void> {
   await api.call('GET /collections', { query: { limit: '1' } }).catch((thrown: unknown) => {
     if (!(thrown instanceof ColonnadeError) || thrown.code !== 'forbidden') throw thrown;

@@ -30,12 +30,12 @@ const NONE: Profiles = { version: 1, current: 'default', profiles: {} };
 /** `$XDG_CONFIG_HOME/colonnade/profiles.json` */
 function profilesPath(env: NodeJS.ProcessEnv): string {
   const base = env.XDG_CONFIG_HOME;
-  // By the XDG specification a relative path there counts for nothing.
+  // The XDG specification says to ignore a relative path.
   const dir = base && path.isAbsolute(base) ? base : path.join(homedir(), '.config');
   return path.join(dir, 'colonnade', 'profiles.json');
 }
 
-/** @throws ColonnadeError `misconfigured`: others may read it, it is not ours, or it is broken */
+/** @throws ColonnadeError `misconfigured` if the file is readable by others, owned by another user, or invalid */
 export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
   const file = profilesPath(env);
   const text = readPrivate(file, 'the profile file');
@@ -48,7 +48,10 @@ export function readProfiles(env: NodeJS.ProcessEnv): Profiles {
   }
 }
 
-/** Whole or not at all, and never readable for others. @returns where they are */
+/**
+ * Writes the profiles atomically, readable only by their owner.
+ * @returns the file's path
+ */
 export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles): Promise<string> {
   const file = profilesPath(env);
   await mkdir(path.dirname(file), { recursive: true, mode: 0o700 });
@@ -58,7 +61,10 @@ export async function writeProfiles(env: NodeJS.ProcessEnv, profiles: Profiles):
   return file;
 }
 
-/** The profile that a sign-in goes to, and what it holds now. @throws ColonnadeError `misconfigured` */
+/**
+ * Returns the name and current contents of the profile that a sign-in will be saved to.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function profileToSave(
   env: NodeJS.ProcessEnv,
   chosen: Chosen,
@@ -66,19 +72,22 @@ export function profileToSave(
   const { current, profiles } = readProfiles(env);
   const name = chosen.profile ?? variable(env, 'COLONNADE_PROFILE') ?? current;
   if (!/^[A-Za-z0-9._-]{1,64}$/u.test(name))
-    throw usageError(`a profile is named with A–Z a–z 0–9 . _ -, not "${name}"`);
+    throw usageError(`"${name}" is not a valid profile name: use up to 64 characters from A–Z a–z 0–9 . _ -`);
   return { name, before: Object.hasOwn(profiles, name) ? profiles[name] : undefined };
 }
 
-/** Saves a profile as the current one. @returns where it is */
+/**
+ * Saves a profile and makes it the current one.
+ * @returns the file's path
+ */
 export function saveProfile(env: NodeJS.ProcessEnv, name: string, profile: Profile): Promise<string> {
   const profiles = { ...readProfiles(env).profiles, [name]: profile };
   return writeProfiles(env, { version: 1, current: name, profiles });
 }
 
 /**
- * The text of a file that only its owner can read; undefined when there is none.
- * @throws ColonnadeError `misconfigured` when others can, or it cannot be read
+ * Reads a file that must be readable only by its owner. Returns undefined if it doesn't exist.
+ * @throws ColonnadeError `misconfigured` if others can read it, or if it cannot be read
  */
 export function readPrivate(file: string, what: string): string | undefined {
   try {
@@ -103,24 +112,24 @@ export function readPrivate(file: string, what: string): string | undefined {
   }
 }
 
-/** Environment variables of the command; each beats the profile. */
+/** The CLI's environment variables, which take precedence over the profile. */
 export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_URL: 'address of pillar-api',
   COLONNADE_URLS:
-    'all addresses of one pillar-api, separated by commas. If the address in use is among them and cannot be reached, the others are tried',
+    'comma-separated addresses of one pillar-api. If the address in use is among them and cannot be reached, the others are tried',
   COLONNADE_TOKEN_FILE: 'file (0600) with the token; `COLONNADE_TOKEN` holds the token itself',
-  COLONNADE_TOKEN: 'the token itself, if you cannot use a file; other processes of the user can see it',
-  COLONNADE_CA_FILE: 'CA of pillar-api, PEM, where the system does not know it',
-  COLONNADE_PROFILE: 'profile to use, as `--profile`',
+  COLONNADE_TOKEN: 'the token itself, if you cannot use a file; your other processes can see it',
+  COLONNADE_CA_FILE: 'CA certificate (PEM) for pillar-api, if the system does not trust it',
+  COLONNADE_PROFILE: 'profile to use, like `--profile`',
   COLONNADE_NATS_URL: 'NATS servers, for `status`, `audit verify`, `audit dead` and `tls`',
   COLONNADE_NATS_NKEY_FILE: 'file (0600) with the nkey seed of the NATS user `operator`',
-  COLONNADE_NATS_CA_FILE: 'CA of the NATS servers',
-  COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, as `--log`',
-  COLONNADE_EXPECT: 'optional services that `status` requires, as `--expect`',
-  HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` count too',
-  BROWSER: 'program with which `login` opens the page of the issuer',
-  EDITOR: 'editor of `pillar edit`; `VISUAL` takes precedence',
-  NO_COLOR: 'set to anything: no bold text',
+  COLONNADE_NATS_CA_FILE: 'CA certificate for the NATS servers',
+  COLONNADE_AUDIT_LOG: 'the audit log that `audit` reads, like `--log`',
+  COLONNADE_EXPECT: 'optional services that `status` requires, like `--expect`',
+  HTTPS_PROXY: 'proxy for requests to pillar-api; `HTTP_PROXY` and `NO_PROXY` also apply',
+  BROWSER: 'program that `login` uses to open the issuer’s page',
+  EDITOR: 'editor for `pillar edit`; `VISUAL` takes precedence',
+  NO_COLOR: 'set to any value to turn off bold text',
 };
 
 export type Chosen = { profile: string | undefined; url: string | undefined };
@@ -130,20 +139,20 @@ export type BusSettings = { url: string; nkeySeed: string; caFile: string | unde
 
 const HOW = 'log in with "colonnade login", or set COLONNADE_URL and COLONNADE_TOKEN_FILE';
 
-/** A variable that is empty is as good as unset. */
+/** Treats an empty variable as unset. */
 export function variable(env: NodeJS.ProcessEnv, name: string): string | undefined {
   return env[name] || undefined;
 }
 
 /**
- * Where the API is and with which token. A profile's token goes only to the profile's address, and to the others
- * of a COLONNADE_URLS that has this address.
+ * Resolves the API's address and token. A profile's token is sent only to the profile's address, and to the other
+ * addresses in COLONNADE_URLS if that list includes it.
  * @throws ColonnadeError `misconfigured`
  */
 export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings {
   const ownToken = tokenOf(env);
   const given = chosen.url ?? variable(env, 'COLONNADE_URL');
-  // With both given, the profile is not read, so it may be missing or unreadable.
+  // Skip the profile when both the address and the token are given, so that it can be missing or unreadable.
   const { name, profile } =
     given !== undefined && ownToken !== undefined && chosen.profile === undefined
       ? { name: '', profile: undefined }
@@ -157,13 +166,16 @@ export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings
   if (ownToken !== undefined) return { ...reach, token: ownToken };
   if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${HOW}`);
   if (new URL(profile.url).origin !== new URL(url).origin) {
-    const why = `the token of profile "${name}" is for ${profile.url} and is not sent to ${url}`;
+    const why = `the token in profile "${name}" is for ${profile.url} and is not sent to ${url}`;
     throw usageError(`${why}: set COLONNADE_TOKEN_FILE, or log in there under another profile`);
   }
   return { ...reach, token: profile.token };
 }
 
-/** The variable may be left over from another installation, which must not get this token. */
+/**
+ * Ignores COLONNADE_URLS unless it includes the address in use. It may be left over from another installation, which
+ * must not get this token.
+ */
 export function otherUrlsOf(env: NodeJS.ProcessEnv, used: string): string[] {
   const urls = variable(env, 'COLONNADE_URLS')?.split(',') ?? [];
   if (!urls.includes(used)) return [];
@@ -187,7 +199,10 @@ export function busSettings(env: NodeJS.ProcessEnv, chosen: Chosen): BusSettings
   return { url, nkeySeed, caFile: variable(env, 'COLONNADE_NATS_CA_FILE') ?? profile?.nats_ca_file };
 }
 
-/** The profile meant, and its name; without a profile when none of that name is there. */
+/**
+ * Resolves the selected profile. `profile` is undefined if the current one doesn't exist, but an unknown explicit name
+ * is an error.
+ */
 export function chooseProfile(
   env: NodeJS.ProcessEnv,
   wanted: string | undefined,
@@ -198,7 +213,7 @@ export function chooseProfile(
   const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
   if (explicit !== undefined && profile === undefined) {
     const known = Object.keys(profiles).sort().join(', ') || 'none';
-    throw usageError(`there is no profile "${name}" (there are: ${known})`);
+    throw usageError(`there is no profile "${name}" (available: ${known})`);
   }
   return { name, profile };
 }
@@ -215,7 +230,7 @@ function tokenOf(env: NodeJS.ProcessEnv): string | undefined {
 export function checkUrl(text: string): URL {
   const url = URL.parse(text);
   if (url === null || !/^https?:$/u.test(url.protocol)) {
-    throw usageError(`"${text}" is not a URL of pillar-api: it must begin with https:// or http://`);
+    throw usageError(`"${text}" is not a valid pillar-api URL: it must begin with https:// or http://`);
   }
   if (url.username !== '' || url.password !== '') {
     throw usageError('the URL must not contain a user or a password: log in with a token');

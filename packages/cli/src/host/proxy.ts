@@ -1,11 +1,11 @@
-/** A proxy cannot reach the loopback address of this host. */
+/** Always bypass the proxy for loopback addresses, which it cannot reach. */
 const OWN_HOST = 'localhost,127.0.0.1,[::1]';
 
-/** Sends the requests of `fetch` through the proxy that HTTPS_PROXY or HTTP_PROXY names, except those of NO_PROXY. */
+/** Routes `fetch` requests through the proxy in HTTPS_PROXY or HTTP_PROXY, except for hosts in NO_PROXY. */
 export async function obeyProxy(env: NodeJS.ProcessEnv): Promise<void> {
   const given = (name: string) => env[name.toLowerCase()] || env[name] || '';
   if (given('HTTPS_PROXY') === '' && given('HTTP_PROXY') === '') return;
-  // Node.js has this function since 24.14.
+  // Added in Node.js 24.14.
   const http = (await import('node:http')) as { setGlobalProxyFromEnv?(env: NodeJS.ProcessEnv): unknown };
   const withScheme = (url: string) => (url === '' || url.includes('://') ? url : `http://${url}`);
   const direct = given('NO_PROXY');
@@ -16,7 +16,7 @@ export async function obeyProxy(env: NodeJS.ProcessEnv): Promise<void> {
       NO_PROXY: direct === '*' ? direct : [OWN_HOST, direct].filter(Boolean).join(','),
     });
   } catch {
-    // The address may hold a password, so the message does not repeat it.
+    // Leave the address out of the message, because it may contain a password.
     process.stderr.write(
       'colonnade: HTTPS_PROXY or HTTP_PROXY is not the address of an HTTP proxy, and is ignored\n',
     );

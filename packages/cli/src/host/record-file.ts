@@ -13,21 +13,22 @@ import { refuseFile, usageError } from '../errors.ts';
 import { pointOut } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 
-/** What is imported. A file can be opened as often as needed, standard input once. */
+/** The input to an import. A file can be opened repeatedly, but standard input only once. */
 export type ImportSource = {
   format: 'yaml' | 'json';
   open(): Promise<AsyncIterable<Uint8Array>>;
-  /** Describes a line, for a source whose lines the user has never seen. */
+  /** Describes a line of a generated source, whose line numbers would mean nothing to the user. */
   describe?: (line: number) => string;
 };
 
-/** A JSON list is read whole. Lines of records need no memory. */
+/** A JSON list must be read into memory, whereas one record per line can be streamed. */
 const MAX_LIST_BYTES = 64 * 1024 * 1024;
 
 /**
- * Opens a file of records. The API takes JSON with a record a line; a list, as jq and editors write it, becomes such lines here.
- * @param file `-`: standard input
- * @throws ColonnadeError `misconfigured` for what holds no records | `value_invalid` with the place of the fault | `too_large`
+ * Opens a file of records. The API takes one JSON record per line, so a JSON list is converted to that form here.
+ * @param file a path, or `-` for standard input
+ * @throws ColonnadeError `misconfigured` if there are no records | `value_invalid` with the error's location |
+ * `too_large`
  */
 export async function openRecords(
   out: Output,
@@ -39,7 +40,7 @@ export async function openRecords(
   let text = '';
   while (isBlank(text, format)) {
     const next = await chunks.next().catch(refuseFile(file));
-    if (next.done) throw usageError(`${file === '-' ? 'standard input' : file} holds no record`);
+    if (next.done) throw usageError(`${file === '-' ? 'standard input' : file} contains no records`);
     begun.push(next.value);
     text = Buffer.from(next.value).toString();
   }
@@ -47,7 +48,7 @@ export async function openRecords(
   const source: ImportSource = {
     format,
     async open() {
-      // The bytes that were already read come first, since a pipe gives them only once.
+      // On the first open, replay the bytes already read, because a pipe delivers them only once.
       if (!isBegun) return await openFile(file);
       isBegun = false;
       return joined(begun, chunks);
@@ -57,7 +58,7 @@ export async function openRecords(
     return await listSource(out, file, await source.open());
   if (format === 'json' && /^\s*(?:\/[/*]|#)/u.test(text)) {
     const line = text.slice(0, text.search(/\S/u)).split('\n').length;
-    throw new ColonnadeError('value_invalid', `${file}: JSON has no comments (line ${line})`);
+    throw new ColonnadeError('value_invalid', `${file}: JSON does not allow comments (line ${line})`);
   }
   if (format === 'json' && /^\s*\{(?:[^\n]*[,{[])?[ \t\r]*\n/u.test(text))
     throw usageError(`${file}: a record spans several lines; put each record on one line: jq -c . FILE`);
@@ -66,14 +67,17 @@ export async function openRecords(
   return source;
 }
 
-/** Refuses at once what pillar-api would refuse only after it has compared all other records. @throws ColonnadeError `too_large` */
+/**
+ * Refuses too many records up front, because pillar-api would do so only after comparing all the others.
+ * @throws ColonnadeError `too_large`
+ */
 export function checkCount(where: string, records: number): void {
   if (records <= LIMITS.importRecords) return;
-  const why = `${where} has ${records} records, and an import takes ${LIMITS.importRecords}`;
+  const why = `${where} has ${records} records, but an import is limited to ${LIMITS.importRecords}`;
   throw new ColonnadeError('too_large', `${why}; split it. Nothing was sent`);
 }
 
-/** Counts only the lines that surely stand for a record, so the file may have more. */
+/** Returns a lower bound, because it counts only the lines that definitely belong to separate records. */
 async function countRecords(file: string, format: ImportSource['format']): Promise<number> {
   const start = format === 'json' ? /^\s*\{/u : /^kind:/u;
   await using handle = await open(file).catch(refuseFile(file));
@@ -90,7 +94,7 @@ async function openFile(file: string): Promise<AsyncIterable<Uint8Array>> {
   throw usageError(`${file} is a folder`);
 }
 
-/** In YAML comments and the marks between documents are nothing either. */
+/** In YAML, comments and document separators also count as blank. */
 function isBlank(text: string, format: ImportSource['format']): boolean {
   const blank = format === 'yaml' ? /^\s*(?:#.*|---\s*)?$/u : /^\s*$/u;
   return text.split('\n').every((line) => blank.test(line));
@@ -112,8 +116,8 @@ async function listSource(
   for await (const chunk of content) {
     size += chunk.length;
     if (size > MAX_LIST_BYTES) {
-      const why = `${file}: a JSON list of more than ${MAX_LIST_BYTES} bytes`;
-      throw new ColonnadeError('too_large', `${why}; make it one record a line: jq -c '.[]' FILE`);
+      const why = `${file}: the JSON list is larger than ${MAX_LIST_BYTES} bytes`;
+      throw new ColonnadeError('too_large', `${why}; convert it to one record per line: jq -c '.[]' FILE`);
     }
     chunks.push(chunk);
   }
@@ -123,7 +127,7 @@ async function listSource(
   const records = list.value as readonly Value[];
   checkCount(file, records.length);
   pointOut(out, file, list, 'perhaps');
-  if (records.length === 0) throw usageError(`${file} holds no record`);
+  if (records.length === 0) throw usageError(`${file} contains no records`);
   const lines = records.map((one) => Buffer.from(`${orderedText(one)}\n`));
   return { format: 'json', open: async () => each(lines), describe: String };
 }
@@ -132,7 +136,7 @@ async function* each(chunks: readonly Uint8Array[]) {
   yield* chunks;
 }
 
-/** @returns undefined for lines each of which is a list. The API takes them as they are. */
+/** @returns undefined if each line is a separate list, which the API accepts as is */
 function readList(file: string, bytes: Buffer): Typed | undefined {
   const limits = { maxBytes: MAX_LIST_BYTES, maxDepth: LIMITS.messageDepth + 1 };
   try {

@@ -10,15 +10,15 @@ const SHIPPED = path.join(PACKAGE_ROOT, 'infra', 'salt', 'colonnade_salt');
 
 export const saltModule = defineCommand({
   path: 'master module',
-  summary: 'write the Salt module of this version into a folder',
+  summary: 'write this version’s Salt module to a folder',
   details:
-    'The command replaces an earlier module in that folder whole. Salt also needs the Python package redis: salt-pip install redis.',
+    'Completely replaces any earlier module in that folder. Salt also needs the redis Python package: salt-pip install redis.',
   args: { dir: { help: 'a new folder, or one that holds an earlier module' } },
-  examples: [['master module colonnade_salt', 'then name the folder in module_dirs of the master']],
+  examples: [['master module colonnade_salt', 'then add the folder to the master’s module_dirs']],
   async run(session, { args }) {
     requirePackage('"colonnade master module"');
     const folder = path.resolve(args.dir);
-    if (!mayReplace(folder)) throw usageError(`${args.dir} has other files: name a new folder`);
+    if (!mayReplace(folder)) throw usageError(`${args.dir} contains other files: choose a new folder`);
     try {
       replaceFolder(folder);
     } catch (thrown) {
@@ -26,12 +26,12 @@ export const saltModule = defineCommand({
     }
     await show(session, { folder }, allFields);
     session.out.note(
-      `Add "module_dirs: [${folder}]" to the configuration of the master, and restart salt-master.`,
+      `Add "module_dirs: [${folder}]" to the master's configuration, and restart salt-master.`,
     );
   },
 });
 
-/** A folder of modules may also hold those of others, so each of its files must be one of ours. */
+/** A module folder may contain other people's modules, so replace it only if every file in it is ours. */
 function mayReplace(folder: string): boolean {
   if (!existsSync(folder)) return true;
   if (!statSync(folder).isDirectory()) return false;

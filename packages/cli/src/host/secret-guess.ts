@@ -1,7 +1,7 @@
 // `colonnade.export` makes the same guess in infra/salt/colonnade_salt/lib/export/secret_guess.py.
 // Both are tested against infra/salt/test/secret-guesses.json.
 
-// These four match keys in snake case.
+// These four patterns expect keys in snake case.
 const HOLDS_SECRETS =
   /(passw(or)?d|passphrase|secret|token|credential|psk|(api|priv|private|secret|access|auth|shared)_?key)s?$|(^|_|root|bind|admin)pwd?$/u;
 const HINTS_AT_SECRET =
@@ -22,7 +22,7 @@ const RANDOM = /^(?=.*\d)((?=.*[A-Za-z])[A-Za-z0-9+/=]{16,}|(?=.*[a-z])(?=.*[A-Z
 
 /**
  * Guesses whether a scalar is a secret.
- * @param keys lead to the scalar, starting with the pillar's name
+ * @param keys the path to the scalar, starting with the pillar's name
  */
 export function looksSecret(keys: readonly string[], text: string): boolean {
   if (SWITCH.test(text)) return false;

@@ -1,4 +1,4 @@
-// The command's side of the three ways to sign in. pillar-api talks to the issuer.
+// The CLI's side of the three sign-in flows. pillar-api handles all communication with the issuer.
 import { spawn } from 'node:child_process';
 import { hash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -15,13 +15,13 @@ export type SignedIn = Extract<Answer<'POST /sign-in'>, { token: string }>;
 export const CALLBACK_PORT = 8765;
 const BROWSER_MS = 10 * 60_000;
 const GITHUB_MS = 30_000;
-/** What RFC 8628 adds to the pause after `slow_down`. */
+/** How much RFC 8628 lengthens the polling interval after `slow_down`. */
 const SLOW_DOWN_MS = 5000;
 
 const randomText = () => randomBytes(32).toString('base64url');
 const challengeOf = (verifier: string) => hash('sha256', verifier, 'base64url');
 
-/** Sends the person's browser to the issuer, and waits on a port of this host until it comes back. */
+/** Opens the issuer's page in the user's browser, and waits for the redirect on a local port. */
 export async function signInByBrowser(session: Session, api: Api, port: number): Promise<SignedIn> {
   const [state, verifier] = [randomText(), randomText()];
   const redirect_uri = `http://127.0.0.1:${port}/callback`;
@@ -37,23 +37,23 @@ async function listenForCallback(port: number, state: string) {
   const server = createServer((request, response) => {
     const url = URL.parse(`http://127.0.0.1:${port}${request.url}`);
     const headers = { 'content-type': 'text/plain; charset=utf-8', connection: 'close' };
-    // Any page in the browser can ask this port, but none knows the state.
+    // Any web page can send a request to this port, but only the real callback knows the state.
     if (url?.pathname !== '/callback' || url.searchParams.get('state') !== state) {
-      response.writeHead(404, headers).end('"colonnade login" does not wait for this answer.\n');
+      response.writeHead(404, headers).end('"colonnade login" was not expecting this request.\n');
       return;
     }
     response.once('close', () => server.emit('callback', url.href));
-    response.writeHead(200, headers).end('You can close this tab, and go back to the terminal.\n');
+    response.writeHead(200, headers).end('You can close this tab and return to the terminal.\n');
   });
   await once(server.listen(port, '127.0.0.1'), 'listening').catch(({ code }: NodeJS.ErrnoException) => {
-    throw usageError(`the command cannot listen on 127.0.0.1:${port} (${code}): choose another --port`);
+    throw usageError(`cannot listen on 127.0.0.1:${port} (${code}): choose another --port`);
   });
   return {
     async wait(signal: AbortSignal): Promise<string> {
       const either = AbortSignal.any([signal, AbortSignal.timeout(BROWSER_MS)]);
       const [url] = await once(server, 'callback', { signal: either }).catch(() => {
         signal.throwIfAborted();
-        throw new ColonnadeError('expired', 'the browser did not come back: try again, or use --device');
+        throw new ColonnadeError('expired', 'timed out waiting for the browser: try again, or use --device');
       });
       return url;
     },
@@ -65,16 +65,19 @@ async function listenForCallback(port: number, state: string) {
 }
 
 function openBrowser({ env, out }: Session, address: string): void {
-  // An opener would also run files and the handlers of other schemes.
+  // Allow only web URLs, because the opener would also run files and other schemes' handlers.
   if (!/^https?:\/\//u.test(address))
-    throw new ColonnadeError('internal', "the issuer's address is no web address");
+    throw new ColonnadeError('internal', "the issuer's address is not an HTTP or HTTPS URL");
   const opener = variable(env, 'BROWSER') ?? (process.platform === 'darwin' ? 'open' : 'xdg-open');
   spawn(opener, [address], { stdio: 'ignore', detached: true, env })
-    .on('error', () => out.note(`${opener} does not start: open the address yourself`))
+    .on('error', () => out.note(`could not start ${opener}: open the address yourself`))
     .unref();
 }
 
-/** Shows a code, and waits until the person has entered it at the issuer. The issuer says when it has expired. */
+/**
+ * Shows a code and polls until the user enters it at the issuer. There is no local timeout, because the issuer reports
+ * when the code expires.
+ */
 export async function signInByDevice({ out, signal }: Session, api: Api): Promise<SignedIn> {
   const verifier = randomText();
   const started = await api.call('POST /sign-in/device', { body: { code_challenge: challengeOf(verifier) } });
@@ -88,12 +91,15 @@ export async function signInByDevice({ out, signal }: Session, api: Api): Promis
   }
 }
 
-/** Signs a CI job in with its platform's token. */
+/** Signs in a CI job with its platform's token. */
 export function signInAsJob(api: Api, rule: string, token: string): Promise<SignedIn> {
   return finish(api, { ci: rule, token });
 }
 
-/** Asks GitHub Actions for the job's token. @returns undefined elsewhere, and without the permission `id-token: write` */
+/**
+ * Asks GitHub Actions for the job's token.
+ * @returns undefined outside GitHub Actions, or if the job lacks the `id-token: write` permission
+ */
 export async function fetchGitHubToken({ env, signal }: Session, api: Api): Promise<string | undefined> {
   const address = variable(env, 'ACTIONS_ID_TOKEN_REQUEST_URL');
   if (address === undefined) return undefined;
@@ -110,17 +116,19 @@ export async function fetchGitHubToken({ env, signal }: Session, api: Api): Prom
   } catch (cause) {
     signal.throwIfAborted();
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new ColonnadeError('unavailable', `GitHub Actions gives no token for this job: ${why}`, { cause });
+    throw new ColonnadeError('unavailable', `GitHub Actions did not issue a token for this job: ${why}`, {
+      cause,
+    });
   }
 }
 
 async function finish(api: Api, body: Body<'POST /sign-in'>): Promise<SignedIn> {
   const answer = await api.call('POST /sign-in', { body });
   if ('token' in answer) return answer;
-  throw new ColonnadeError('internal', 'pillar-api answers without a token');
+  throw new ColonnadeError('internal', 'pillar-api did not return a token');
 }
 
-/** `Signed in as ci/estate (editor of web) for 15 minutes.` */
+/** For example: `Signed in as ci/estate (editor of web) for 15 minutes.` */
 export function describeSignIn({ sub, roles, scoped_roles, created_at, expires_at }: SignedIn): string {
   const held = [...roles, ...scoped_roles.map(describeScope)].join('; ') || 'no role';
   const minutes = Math.round((Date.parse(expires_at ?? created_at) - Date.parse(created_at)) / 60_000);

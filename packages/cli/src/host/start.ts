@@ -5,25 +5,25 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { countOf } from '../terminal/option-values.ts';
 
-/** A part did not start. */
+/** The exit code for a component that failed to start. */
 const NOT_STARTED = 1;
 
 export const start = defineCommand({
   path: 'start',
   summary: 'run Colonnade on this host, with sample data',
   details:
-    'The first start installs nats-server and redis-server if they are missing. The services get their settings from the environment. Exit codes: 0 done or stopped with Ctrl-C, 1 a part did not start, 2 wrong option, 130 interrupted while starting.',
+    'The first run installs nats-server and redis-server if they are missing. The services read their settings from the environment. Exit codes: 0 finished or stopped with Ctrl-C, 1 a component failed to start, 2 invalid option, 130 interrupted while starting.',
   options: {
     once: { help: "show the sample minion's pillar and exit" },
-    empty: { help: 'leave out the sample estate, also at later starts with this folder' },
+    empty: { help: 'skip the sample estate, now and whenever this folder is used again' },
     data: {
       value: 'DIR',
-      help: 'keep everything in DIR (default: .colonnade/data; with --once a temporary folder)',
+      help: 'keep everything in DIR (default: .colonnade/data, or a temporary folder with --once)',
     },
-    mergers: { value: 'N', help: 'processes that answer the masters, 1 to 16 (default: 1)' },
+    mergers: { value: 'N', help: 'number of processes that answer the masters, 1 to 16 (default: 1)' },
     port: {
       value: 'N',
-      help: 'HTTP port of pillar-api on 127.0.0.1 (default: that of the last start, or any free one)',
+      help: 'HTTP port for pillar-api on 127.0.0.1 (default: the same as last time, or any free port)',
     },
     exchange: {
       value: 'PORT',
@@ -31,11 +31,11 @@ export const start = defineCommand({
     },
     'audit-policy': {
       value: 'FILE',
-      help: 'what goes on record (audit.k8s.io/v1 Policy; default: metadata of everything); read again when it changes',
+      help: 'what to record (an audit.k8s.io/v1 Policy; default: metadata for everything); reloaded when it changes',
     },
     'audit-webhook': {
       value: 'FILE',
-      help: 'kubeconfig file of a webhook that gets the records beside the audit log; read again after a delivery failed',
+      help: 'kubeconfig file for a webhook that also receives the audit records; reloaded after a failed delivery',
     },
   },
   examples: [
@@ -70,13 +70,13 @@ export const start = defineCommand({
   },
 });
 
-/** What a user types in this folder to run the command. */
+/** Returns what the user should type to run the CLI from this folder. */
 function commandOf(env: NodeJS.ProcessEnv): string {
   if (!PACKAGE_ROOT.includes('node_modules')) return 'npx .';
   return env.npm_command === undefined ? 'colonnade' : 'npx colonnade';
 }
 
-/** The services get the absolute path. */
+/** Returns an absolute path to pass to the services. */
 function file(name: string, given: string | undefined): string | undefined {
   if (given === undefined) return undefined;
   if (!existsSync(given)) throw usageError(`${name} ${given}: there is no such file`);

@@ -14,22 +14,22 @@ const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
 export const status = defineCommand({
   path: 'status',
-  summary: 'show which services run, and how full the streams of NATS are',
+  summary: 'show which services are running, and how full the NATS streams are',
   details:
-    'It shows the running services, how full each stream is, and how far each reader is behind. Exit code 8: a service, a NATS server, the exchange or the store does not answer, nobody reads a stream, or NATS stores nothing. A slow service is named, and is no fault. tls-rotator is optional: it counts as missing only if --expect or COLONNADE_EXPECT names it. The command connects as the NATS user "operator". Set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
+    'Shows the running services, how full each stream is, and how far behind each reader is. Exits with 8 if a service, a NATS server, the exchange or the store does not respond, if a stream has no active reader, or if NATS cannot store messages. A slow service is reported but is not a failure. tls-rotator is optional, and counts as missing only if it is listed in --expect or COLONNADE_EXPECT. The command connects as the NATS user "operator", so set COLONNADE_NATS_URL and COLONNADE_NATS_NKEY_FILE, or save both in the profile. npm start writes them to .colonnade/data/cli.env, and the nkey to .colonnade/data/secrets/nats-operator.nk.',
   options: {
     expect: {
-      help: 'an optional service that must answer too',
+      help: 'an optional service that must also respond',
       value: 'SERVICE',
       choices: [...OPTIONAL_SERVICES],
       repeat: true,
     },
-    timeout: { value: 'SPAN', help: `how long to wait for a slow part (default: ${TIMEOUT_S}s)` },
+    timeout: { value: 'SPAN', help: `how long to wait for a slow component (default: ${TIMEOUT_S}s)` },
   },
   examples: [
     ['status', 'everything'],
     ['status --expect tls-rotator', 'also require tls-rotator'],
-    ['colonnade status --json | jq .missing', 'for a program'],
+    ['colonnade status --json | jq .missing', 'for scripts'],
   ],
   async run(session, { options }) {
     const expected = new Set([
@@ -68,12 +68,15 @@ export const status = defineCommand({
 
 const FAULT_OF_CHECK: Readonly<Record<string, string>> = {
   store: 'the store is down, or MongoDB has no majority',
-  exchange: 'the exchange is down, so events wait',
+  exchange: 'the exchange is down, so events are delayed',
 };
 
 const UNCHECKED = 'the store and the exchange were not checked';
 
-/** The faults of the store and the exchange, as pillar-api sees them. Without an address of pillar-api, only a note. */
+/**
+ * Asks pillar-api about problems with the store and the exchange. If no API address is configured, it only prints a
+ * note.
+ */
 async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): Promise<string[]> {
   try {
     const { url: first, otherUrls = [], token, caFile } = apiSettings(env, chosen);
@@ -82,7 +85,7 @@ async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): 
     const { checks } = (answer.value ?? {}) as { checks?: { name: string; reason?: string }[] };
     if (!Array.isArray(checks))
       return [
-        `${UNCHECKED}: ${new URL(url).origin} answered /readyz with ${answer.status}, and not as pillar-api does`,
+        `${UNCHECKED}: ${new URL(url).origin} answered /readyz with ${answer.status}, and does not look like pillar-api`,
       ];
     return checks.flatMap(({ name, reason }) =>
       reason !== undefined && name in FAULT_OF_CHECK ? [`${FAULT_OF_CHECK[name]}: ${reason}`] : [],
@@ -96,7 +99,10 @@ async function findApiFaults({ env, chosen, out }: Session, timeoutMs: number): 
   }
 }
 
-/** Each address gets the whole time, because a silent host would use it up. @throws ColonnadeError of the last one */
+/**
+ * Gives each address the full timeout, because an unresponsive host would use up a shared one.
+ * @throws ColonnadeError from the last address
+ */
 async function askReadiness(
   [url = '', ...others]: readonly string[],
   token: string,

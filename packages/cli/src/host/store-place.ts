@@ -3,7 +3,7 @@ import { usageError } from '../errors.ts';
 import { readPrivate } from './profiles.ts';
 
 /**
- * Where an estate is; a password comes from a file, never from the command line.
+ * Builds an estate's connection settings. The password always comes from a file, never from the command line.
  * @throws ColonnadeError `misconfigured` naming the option
  */
 export async function readPlace(
@@ -13,7 +13,9 @@ export async function readPlace(
 ): Promise<EstatePlace> {
   const { user, 'password-file': passwordFile, 'auth-database': authDatabase, 'ca-file': caFile } = options;
   if (/^mongodb.*@/su.test(url))
-    throw usageError(`--${option} holds a user: give the user and the password file in their own options`);
+    throw usageError(
+      `--${option} contains a user name: pass the user and the password file in their own options`,
+    );
   const place = await tryParse(option, url);
   if (place.kind === 'sqlite') return place;
   const password =
@@ -24,7 +26,7 @@ export async function readPlace(
 }
 
 async function tryParse(option: string, url: string): Promise<EstatePlace> {
-  // Loaded late: it brings the drivers of both stores, which no other command needs.
+  // Import lazily, because this package loads both store drivers, which other commands don't need.
   const { parsePlace } = await import('@colonnade/estate-store');
   try {
     return parsePlace(url);

@@ -3,27 +3,27 @@ import { defineCommand } from '../command.ts';
 import { createProgress } from '../terminal/output.ts';
 import { readPlace } from './store-place.ts';
 
-/** What works on the stores themselves. */
+/** The commands that access the stores directly. */
 export const STORES = [
   defineCommand({
     path: 'store copy',
     group: 'copy all data between SQLite and MongoDB',
     summary: 'copy a whole store into an empty file or database',
     details:
-      'Stop pillar-api first: the command works on the stores directly, and detects writes during the copy. An interrupted copy leaves an empty file, or a database that no service opens. Repeat the copy before you start a service on it.',
+      'Stop pillar-api first: this command accesses the stores directly, and detects any writes during the copy. An interrupted copy leaves an empty file, or a database that no service will open. Repeat the copy before you start a service on it.',
     options: {
       from: {
         value: 'URL',
         required: true,
         help: 'the estate: sqlite:///path or mongodb://host:port/database',
       },
-      to: { value: 'URL', required: true, help: 'the empty file or database, in the same notation' },
-      'from-user': { value: 'NAME', help: 'user of MongoDB there' },
-      'from-password-file': { value: 'FILE', help: 'file (0600) with its password' },
-      'to-user': { value: 'NAME', help: 'user of MongoDB there' },
-      'to-password-file': { value: 'FILE', help: 'file (0600) with its password' },
-      'auth-database': { value: 'NAME', help: 'database that knows the users (default: admin)' },
-      'ca-file': { value: 'FILE', help: 'CA of MongoDB; turns on TLS' },
+      to: { value: 'URL', required: true, help: 'the empty file or database, in the same format' },
+      'from-user': { value: 'NAME', help: 'MongoDB user for the source' },
+      'from-password-file': { value: 'FILE', help: 'file (0600) with that user’s password' },
+      'to-user': { value: 'NAME', help: 'MongoDB user for the destination' },
+      'to-password-file': { value: 'FILE', help: 'file (0600) with that user’s password' },
+      'auth-database': { value: 'NAME', help: 'database in which the users are defined (default: admin)' },
+      'ca-file': { value: 'FILE', help: 'CA certificate for MongoDB; turns on TLS' },
     },
     examples: [
       [

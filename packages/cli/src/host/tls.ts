@@ -12,22 +12,22 @@ import { defineCommand } from '../command.ts';
 import { EXIT } from '../errors.ts';
 import type { Output } from '../terminal/output.ts';
 
-/** Status comes from the rotator's memory. */
+/** A short timeout is enough, because the rotator answers from memory. */
 const STATUS_MS = 5000;
-/** A node that does not answer is given up by the rotator after 15 s. */
+/** Allows for the 15 s that the rotator waits for an unresponsive node. */
 const PLAN_MS = 45_000;
-/** What is asked of tls-rotator over NATS. */
+/** The commands that query tls-rotator over NATS. */
 export const TLS = [
   defineCommand({
     path: 'tls plan',
     group: 'follow the rotation of ingress certificates in Kubernetes',
     summary: 'show what tls-rotator would do for an IngressTLS now',
     details:
-      'It needs the key of the NATS user "operator": see "login --help". tls-rotator reads the source and every node, and changes nothing. A paused IngressTLS is planned as if it were not paused. Exit code 8 if something blocks the plan.',
+      'Requires the key of the NATS user "operator"; see "login --help". tls-rotator reads the source and every node, but changes nothing. A paused IngressTLS is planned as if it were not paused. Exits with 8 if something blocks the plan.',
     args: { name: { help: 'name of an IngressTLS' } },
     examples: [
       ['tls plan common-tls', 'before you resume a paused IngressTLS'],
-      ['colonnade tls plan common-tls --json | jq .steps', 'for a program'],
+      ['colonnade tls plan common-tls --json | jq .steps', 'for scripts'],
     ],
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
@@ -54,14 +54,14 @@ export const TLS = [
   }),
   defineCommand({
     path: 'tls status',
-    summary: 'show the state of every IngressTLS, or of one with its nodes',
+    summary: 'show the status of every IngressTLS, or of one and its nodes',
     details:
-      'It needs the key of the NATS user "operator": see "login --help". Exit code 8 if an IngressTLS is not Ready, or no tls-rotator is the leader.',
+      'Requires the key of the NATS user "operator"; see "login --help". Exits with 8 if an IngressTLS is not Ready, or if no tls-rotator is the leader.',
     args: { name: { help: 'name of an IngressTLS', optional: true } },
     examples: [
       ['tls status', 'all of them, one line each'],
       ['tls status common-tls', 'conditions, and the certificate that each host and API server serves'],
-      ['colonnade tls status --json | jq .items[].targets', 'for a program'],
+      ['colonnade tls status --json | jq .items[].targets', 'for scripts'],
     ],
     async run(session, { args: { name } }) {
       await using inspector = await session.inspector();
@@ -69,7 +69,7 @@ export const TLS = [
       const found = await inspector
         .ask(tlsStatus, { ...which, served: true }, startCall(STATUS_MS))
         .catch((thrown) => {
-          // An older tls-rotator does not know `served`.
+          // Older versions of tls-rotator reject `served`.
           if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
           return inspector.ask(tlsStatus, which, startCall(STATUS_MS));
         });

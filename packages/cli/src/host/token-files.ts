@@ -7,7 +7,7 @@ import type { Session } from '../session.ts';
 import { allFields, show, textOf } from '../terminal/answers.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 
-/** Writes what is shown only once, each into a new file of mode 0600 in a folder of mode 0700. */
+/** Writes each one-time credential to a new file with mode 0600, in a folder with mode 0700. */
 export async function saveCredentials(dir: string, files: Readonly<Record<string, string>>): Promise<void> {
   await mkdir(dir, { recursive: true, mode: 0o700 });
   for (const [name, text] of Object.entries(files)) {
@@ -15,7 +15,10 @@ export async function saveCredentials(dir: string, files: Readonly<Record<string
   }
 }
 
-/** Whether files of these names can be made there. Asked before what they will hold is made. @throws ColonnadeError `misconfigured` */
+/**
+ * Checks that these files can be created. Call this before creating the credentials, which are shown only once.
+ * @throws ColonnadeError `misconfigured`
+ */
 export async function checkFolder(dir: string, names: readonly string[]): Promise<void> {
   try {
     await mkdir(dir, { recursive: true, mode: 0o700 });
@@ -27,26 +30,26 @@ export async function checkFolder(dir: string, names: readonly string[]): Promis
   } catch (thrown) {
     const { code, message, syscall, path: file } = thrown as NodeJS.ErrnoException;
     if (code === 'EEXIST' && syscall === 'open')
-      throw refusal(`${file} exists, and is never overwritten; name another folder`);
+      throw refusal(`${file} exists and will not be overwritten; choose another folder`);
     throw new ColonnadeError('misconfigured', `new files cannot be created in ${dir}: ${code ?? message}`);
   }
 }
 
-/** Where a secret that is shown only once goes: into a file of mode 0600, or onto the screen. */
+/** Saves a one-time secret to a file with mode 0600 instead of printing it. */
 export const SAVE_OPTION = {
   save: {
     value: 'DIR',
-    help: 'write the token to the file "token" in this folder, mode 0600, and do not show it',
+    help: 'write the token to a file named "token" (0600) in this folder instead of showing it',
   },
 } as const;
 
-/** Writes the file `token` into a folder, and says where it is. */
+/** Writes the `token` file to a folder and prints its path. */
 export async function saveToken({ out }: Session, dir: string, token: string): Promise<void> {
   await saveCredentials(dir, { token });
   out.note(`token is in ${path.join(dir, 'token')}`);
 }
 
-/** Has a token made, and shows it, or saves it and shows the rest. */
+/** Creates a token and shows it, or saves it and shows only the other fields. */
 export async function makeToken(
   session: Session,
   save: string | undefined,
@@ -63,7 +66,7 @@ export async function makeToken(
   await show(session, rest, allFields);
 }
 
-/** Options for the one-time token with which a host gets an identity. */
+/** Options for the one-time token that a host exchanges for an identity. */
 export const ENROL_OPTIONS = {
   ...SAVE_OPTION,
   'expires-in': {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { ConsumerLag, ServiceInstance } from '@colonnade/bus';
 import { findWhoWorks } from './who-works.ts';
 
-/** A service that answers after some time, and a reader with so many waiting requests. */
+/** Simulates a service that responds after a delay, and a reader with the given number of waiting requests. */
 async function look(answersAfterMs: number, readers: number, timeoutMs = 5000) {
   const waits: number[] = [];
   const inspector = {
@@ -17,12 +17,12 @@ async function look(answersAfterMs: number, readers: number, timeoutMs = 5000) {
   return { faults: [...missing, ...unread], waits };
 }
 
-test('one look is enough when everything works; a slow service is no fault', async () => {
+test('asks only once when everything works, and does not count a slow service as a failure', async () => {
   assert.deepEqual(await look(0, 1), { faults: [], waits: [1000] });
   assert.deepEqual(await look(3000, 1), { faults: [], waits: [1000, 5000] });
   assert.deepEqual(await look(8000, 1, 9000), { faults: [], waits: [1000, 9000] });
 });
 
-test('a service and a reader that stay away are named', async () => {
+test('reports a service and a reader that never respond', async () => {
   assert.deepEqual((await look(8000, 0)).faults, ['pillar-api', 'AUDIT/file']);
 });

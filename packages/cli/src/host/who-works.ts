@@ -1,18 +1,21 @@
 import type { ConsumerLag, Inspector, ServiceInstance } from '@colonnade/bus';
 
-/** How long the first look waits. A service that takes longer is slow. */
+/** The timeout for the first attempt. A service that takes longer is reported as slow. */
 export const PROMPT_MS = 1000;
 
 export type WhoWorks = {
   services: ServiceInstance[];
   consumers: ConsumerLag[];
-  /** The needed services that did not answer. */
+  /** The required services that did not respond. */
   missing: string[];
-  /** Each `STREAM/READER` that nobody reads. */
+  /** Each `STREAM/READER` that has no active client. */
   unread: string[];
 };
 
-/** If a needed service is missing, looks once more and waits `timeoutMs`. */
+/**
+ * Finds the running services and readers. If a required service is missing, tries once more and waits up to
+ * `timeoutMs`.
+ */
 export async function findWhoWorks(
   inspector: Pick<Inspector, 'services' | 'consumers'>,
   needed: readonly string[],

@@ -10,10 +10,13 @@ import { outlineText } from './outline-text.ts';
 import type { Column } from './table.ts';
 
 export type Pillar = Answer<'GET /pillars/:pid'>;
-/** A name and its text, as one line of a result. */
+/** One line of a result: a name and its formatted value. */
 export type Field = readonly [name: string, text: string];
 
-/** A field for a person: text as it is, lists of texts with commas, everything else as JSON; `-` for nothing. */
+/**
+ * Formats a field for display: strings as they are, string lists joined with commas, empty values as `-`, and anything
+ * else as JSON.
+ */
 export function textOf(value: Value | undefined): string {
   if (value === undefined || value === null || value === '') return '-';
   if (typeof value === 'string') return value;
@@ -24,7 +27,10 @@ export function textOf(value: Value | undefined): string {
 
 type Cell<Row> = (row: Row) => string;
 
-/** Titles, and below each a field of the row, a number aligned to the right, a text made from the row, or one with another form in CSV. */
+/**
+ * Maps each column title to a row field, a right-aligned field, a function of the row, or separate functions for
+ * terminals, CSV and pipes.
+ */
 export type Columns<Row> = Readonly<
   Record<
     string,
@@ -32,7 +38,6 @@ export type Columns<Row> = Readonly<
   >
 >;
 
-/** Columns as a table takes them. */
 function columnsOf<Row>(columns: Columns<Row>): Column<Row>[] {
   return Object.entries(columns).map(([title, cell]) => {
     if (typeof cell === 'function') return { title, of: cell };
@@ -51,12 +56,15 @@ export function showTable<Row>(
   return out.table(columnsOf(columns)).add(rows);
 }
 
-/** Whether a pillar or version is encrypted with its keys. One with an outline always has `hidden`. */
+/**
+ * Whether a pillar or version is encrypted as a whole, including its keys. A pillar with an outline always has `hidden`
+ * set.
+ */
 export function isWholeSecret({ is_secret, hidden }: Pick<Pillar, 'is_secret' | 'hidden'>): boolean {
   return is_secret && hidden === undefined;
 }
 
-/** The value of a pillar: JSON, so that `"1"` is not `1`. An outline has tags. */
+/** Formats a pillar's value as JSON, so that `"1"` and `1` look different. Outlines are shown with their tags. */
 export function valueText({
   value,
   is_secret,
@@ -81,7 +89,7 @@ export const SECRET_COLUMN = {
 /** Scripts look for `root` in this column, so only a terminal shows `base`. */
 export const TARGET_COLUMN = { of: targetText, piped: scriptTarget, csv: scriptTarget };
 
-/** CSV masks an outline, since an import would store its tags as text. */
+/** Outlines are masked in CSV, because importing the file would store their tags as strings. */
 export const PILLAR_COLUMNS: Columns<Pillar> = {
   PID: 'pid',
   TARGET: TARGET_COLUMN,
@@ -101,11 +109,11 @@ function scriptTarget(place: Place): string {
 
 export function targetText({ tgt_type, tgt_id, pillarenv }: Place): string {
   if (tgt_type === 'root') return pillarenv === 'base' ? 'base' : `env:${pillarenv}`;
-  // A minion's environment names its master, which its id alone does not.
+  // A minion's environment includes its master, which the ID alone does not.
   return tgt_type === 'minion' ? pillarenv : `${tgt_type}:${tgt_id}`;
 }
 
-/** The result of a command: the API's JSON, or names and values in the order given. */
+/** Prints a command's result, either as the API's JSON or as names and values in the given order. */
 export async function show<Shown extends ValueObject>(
   { out, json }: Session,
   value: Shown,
@@ -114,14 +122,14 @@ export async function show<Shown extends ValueObject>(
   await (json ? out.json(value) : out.fields(fields(value)));
 }
 
-/** Shows every field of an answer, and its warnings on standard error. */
+/** Prints every field of a response, and sends its warnings to standard error. */
 export async function showWarned(session: Session, answer: ValueObject): Promise<void> {
   const { warnings, ...rest } = answer;
   if (Array.isArray(warnings)) for (const one of warnings) session.out.note(`warning: ${textOf(one)}`);
   await show(session, answer, () => allFields(rest));
 }
 
-/** The result of a command: the API's JSON, or lines made of it. */
+/** Prints a command's result, either as the API's JSON or as lines of text. */
 export async function showLines<Shown extends ValueObject>(
   { out, json }: Session,
   value: Shown,
@@ -131,7 +139,7 @@ export async function showLines<Shown extends ValueObject>(
   for (const line of lines(value)) await out.line(escapeLine(line));
 }
 
-/** Every field of an answer, sorted by name: scripts rely on this order. */
+/** Returns every field of a response, sorted by name. Scripts rely on this order. */
 export function allFields(found: ValueObject): Field[] {
   return Object.keys(found)
     .sort()
@@ -153,8 +161,8 @@ type PageRequest = { limit: number; cursor: string | undefined };
 type Page<Row> = { items: readonly Row[]; next_cursor?: string | null };
 
 /**
- * Prints a list page by page, so that a long one needs no memory.
- * @param order sorts the table, which then waits for the last page. JSON keeps the API's order.
+ * Prints a list page by page, so that a long list isn't held in memory.
+ * @param order sorts the table, which then has to wait for the last page. JSON keeps the API's order.
  */
 export async function showPages<Row extends ValueObject>(
   { out, json, signal }: Session,
@@ -176,7 +184,7 @@ export async function showPages<Row extends ValueObject>(
     if (json)
       await out.write(`${printed > 0 && items.length > 0 ? ',' : ''}${items.map(orderedText).join(',')}`);
     else if (order !== undefined) held.push(...items);
-    // The first rows decide the widths, so an empty page waits unless it is the last.
+    // The first rows determine the column widths, so skip an empty page unless it is the last.
     else if (items.length > 0 || typeof page.next_cursor !== 'string') await table.add(items);
     printed += items.length;
     left -= items.length;
@@ -184,7 +192,7 @@ export async function showPages<Row extends ValueObject>(
   } while (cursor !== undefined && left > 0);
   if (!json && order !== undefined) await table.add(held.sort(order));
   if (json) await out.write(`],"next_cursor":${cursor === undefined ? 'null' : orderedText(cursor)}}\n`);
-  else if (cursor !== undefined) out.note(`these are the first ${printed}; a higher --limit shows more`);
+  else if (cursor !== undefined) out.note(`showing the first ${printed}; a higher --limit shows more`);
 }
 
 /** Prints a list whose query takes `limit` and `cursor`. */

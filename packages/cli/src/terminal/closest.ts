@@ -1,4 +1,7 @@
-/** The name that was probably meant: the only one that begins so, or one with few other letters. Undefined: none is near. */
+/**
+ * Guesses the intended name: the only one that starts with `word`, or else one with a small edit distance. Returns
+ * undefined if none is close.
+ */
 export function closest(word: string, names: readonly string[]): string | undefined {
   const [longer, ...others] = names.filter((name) => name.startsWith(word));
   if (word.length > 1 && longer !== undefined && others.length === 0) return longer;
@@ -11,10 +14,10 @@ export function closest(word: string, names: readonly string[]): string | undefi
   return found;
 }
 
-/** Letters in the wrong order or case count as one slip. */
+/** Normalizes a word so that letters in the wrong order or case count as a single typo. */
 const sorted = (text: string) => [...text.toLowerCase()].sort().join('');
 
-/** How many letters are to be added, removed or replaced (Levenshtein). */
+/** The Levenshtein distance between two strings. */
 function distanceOf(a: string, b: string): number {
   let above = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (const [row, letter] of [...a].entries()) {

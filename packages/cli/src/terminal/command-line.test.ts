@@ -8,7 +8,7 @@ const COMMANDS = await loadCommands();
 
 const optionsOf = async (line: string) => (await parse(COMMANDS, '', line.split(' ')))?.given.options;
 
-test('every command stands under exactly one task', () => {
+test('every command is listed under exactly one task', () => {
   const words = new Set(COMMANDS.map(({ path }) => path[0]));
   assert.deepEqual(Object.values(TASKS).flat().sort(), [...words].sort());
 });

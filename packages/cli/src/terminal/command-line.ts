@@ -7,29 +7,28 @@ import { forLocale } from './escape.ts';
 import { SECRET_IN_COMMAND_LINE } from './input.ts';
 import { sortByTask, taskOf } from './tasks.ts';
 
-/** A command with what was given to it. */
 export type Parsed = { command: Command; given: Given; globals: Globals };
 export type Globals = { json: boolean; csv: boolean; profile: string | undefined; url: string | undefined };
 
-/** The parser prints only help. Its errors are thrown. */
+/** Commander prints only help text. Its errors are thrown instead. */
 const HELP_OUTPUT = {
   writeOut: (text: string) => process.stdout.write(forLocale(process.stdout, text)),
   writeErr: () => {},
 };
 
 export const GLOBAL_OPTIONS = {
-  json: { help: "print the API's JSON, numbers exact" },
+  json: { help: "print the API's JSON, with exact numbers" },
   csv: { help: 'print tables and fields as CSV' },
   profile: { value: 'NAME', help: 'profile to use instead of the current one' },
-  url: { value: 'URL', help: 'address of pillar-api instead of the profile’s' },
+  url: { value: 'URL', help: 'address of pillar-api, overriding the profile' },
 } satisfies Record<string, OptionSpec>;
 
 const NAME = 'colonnade';
 
 /**
- * Reads a command line.
- * @returns undefined when help or version was asked for and is printed
- * @throws ColonnadeError `misconfigured` with what is wrong and how to get help
+ * Parses a command line.
+ * @returns undefined after printing the help or version
+ * @throws ColonnadeError `misconfigured`, saying what is wrong and how to get help
  */
 export async function parse(
   commands: readonly Command[],
@@ -37,7 +36,7 @@ export async function parse(
   words: readonly string[],
 ): Promise<Parsed | undefined> {
   let parsed: Parsed | undefined;
-  // A file of commands can have several first words, and building a command takes time.
+  // Building commands is slow, so build only those that match. One source file can define several first words.
   const named = commands.filter(({ path }) => path[0] === words[0]);
   const program = buildProgram(named.length > 0 ? named : commands, version, (found) => {
     parsed = found;
@@ -47,9 +46,9 @@ export async function parse(
   } catch (thrown) {
     if (!(thrown instanceof CommanderError)) throw thrown;
     if (thrown.exitCode === EXIT.ok) return undefined;
-    // Commander looks at the options first, but they are unknown only because the command is.
+    // Commander checks options first, but an option may be unknown only because the command is.
     if (thrown.code === 'commander.unknownOption') refuseUnknownCommand(program, words);
-    // A value may be a secret, which no message repeats.
+    // Keep option values out of the message, because they may be secrets.
     throw usageError(
       thrown.message
         .replace(/^error: /u, '')
@@ -59,16 +58,19 @@ export async function parse(
   return parsed;
 }
 
-/** "help COMMAND" as "COMMAND --help". @throws ColonnadeError `misconfigured` if there is no such command */
+/**
+ * Rewrites "help COMMAND" as "COMMAND --help".
+ * @throws ColonnadeError `misconfigured` if there is no such command
+ */
 function helpWords(program: Commander, words: readonly string[]): string[] {
-  // An option could take "--help" for its value, and then the command would run.
+  // Drop all options, because one could take "--help" as its value and the command would then run.
   const end = words.findIndex((word) => word.startsWith('-'));
   const topic = words.slice(1, end < 0 ? undefined : end);
   if (topic[0] !== 'help') refuseUnknownCommand(program, topic);
   return [...topic, '--help'];
 }
 
-/** @throws ColonnadeError `misconfigured` if a word that should name a command of `group`, or of a group in it, names none */
+/** @throws ColonnadeError `misconfigured` if the words name an unknown command in `group` or one of its subgroups */
 function refuseUnknownCommand(group: Commander, [word, ...rest]: readonly string[]): void {
   if (word === undefined || word.startsWith('-') || group.commands.length === 0) return;
   const named = group.commands.find((one) => one.name() === word);
@@ -77,7 +79,7 @@ function refuseUnknownCommand(group: Commander, [word, ...rest]: readonly string
   refuseUnknownCommand(named, rest);
 }
 
-/** What was probably meant: a command whose group was left out, else a similar word. */
+/** Suggests a command whose group was left out, or else one with a similar name. */
 function hintFor(group: Commander, word: string): string {
   const paths = pathsBelow(group).filter((path) => path.at(-1) === word);
   const owners = paths.map((path) => path.slice(0, -1).join(' ')).sort();
@@ -92,7 +94,6 @@ function pathsBelow(group: Commander): string[][] {
   return group.commands.flatMap((one) => [[], ...pathsBelow(one)].map((path) => [one.name(), ...path]));
 }
 
-/** The command line as Commander knows it. */
 function buildProgram(
   commands: readonly Command[],
   version: string,
@@ -130,7 +131,7 @@ function configure(command: Commander, summary: string): Commander {
     .description(summary)
     .exitOverride()
     .showSuggestionAfterError()
-    .helpOption('-h, --help', 'this text')
+    .helpOption('-h, --help', 'show this help')
     .helpCommand(false)
     .configureHelp({ sortSubcommands: true, showGlobalOptions: false })
     .configureOutput(HELP_OUTPUT)
@@ -148,9 +149,9 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     .summary(command.summary)
     .description([command.summary, command.details].filter((text) => text !== undefined).join('\n\n'))
     .exitOverride()
-    .helpOption('-h, --help', 'this text')
+    .helpOption('-h, --help', 'show this help')
     .configureOutput(HELP_OUTPUT)
-    // Commander only counts them; refuseExtra also says what was probably meant.
+    // Commander only counts extra arguments, whereas refuseExtra also suggests a fix.
     .allowExcessArguments();
   for (const [name, spec] of Object.entries(command.args)) {
     const dots = spec.repeat ? '...' : '';
@@ -166,7 +167,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     made.addOption(new Option('--value [VALUE]').hideHelp()).on('option:value', () => {
       throw usageError(SECRET_IN_COMMAND_LINE);
     });
-  made.optionsGroup('Options of every command:');
+  made.optionsGroup('Global options:');
   for (const [name, spec] of Object.entries<OptionSpec>(GLOBAL_OPTIONS)) made.addOption(asOption(name, spec));
   made.addHelpText('after', `\n${examplesText(command)}`);
   made.action((...all: unknown[]) => {
@@ -191,14 +192,14 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
   });
 }
 
-/** @throws ColonnadeError `misconfigured` for more arguments than the command takes */
+/** @throws ColonnadeError `misconfigured` if there are too many arguments */
 function refuseExtra({ path, args, options }: Command, words: readonly string[]): void {
   const names = Object.keys(args);
   const extra = words[names.length];
   if (extra === undefined || Object.values(args).some(({ repeat }) => repeat)) return;
   const takes = names.length === 0 ? 'no argument' : names.map((name) => name.toUpperCase()).join(' ');
   const meant = Object.keys(options).find((name) => options[name]?.orArgument);
-  // A value may be a secret, which no message repeats.
+  // Keep the value out of the message, because it may be a secret.
   const option = meant === 'value' ? '--value' : `--${meant} ${/\s/u.test(extra) ? `"${extra}"` : extra}`;
   const ofSecret = takesOnlySecrets(options) ? `; ${SECRET_IN_COMMAND_LINE}` : '';
   const hint = meant === undefined ? ofSecret : `; did you mean ${option}?`;
@@ -208,7 +209,7 @@ function refuseExtra({ path, args, options }: Command, words: readonly string[])
   );
 }
 
-/** Such a command reads a value, but lacks --value on purpose. */
+/** Whether a command reads a value but deliberately has no --value option. */
 function takesOnlySecrets(options: Command['options']): boolean {
   return 'value-file' in options && !('value' in options);
 }
@@ -219,7 +220,7 @@ function asOption(name: string, spec: OptionSpec): Option {
     `${short}--${name}${spec.value === undefined ? '' : ` <${spec.value}>`}`,
     spec.required ? `${spec.help} (required)` : spec.help,
   );
-  // The library would take --no-values for the negation of a flag that is set by default.
+  // Otherwise Commander would treat --no-values as the negation of a flag that is on by default.
   option.negate = false;
   if (spec.choices !== undefined) option.choices([...spec.choices]);
   if (spec.required) option.makeOptionMandatory();
@@ -240,7 +241,7 @@ function examplesText(command: Command): string {
   return `Examples:\n${lines.join('\n')}`;
 }
 
-/** An example as it is typed; a line with a pipe names the command itself. */
+/** Prefixes an example with `colonnade`, unless it already contains the command, as a pipeline does. */
 export function commandLine(line: string): string {
   return /(?:^|[ (])colonnade /u.test(line) ? line : `${NAME} ${line}`;
 }

@@ -6,8 +6,8 @@ import { GLOBAL_OPTIONS } from './command-line.ts';
 import { kindOf, namesOf } from './names.ts';
 
 /**
- * What a shell needs to ask `colonnade __complete` for the words that fit. One line a candidate, its help behind a tab;
- * where there is none, the shell offers files.
+ * Shell scripts that get their candidates from `colonnade __complete`, which prints one per line, followed by a tab and
+ * its help. If there are no candidates, the shell completes file names.
  */
 const SHELLS: Readonly<Record<string, string>> = {
   bash: `_colonnade() {
@@ -42,7 +42,7 @@ complete -c colonnade -a '(__colonnade_complete)'
 
 export const completion = defineCommand({
   path: 'completion',
-  summary: 'print the completion script of a shell',
+  summary: 'print the completion script for a shell',
   args: { shell: { help: 'bash, zsh or fish' } },
   examples: [
     ['source <(colonnade completion bash)', 'in ~/.bashrc'],
@@ -52,7 +52,7 @@ export const completion = defineCommand({
   async run({ out, json }, { args }) {
     const script = Object.hasOwn(SHELLS, args.shell) ? SHELLS[args.shell] : undefined;
     if (script === undefined)
-      throw usageError(`no completion for "${args.shell}": ${Object.keys(SHELLS).join(', ')}`);
+      throw usageError(`no completion for "${args.shell}": choose one of ${Object.keys(SHELLS).join(', ')}`);
     if (json) return await out.json({ shell: args.shell, script });
     await out.write(script);
   },
@@ -60,7 +60,7 @@ export const completion = defineCommand({
 
 export type Candidate = { word: string; help: string };
 
-/** Prints what may stand in the place of the last word, one candidate a line, with its help behind a tab. */
+/** Prints the completions for the last word, one per line, each followed by a tab and its help. */
 export async function completeWords(
   commands: readonly Command[],
   words: readonly string[],
@@ -73,12 +73,12 @@ export async function completeWords(
   return EXIT.ok;
 }
 
-/** A shell waits this long for the API, milliseconds. */
+/** How long completion waits for the API. */
 const NAMES_MS = 3000;
-/** Minions choose their own ids, and bash inserts a candidate without quotes. */
+/** Only these names are offered, because minions choose their own IDs and bash inserts candidates unquoted. */
 const HARMLESS = /^[\p{L}\p{N}_][\p{L}\p{N}_.@+-]*$/u;
 
-/** Ids and names of the estate that may stand in the place of the last word. */
+/** Fetches the IDs and names in the estate that could complete the last word. */
 async function namesFor(
   commands: readonly Command[],
   words: readonly string[],
@@ -97,7 +97,10 @@ async function namesFor(
     .map((word) => ({ word, help: kind }));
 }
 
-/** Each word with the argument or option that it is the value of; an option itself has none. */
+/**
+ * Pairs each word with the argument or option that it supplies a value for. An option name is paired with an empty
+ * string.
+ */
 function fieldsOf(command: Command, words: readonly string[]): [field: string, word: string][] {
   const options: Record<string, OptionSpec> = { ...command.options, ...GLOBAL_OPTIONS };
   const args = Object.keys(command.args);
@@ -111,7 +114,10 @@ function fieldsOf(command: Command, words: readonly string[]): [field: string, w
   });
 }
 
-/** Pure but for the names of profiles. The last word is the one being typed; it may be empty. */
+/**
+ * Finds completions without calling the API, reading only the profile names from disk. The last word is the one being
+ * typed, and may be empty.
+ */
 export function candidates(
   commands: readonly Command[],
   words: readonly string[],
@@ -150,7 +156,7 @@ function ofCommand(
   if (!typed.startsWith('-')) return [];
   return [
     ...Object.entries(options).map(([name, { help }]) => ({ word: `--${name}`, help })),
-    { word: '--help', help: 'this text' },
+    { word: '--help', help: 'show this help' },
   ];
 }
 

@@ -1,8 +1,14 @@
-/** A spreadsheet runs such a cell as a formula. Apostrophes before it count too, so that guarding can be undone. */
+/**
+ * Matches cells that a spreadsheet would run as formulas. Leading apostrophes match too, so that the guard can be
+ * reversed.
+ */
 const FORMULA = /^'*\s*[=+\-@\t\r]/u;
 const NUMBER = /^-\d+(?:\.\d+)?$/u;
 
-/** One row of CSV (RFC 4180). A formula gets an apostrophe, and the dash that tables show for nothing is left out. */
+/**
+ * Formats one CSV row (RFC 4180). Formulas get a leading apostrophe, and the `-` that tables show for empty cells is
+ * dropped.
+ */
 export function csvLine(cells: readonly string[]): string {
   return cells
     .map((cell) => (cell === '-' ? '' : cell))
@@ -11,7 +17,7 @@ export function csvLine(cells: readonly string[]): string {
     .join(',');
 }
 
-/** A cell without the apostrophe that csvLine puts before a formula. */
+/** Removes the apostrophe that csvLine puts before a formula. */
 export function unguard(cell: string): string {
   return cell.startsWith("'") && FORMULA.test(cell) ? cell.slice(1) : cell;
 }

@@ -11,11 +11,11 @@ type Row = Effects['changes'][number] & { reason?: string };
 
 const MINIONS_SHOWN = 3;
 
-/** Shows what a change does to the minions, broken references first. */
+/** Shows how a change affects minions, with broken references first. */
 export async function showEffects(session: Session, { affected, changes, broken, more }: Effects) {
   session.out.note(
     Number(affected) === 0
-      ? 'the change reaches no present minion'
+      ? 'the change affects no existing minion'
       : `effects on ${quantity(Number(affected), 'minion')}`,
   );
   if (broken.length + changes.length === 0) return;
@@ -28,7 +28,7 @@ export async function showEffects(session: Session, { affected, changes, broken,
   });
   if (more) session.out.note('… and more');
   if (broken.length > 0)
-    session.out.note('warning: a minion with a broken reference gets an error in place of its pillar');
+    session.out.note('warning: a minion with a broken reference gets an error instead of its pillar');
 }
 
 function afterText({ after, secret, reason }: Row): string {
@@ -41,7 +41,9 @@ function minionsText({ minions, count, new_minion }: Row): string {
   return [...minions.slice(0, MINIONS_SHOWN), ...rest, ...(new_minion ? ['new minions'] : [])].join(', ');
 }
 
-/** A value with number keys, bytes or large integers comes as an outline. Other markers are resolved. */
+/**
+ * Values with numeric keys, bytes or large integers arrive as outlines. All other markers have already been resolved.
+ */
 function valueText(value: Value | undefined): string {
   if (value === undefined) return '';
   const isOutline = plainOf(value) === undefined && markersIn(value).every(({ tag }) => isScalarTag(tag));

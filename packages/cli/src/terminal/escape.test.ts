@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { escapeLine, escapeText } from './escape.ts';
 
-test('nothing in data reaches the terminal as a command', () => {
+test('escapes every terminal control sequence in data', () => {
   const cases: [string, string][] = [
     ['plain äöü 漢字 👩‍👩‍👧'.replaceAll('\u200d', ''), 'plain äöü 漢字 👩👩👧'],
     ['\u001b[2J\u001b]0;title\u0007', '\\u001b[2J\\u001b]0;title\\u0007'],

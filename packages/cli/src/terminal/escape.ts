@@ -1,9 +1,9 @@
 import { escapeCharacter, escapeInvisible } from '@colonnade/value';
 
-/** One line of data that is safe to show: every character a terminal would act on is written as an escape. */
+/** Makes one line of data safe to print by escaping every character that a terminal would act on. */
 export const escapeLine = escapeInvisible;
 
-/** As escapeLine, but the text keeps its lines. */
+/** Like escapeLine, but preserves line breaks. */
 export function escapeText(text: string): string {
   return text.split('\n').map(escapeLine).join('\n');
 }
@@ -18,7 +18,7 @@ const DRAWN: Readonly<Record<string, string>> = {
   '’': "'",
 };
 
-/** Text for a terminal whose locale is C or POSIX, and so shows only ASCII. A pipe gets the text as it is. */
+/** Converts text to ASCII for a terminal in the C or POSIX locale. Piped output is unchanged. */
 export function forLocale(stream: { isTTY?: boolean }, text: string): string {
   if (!stream.isTTY) return text;
   const { LC_ALL, LC_CTYPE, LANG } = process.env;

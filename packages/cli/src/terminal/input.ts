@@ -33,13 +33,13 @@ type FormatName = keyof typeof FORMATS | 'binary';
 type NamedValue = { name: string; value: Value; is_secret: boolean };
 type Notes = Pick<Output, 'note'>;
 
-/** Where a value comes from; for a secret never the command line. */
+/** The options for reading a value that are safe for secrets, because they keep it off the command line. */
 export const VALUE_OPTIONS = {
-  'value-file': { value: 'FILE', help: 'read the value from a file; "-": from standard input' },
+  'value-file': { value: 'FILE', help: 'read the value from a file, or "-" for standard input' },
   as: {
     value: 'FORMAT',
     choices: ['json', 'yaml', 'text', 'binary'] as const,
-    help: 'format of the input (default: by the file’s ending; else text for a secret, and JSON or text for a plain pillar); standard input and .sls are YAML only with --as yaml',
+    help: 'input format (default: from the file extension; otherwise text for a secret, and JSON or text for a plain pillar); standard input and .sls files are read as YAML only with --as yaml',
   },
 } satisfies Record<string, OptionSpec>;
 
@@ -47,17 +47,17 @@ export const PLAIN_VALUE_OPTION = {
   value: {
     value: 'VALUE',
     orArgument: true,
-    help: 'the value itself, JSON or text; not for secrets, since others see a command line',
+    help: 'the value itself, as JSON or text; not for secrets, because others can see command lines',
   },
 } satisfies Record<string, OptionSpec>;
 
 const INPUT_DETAILS =
-  'Otherwise a terminal asks for it, and hides a secret. A text of several lines stays byte for byte; a single line loses its line end. Empty input is refused.';
+  'Otherwise, on a terminal, you are prompted for it, and secrets are hidden as you type. Multiline text is stored byte for byte, but a single line loses its trailing newline. Empty input is refused.';
 export const VALUE_DETAILS = `The value comes from --value, --value-file or standard input. ${INPUT_DETAILS}`;
 export const SECRET_DETAILS = `The value comes from --value-file or standard input. ${INPUT_DETAILS}`;
 
 export const SECRET_IN_COMMAND_LINE =
-  'a secret does not belong on a command line, where others see it: use --value-file or standard input';
+  'do not put a secret on the command line, where others can see it: use --value-file or standard input';
 
 export type ValueOptions = {
   value?: string | undefined;
@@ -65,13 +65,13 @@ export type ValueOptions = {
   as: string | undefined;
 };
 
-/** One input gets at most this many warnings. */
+/** The maximum number of warnings for one input. */
 const MOST_POINTED_OUT = 10;
 
 /**
- * Reads the value of a pillar as an outline, and points out what is stored otherwise than it was written.
- * @param mayBeEmpty empty input is only pointed out, since it replaces nothing
- * @throws ColonnadeError `misconfigured` (nowhere to read from) | `too_large` | `value_invalid` with the place of the fault
+ * Reads a pillar's value as an outline, and warns about anything that will not be stored as written.
+ * @param mayBeEmpty only warn about empty input, because it replaces nothing
+ * @throws ColonnadeError `misconfigured` if there is no input | `too_large` | `value_invalid` with the error's location
  */
 export async function readValue(
   out: Notes,
@@ -85,7 +85,7 @@ export async function readValue(
   if (typeof value === 'string' && Buffer.byteLength(value) > LIMITS.valueBytes) throw tooLarge(where);
   const isAskedFor = options.value !== undefined && options.as !== undefined;
   if (isEmpty && !isAskedFor) {
-    const how = `for an empty text, give ${isSecret ? '"" with --as json' : `--value '""'`}`;
+    const how = `for an empty string, give ${isSecret ? '"" with --as json' : `--value '""'`}`;
     if (!mayBeEmpty || format === undefined)
       throw new ColonnadeError('value_invalid', `${where} is empty, so nothing was stored; ${how}`);
     out.note(`warning: ${where} is empty`);
@@ -96,7 +96,8 @@ export async function readValue(
   if (isSecret) pointOut(out, where, typed, true);
   else pointOutOutline(out, where, typed);
   const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
-  if (isCut && where === options['value-file']) out.note(`${where} has one line; its line end is left out`);
+  if (isCut && where === options['value-file'])
+    out.note(`${where} has only one line, so its trailing newline is removed`);
   return value;
 }
 
@@ -108,24 +109,28 @@ async function takeInput({ value, 'value-file': file }: ValueOptions, isSecret: 
   }
   if (file !== undefined || process.stdin.isTTY !== true)
     return { input: await readInput(file ?? '-'), where: nameOf(file ?? '-') };
-  if (!canAsk()) throw usageError('there is no value: give --value-file, or standard input');
+  if (!canAsk()) throw usageError('there is no value: use --value-file or standard input');
   const input = await (isSecret ? askHiddenTwice('Secret') : ask('Value (JSON or text): '));
-  return { input, where: 'what was typed' };
+  return { input, where: 'the typed value' };
 }
 
-/** The format that --as or the ending of the file names. */
+/** Returns the format given by --as or by the file extension. */
 export function formatNamedBy({ as, 'value-file': file = '' }: ValueOptions): FormatName | undefined {
   return (as as FormatName | undefined) ?? formatOfFile(file);
 }
 
-/** The format that the ending of a file's name says, in any letter case. Undefined: it says none. */
+/** Infers a format from a file extension, ignoring case. Returns undefined for an unknown extension. */
 export function formatOfFile(file: string): FormatName | undefined {
   if (/\.(?:json|jsonl|ndjson)$/iu.test(file)) return 'json';
   if (/\.ya?ml$/iu.test(file)) return 'yaml';
   return /\.txt$/iu.test(file) ? 'text' : undefined;
 }
 
-/** Gives an outline. @param format undefined: JSON or text @throws ColonnadeError `value_invalid` | `too_large` */
+/**
+ * Parses input into an outline.
+ * @param format undefined to try JSON and fall back to text
+ * @throws ColonnadeError `value_invalid` | `too_large`
+ */
 function parseInput(input: string | Buffer, format: FormatName | undefined, where: string): Typed {
   const limits = { maxBytes: LIMITS.httpBodyBytes, maxDepth: LIMITS.valueDepth };
   if (format === 'binary') return readBytes(Buffer.from(input), where);
@@ -152,11 +157,11 @@ function readBytes(bytes: Buffer, where: string): Typed {
 function tooLarge(where: string): ColonnadeError {
   return new ColonnadeError(
     'too_large',
-    `${where} is too large: a value has at most ${LIMITS.valueBytes} bytes`,
+    `${where} is too large: a value can have at most ${LIMITS.valueBytes} bytes`,
   );
 }
 
-/** Warns of each scalar that is stored otherwise than it was written, and of what YAML left out of a secret. */
+/** Warns about each scalar that will not be stored as written, and about anything that YAML dropped from a secret. */
 export function pointOut(
   out: Notes,
   where: string,
@@ -171,10 +176,10 @@ export function pointOut(
     out.note(`warning: ${place}: ${what}${other}`);
   }
   if (found.length > MOST_POINTED_OUT)
-    out.note(`warning: ${where}: ${found.length - MOST_POINTED_OUT} more of that kind`);
+    out.note(`warning: ${where}: ${found.length - MOST_POINTED_OUT} more like this`);
 }
 
-/** As `pointOut`, for an outline: only its `!secret` fields are secret. */
+/** Like `pointOut`, but for an outline, in which only the `!secret` fields are secret. */
 export function pointOutOutline(
   out: Notes,
   where: string,
@@ -195,22 +200,22 @@ export function pointOutOutline(
     );
 }
 
-/** Warns of a name that looks like another name. */
+/** Warns about a name that could be mistaken for another. */
 export function pointOutName(out: Notes, name: string): void {
   const doubt = doubtName(name);
   if (doubt !== undefined) out.note(`warning: ${doubt}`);
 }
 
-/** Pillars by name, plain and secret; the secret ones come from a file that only its owner can read. */
+/** Options that supply plain and secret pillars by name. Secrets must come from a file that only its owner can read. */
 export const NAMED_VALUES_OPTIONS = {
   values: {
     value: 'FILE',
-    help: 'plain values: an object of name to value, YAML or JSON; "-": standard input',
+    help: 'plain values, as a YAML or JSON mapping of names to values; "-" for standard input',
   },
-  secrets: { value: 'FILE', help: 'secret values, the same way, from a file of mode 0600' },
+  secrets: { value: 'FILE', help: 'secret values in the same format, from a file with mode 0600' },
 } as const;
 
-/** @throws ColonnadeError `misconfigured` | `value_invalid` with the place of the fault */
+/** @throws ColonnadeError `misconfigured` | `value_invalid` with the error's location */
 export async function readNamedValues(
   out: Notes,
   options: {
@@ -229,20 +234,22 @@ export async function readNamedValues(
   };
   const plain = values === undefined ? [] : rows(values, await readInput(values), false);
   if (secrets === undefined) return plain;
-  const text = readPrivate(secrets, 'the file of secrets');
+  const text = readPrivate(secrets, 'the secrets file');
   if (text === undefined) throw usageError(`${secrets} does not exist`);
   return [...plain, ...rows(secrets, text, true)];
 }
 
-/** Says what each saved secret is, without showing it. */
+/** Describes each saved secret without revealing it. */
 export function describeSecrets(out: Notes, saved: readonly NamedValue[]): void {
   for (const { name, value } of saved.filter((one) => one.is_secret && !hasEncMarker(one.value)))
     out.note(`the secret ${name} is saved: ${describeValue(value)}`);
 }
 
 /**
- * A document from a file or standard input: JSON if its name says so, else YAML, read as Salt and an import read it.
- * @param out for a document that holds a user's values: is told what is stored otherwise than it was written
+ * Reads a document from a file or standard input: as JSON if the extension says so, and otherwise as YAML, the way Salt
+ * and imports read it.
+ * @param out receives warnings about values that will not be stored as written; pass it if the document holds user
+ * values
  */
 export async function readDocument(file: string, out?: Notes): Promise<Value> {
   const { value, ...findings } = parseDocument(file, await readInput(file));
@@ -250,7 +257,10 @@ export async function readDocument(file: string, out?: Notes): Promise<Value> {
   return value;
 }
 
-/** As `readDocument`, but YAML may have tags. @returns `isOutline`: it is YAML, and `value` is its outline */
+/**
+ * Like `readDocument`, but allows YAML tags.
+ * @returns the value, which is an outline if the document is YAML
+ */
 export async function readTaggedDocument(file: string): Promise<{ value: Value; isOutline: boolean }> {
   const { value } = parseDocument(file, await readInput(file), asOutlineYaml);
   return { value, isOutline: formatOfFile(file) !== 'json' };
@@ -273,7 +283,7 @@ function asInvalid(thrown: unknown, where: string, hint = ''): unknown {
   return new ColonnadeError('value_invalid', `${where}: ${thrown.message}${hint}`, { cause: thrown });
 }
 
-/** @param file `-`: standard input */
+/** @param file a path, or `-` for standard input */
 async function readInput(file: string): Promise<Buffer> {
   if (file === '-') return await buffer(process.stdin);
   return await readFile(file).catch(refuseFile(file));
@@ -283,7 +293,7 @@ const MAX_TEXT_BYTES = 64 * 1024 * 1024;
 
 /**
  * Reads text in UTF-8, or in UTF-16 with a byte order mark.
- * @param file `-`: standard input
+ * @param file a path, or `-` for standard input
  * @throws ColonnadeError `misconfigured` | `too_large`
  */
 export async function readTextFile(file: string): Promise<string> {
@@ -291,7 +301,7 @@ export async function readTextFile(file: string): Promise<string> {
   const name = nameOf(file);
   if (bytes.length > MAX_TEXT_BYTES) throw new ColonnadeError('too_large', `${name} is larger than 64 MiB`);
   const encoding = { fffe: 'utf-16le', feff: 'utf-16be' }[bytes.toString('hex', 0, 2)];
-  // UTF-16 without its mark is valid UTF-8 with a NUL in every second byte.
+  // UTF-16 without a byte order mark can pass as valid UTF-8 in which every other byte is NUL.
   if (encoding === undefined && (!isUtf8(bytes) || bytes.subarray(0, 2).includes(0)))
     throw refusal(`${name} is not UTF-8; save it as UTF-8 (in a spreadsheet: "CSV UTF-8")`);
   const text = new TextDecoder(encoding).decode(bytes);

@@ -2,7 +2,7 @@ import type { OptionSpec } from '../command.ts';
 import type { Output } from './output.ts';
 import { canAsk, confirm } from './prompt.ts';
 
-/** What a command changes beside what its name says. */
+/** A change that the command's name doesn't suggest. */
 export type SideEffect = { text: string; isLoss: boolean };
 
 export const LOSS_OPTION = {
@@ -10,8 +10,9 @@ export const LOSS_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 /**
- * Tells a person about a side effect, and asks before a loss. A script is only warned: these commands have always run without --yes.
- * @throws ColonnadeError `misconfigured` when the person says no
+ * Reports a side effect, and asks for confirmation if something would be lost. Scripts only get a warning, because
+ * these commands have never required --yes.
+ * @throws ColonnadeError `misconfigured` if the user declines
  */
 export async function confirmLoss(out: Output, effect: SideEffect | undefined, yes: boolean): Promise<void> {
   if (effect === undefined) return;
@@ -22,10 +23,10 @@ export async function confirmLoss(out: Output, effect: SideEffect | undefined, y
 }
 
 /**
- * How a list changes that a command replaces whole. Undefined: it stays as it is.
- * @param owner whose list it is
- * @param list how people call it
- * @param gone what the list loses; default: what is missing in it afterwards
+ * Describes the effect of replacing a whole list, or returns undefined if the list is unchanged.
+ * @param owner the object that the list belongs to
+ * @param list the list's display name
+ * @param gone the items that are lost; by default, those missing from `after`
  */
 export function listChange(
   [owner, list]: readonly [owner: string, list: string],
@@ -36,6 +37,6 @@ export function listChange(
   if (gone.length === 0 && before.join('\n') === after.join('\n')) return undefined;
   if (before.length === 0) return { text: `${owner} gets ${list}: ${after.join(', ')}`, isLoss: false };
   const change = `${list}: ${before.join(', ')} -> ${after.join(', ') || 'none'}`;
-  if (gone.length === 0) return { text: `${owner} has other ${change}`, isLoss: false };
+  if (gone.length === 0) return { text: `${owner} has new ${change}`, isLoss: false };
   return { text: `${owner} loses ${gone.join(', ')} (${change})`, isLoss: true };
 }

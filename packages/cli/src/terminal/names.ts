@@ -6,7 +6,9 @@ type Named = { items: readonly { id?: string; name?: string }[] };
 
 const SYNONYMS: Readonly<Record<string, string>> = { parent: 'collection', to: 'master' };
 
-/** The kind of thing that an argument or option names, as its group of commands is called: `collection`. */
+/**
+ * Returns the kind of object that an argument or option refers to, named like its command group, such as `collection`.
+ */
 export function kindOf({ path, args }: Command, field: string): string {
   if (field === 'id' && ['minion', 'inventory'].includes(path[0] ?? '')) return 'minion';
   const isOwn = Object.keys(args)[0] === field && ['id', 'name'].includes(field);
@@ -16,8 +18,9 @@ export function kindOf({ path, args }: Command, field: string): string {
 }
 
 /**
- * One page of the names of a kind. Every kind with a plain command `KIND list` has them. Empty if the API cannot tell.
- * @param near narrows the long lists, of pillars and minions: how the name begins, and the master
+ * Fetches one page of names for any kind that has a simple `KIND list` command. Returns an empty list if the request
+ * fails.
+ * @param near narrows the long pillar and minion lists by name prefix and master
  */
 export async function namesOf(
   api: () => Api,

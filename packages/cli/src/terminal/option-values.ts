@@ -9,7 +9,10 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   w: 604_800_000,
 };
 
-/** Epoch ms of a date or a time. NaN for what Date.parse would only guess, such as `8` or `01/02/2026`. */
+/**
+ * Parses a date or time into epoch milliseconds. Returns NaN for input that Date.parse would only guess at, such as `8`
+ * or `01/02/2026`.
+ */
 function instantOf(text: string): number {
   const [, year, month, day] = /^(\d{4})[-/](\d\d?)(?:[-/](\d\d?))?(?:$|[Tt ])/u.exec(text) ?? [];
   const isDay =
@@ -19,7 +22,8 @@ function instantOf(text: string): number {
 }
 
 /**
- * RFC 3339 in UTC of a time as a person writes it: RFC 3339, or a span before now such as `90m`, `12h`, `7d`.
+ * Converts a user-supplied time to RFC 3339 in UTC. Accepts a date, a time, or a span before now such as `90m`, `12h`
+ * or `7d`.
  * @throws ColonnadeError `misconfigured` naming the option
  */
 export function timeOf(option: string, text: string | undefined, nowMs: number): string | undefined {
@@ -30,7 +34,10 @@ export function timeOf(option: string, text: string | undefined, nowMs: number):
   throw usageError(`--${option}: "${text}" is not a time such as 8h, 2026-12-24 or 2026-12-24T18:00:00Z`);
 }
 
-/** A clock, or a time as timeOf reads it; as the API takes it. @throws ColonnadeError `misconfigured` */
+/**
+ * Parses a clock value, or any time that timeOf accepts, into the form that the API expects.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function momentOf(option: string, text: string): bigint | string {
   return /^\d{1,15}$/u.test(text) ? BigInt(text) : (timeOf(option, text, Date.now()) ?? '');
 }
@@ -44,14 +51,14 @@ export const TIME_OPTIONS = {
 export function countOf(option: string, text: string, min = 1, max?: number): number {
   const value = /^\d{1,9}$/u.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= (max ?? value)) return value;
-  // A name in capitals is a variable of the environment.
+  // An uppercase name is an environment variable.
   const name = /^[A-Z]/u.test(option) ? option : `--${option}`;
   const range = max === undefined ? `of ${min} or more` : `from ${min} to ${max}`;
   throw usageError(`${name}: "${text}" is not a whole number ${range}`);
 }
 
 /**
- * A duration in seconds, as the API takes it: a number of them, a span such as `8h`, or the time at which it ends.
+ * Converts a number of seconds, a span such as `8h`, or an end time into seconds for the API.
  * @throws ColonnadeError `misconfigured`
  */
 export function secondsIfGiven(option: string, text: string | undefined): bigint | undefined {
@@ -62,7 +69,7 @@ export function secondsIfGiven(option: string, text: string | undefined): bigint
   if (leftMs > 0) return BigInt(Math.ceil(leftMs / 1000));
   if (leftMs <= 0) throw usageError(`--${option}: ${text} is in the past`);
   throw usageError(
-    `--${option}: "${text}" is neither a number of seconds nor a span such as 8h nor a date such as 2026-12-24`,
+    `--${option}: "${text}" is not a number of seconds, a span such as 8h, or a date such as 2026-12-24`,
   );
 }
 
@@ -71,7 +78,7 @@ export function listIfGiven(texts: readonly string[]): string[] | undefined {
   return texts.length === 0 ? undefined : [...texts];
 }
 
-/** The fields that have a value. */
+/** Drops the fields that are undefined. */
 export function given(fields: Readonly<Record<string, Value | undefined>>): ValueObject {
   const found = Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined);
   return Object.fromEntries(found);

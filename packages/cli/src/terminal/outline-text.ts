@@ -1,7 +1,7 @@
 import { entriesOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { contentOf, readKey, recipeOf, tagOf } from '@colonnade/value/outline';
 
-/** An outline on one line, as YAML with tags. A `!generate` shows only its recipe. */
+/** Formats an outline as one line of tagged YAML. A `!generate` shows only its recipe. */
 export function outlineText(outline: Value): string {
   if (typeof outline !== 'object' || outline === null) return orderedText(outline);
   if (Array.isArray(outline)) return `[${outline.map(outlineText).join(', ')}]`;

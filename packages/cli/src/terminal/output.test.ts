@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 
-test('in two columns neither a name nor a value reaches the terminal as a command', async () => {
+test('escapes control sequences in both field names and values', async () => {
   const module = JSON.stringify(new URL('./output.ts', import.meta.url).href);
   const rows = JSON.stringify([
     ['id\u001b[2J\nnot a row', 'pid'],

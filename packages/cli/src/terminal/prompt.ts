@@ -4,15 +4,17 @@ import type { OptionSpec } from '../command.ts';
 import { EXIT, refusal, usageError } from '../errors.ts';
 import { escapeLine, forLocale } from './escape.ts';
 
-/** Ctrl-C: not an error, and nothing more is said. */
+/** The user pressed Ctrl-C. This is not reported as an error. */
 export class Interrupted extends Error {
   override readonly name = 'Interrupted';
 }
 
-/** How long work may go on after Ctrl-C, in milliseconds. */
+/** How long work may continue after Ctrl-C. */
 const GRACE_MS = 2000;
 
-/** Ctrl-C and SIGTERM abort the signal; a second one, or work that goes on, ends the process at once. */
+/**
+ * Aborts the signal on Ctrl-C or SIGTERM. The process exits on a second signal, or if work outlasts the grace period.
+ */
 export function watchInterrupts(): AbortSignal {
   const controller = new AbortController();
   const stop = () => {
@@ -26,13 +28,16 @@ export function watchInterrupts(): AbortSignal {
 }
 
 export const YES_OPTION = {
-  yes: { short: 'y', help: 'do not ask; needed where there is no terminal' },
+  yes: { short: 'y', help: 'do not ask for confirmation; required without a terminal' },
 } satisfies Record<string, OptionSpec>;
 
-/** Asks before what cannot be taken back. @throws ColonnadeError `misconfigured` when nobody can be asked, or says no */
+/**
+ * Asks for confirmation before an irreversible action.
+ * @throws ColonnadeError `misconfigured` if there is no terminal or the user declines
+ */
 export async function confirm(what: string, yes: boolean): Promise<void> {
   if (yes) return;
-  if (!canAsk()) throw usageError(`${what}: add --yes, since there is no terminal to ask on`);
+  if (!canAsk()) throw usageError(`${what}: add --yes, since there is no terminal to confirm on`);
   const answer = await ask(`${escapeLine(what)}? Type "yes": `);
   if (answer.trim() !== 'yes') throw refusal('not confirmed; nothing was done');
 }
@@ -43,26 +48,35 @@ export async function askYesOrNo(question: string): Promise<boolean> {
   return /^(?:y|yes|n|no)$/iu.test(answer) ? /^y/iu.test(answer) : await askYesOrNo(question);
 }
 
-/** True when a person can be asked: both ends of the question are a terminal, and the input has not ended. */
+/** Whether the user can be prompted: standard input and standard error are both terminals, and input is still open. */
 export function canAsk(): boolean {
   return process.stdin.isTTY === true && process.stderr.isTTY === true && !process.stdin.readableEnded;
 }
 
-/** Asks on standard error, so that standard output stays the command's own. @throws Interrupted */
+/**
+ * Prompts on standard error, so that standard output contains only the result.
+ * @throws Interrupted
+ */
 export async function ask(question: string): Promise<string> {
   using reader = openReader(process.stderr);
   return await reader.ask(forLocale(process.stderr, question));
 }
 
-/** Asks for what nobody should see: nothing that is typed is shown. @throws Interrupted */
+/**
+ * Prompts without echoing the input.
+ * @throws Interrupted
+ */
 export async function askHidden(question: string): Promise<string> {
   using reader = openReader(undefined);
   return await reader.ask(question);
 }
 
-/** As askHidden, twice. @throws ColonnadeError `misconfigured` when the two differ */
+/**
+ * Like askHidden, but asks twice.
+ * @throws ColonnadeError `misconfigured` if the entries differ
+ */
 export async function askHiddenTwice(what: string): Promise<string> {
-  // One reader for both: between two of them the terminal would show what is typed.
+  // Use one reader for both prompts, or the terminal would echo anything typed in between.
   using reader = openReader(undefined);
   const first = await reader.ask(`${what}: `);
   if ((await reader.ask(`${what}, again: `)) !== first)
@@ -70,10 +84,10 @@ export async function askHiddenTwice(what: string): Promise<string> {
   return first;
 }
 
-/** @param shown where what is typed is shown; undefined: nowhere */
+/** @param shown the stream to echo input to, or undefined to hide it */
 function openReader(shown: NodeJS.WritableStream | undefined) {
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
-  // From here on the terminal shows nothing by itself, so the question comes after this.
+  // Creating the interface turns off the terminal's own echo, so it must happen before the prompt is shown.
   const reader = createInterface({
     input: process.stdin,
     output: shown ?? nowhere,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTable } from './table.ts';
 
-test('a narrow table cuts long values first, then leaves out the pid, and cuts names last', () => {
+test('a narrow table truncates long values first, then drops the pid, and truncates names last', () => {
   const row = { PID: 'p'.repeat(36), NAME: 'n'.repeat(30), VALUE: 'v'.repeat(200) };
   const columns = Object.entries(row).map(([title, text]) => ({ title, of: () => text }));
   const shown = (width?: number) => createTable(columns, { width, bold: String }).render([row])[1] ?? '';

@@ -4,38 +4,38 @@ import { textWidth } from './text-width.cjs';
 export type Column<Row> = {
   title: string;
   of: (row: Row) => string;
-  /** What a pipe gets instead. */
+  /** Replaces `of` when output is piped. */
   piped?: (row: Row) => string;
-  /** What CSV has instead. */
+  /** Replaces `of` in CSV. */
   csv?: (row: Row) => string;
   align?: 'right';
 };
 
 export type TableStyle = {
-  /** Columns of the terminal; undefined: nothing is cut. */
+  /** The terminal's width, or undefined to truncate nothing. */
   width: number | undefined;
   bold: (text: string) => string;
 };
 
 const GAP = '  ';
-/** A column that is cut keeps at least this much. */
+/** The minimum width of a truncated column. */
 const LEAST = 8;
 
-/** A long text keeps this much before a column is left out. */
+/** Columns are dropped rather than shrinking long text below this width. */
 const READABLE = 24;
-/** What people find a row by, and type into the next command. These columns are cut last. */
+/** The columns that identify a row and get pasted into the next command. They are truncated last. */
 const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT'];
-/** A narrow terminal leaves these columns out, in this order. */
+/** The columns to drop on a narrow terminal, in this order. */
 const SPARE: readonly string[] = ['PID', 'AUDIT ID', 'CHANGED', 'REGISTERED BY', 'SECRET'];
 
-/** `most`: longer cells are cut. */
+/** Cells wider than `most` are truncated. */
 type SizedColumn<Row> = { column: Column<Row>; at: number; width: number; most: number };
 
-/** Keeps the widths of the first rows, so that a long list can be printed in parts. */
+/** Fixes the column widths from the first rows, so that a long list can be printed in parts. */
 export function createTable<Row>(columns: readonly Column<Row>[], style: TableStyle) {
   let kept: SizedColumn<Row>[] | undefined;
   return {
-    /** Lines of these rows; the first ones come with the titles. */
+    /** Formats rows as lines. The first call also returns the header. */
     render(rows: readonly Row[]): string[] {
       const cells = rows.map((row) => columns.map((column) => escapeLine(column.of(row))));
       const titles = columns.map((column) => column.title);
@@ -54,7 +54,7 @@ function widest(rows: readonly (readonly string[])[]): number[] {
   );
 }
 
-/** Long texts give way first, then spare columns, then short texts, and names last. */
+/** Fits the table by shrinking long text, dropping spare columns, shrinking short text, and finally shrinking names. */
 function layOut<Row>(
   columns: readonly Column<Row>[],
   widths: readonly number[],
@@ -93,10 +93,10 @@ function line<Row>(cells: readonly string[], places: readonly SizedColumn<Row>[]
   return padded.join(GAP).trimEnd();
 }
 
-/** Made on first use: it loads Unicode's tables. */
+/** Created lazily, because it loads the Unicode tables. */
 let graphemes: Intl.Segmenter | undefined;
 
-/** At most so wide, with a mark where something is missing. */
+/** Truncates text to a display width, ending it with an ellipsis if anything was cut. */
 export function clip(text: string, width: number): string {
   if (textWidth(text) <= width) return text;
   graphemes ??= new Intl.Segmenter();

@@ -3,7 +3,7 @@ import { tagsIn } from '@colonnade/value';
 import type { Output } from './output.ts';
 
 /**
- * Warns of tags in input that is stored as readable text.
+ * Warns about YAML tags in input that will be stored as plain text.
  * @throws ColonnadeError `value_invalid` for `!secret`
  */
 export function checkTagsInText(out: Pick<Output, 'note'>, where: string, text: string): void {

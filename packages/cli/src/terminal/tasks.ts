@@ -1,11 +1,11 @@
-/** The first words of all commands, by what a person wants to do. Daily work comes first. */
+/** The top-level commands, grouped by task, with everyday work first. */
 export const TASKS: Readonly<Record<string, readonly string[]>> = {
   'Work with pillars': ['pillar', 'explain', 'history', 'diff', 'minion', 'collection', 'scope', 'changes'],
   'Get started': ['start', 'login', 'logout', 'whoami', 'profile', 'master', 'completion'],
   'Review changes': ['pull', 'plan', 'apply', 'proposal', 'protection', 'schema', 'repository', 'review'],
   'Move data in and out': ['import', 'export', 'adopt', 'inventory'],
   'Control access and secrets': ['token', 'revocation', 'audit', 'exposure', 'key', 'ca', 'bridge-key'],
-  'Choose the states of minions': ['technique', 'directive', 'rule'],
+  'Assign states to minions': ['technique', 'directive', 'rule'],
   Automate: ['hooks', 'generation', 'task', 'template', 'service', 'subscription', 'events'],
   'Run an installation': [
     'health',
@@ -28,7 +28,7 @@ export function taskOf(word: string): string | undefined {
   return Object.keys(TASKS).find((task) => TASKS[task]?.includes(word));
 }
 
-/** Commands in the order of `TASKS`. Those with the same first word keep their order. */
+/** Sorts commands in the order of `TASKS`. Those with the same first word keep their order. */
 export function sortByTask<T extends { path: readonly string[] }>(commands: readonly T[]): T[] {
   const rank = ({ path: [word = ''] }: T) => WORDS.indexOf(word);
   return commands.toSorted((a, b) => rank(a) - rank(b));

@@ -3,7 +3,7 @@ import type { Step } from '../support.ts';
 
 const POLICY = path.join(import.meta.dirname, '../../../../test/conformance/audit-policy/cloud-policy.yaml');
 
-/** The commands for audit events of Kubernetes. The API server's log has been imported before. */
+/** Steps for Kubernetes audit events. They assume that the API server's log has already been imported. */
 export const AUDIT_KUBE_STEPS: readonly Step[] = [
   {
     command: 'audit import',

@@ -7,12 +7,12 @@ const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
 const file = (m: Memory) => path.join(m.dir, 'estate.yaml');
 
-/** The estate in and out of a file, and found again. */
+/** Steps that export the estate to a file, import it, and find its contents again. */
 export const BULK_STEPS: readonly Step[] = [
   {
     command: 'export',
     args: (m) => ['--output-file', file(m)],
-    // On a terminal it says how much there is, and takes that back.
+    // On a terminal, it shows its progress and then clears the line.
     shows: /^(?:\r[\d.]+ MiB)*\r?$/,
     json: 'none',
     async after(m) {

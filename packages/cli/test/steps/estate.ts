@@ -4,10 +4,10 @@ import path from 'node:path';
 import type { Step } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-/** In a pipe nobody can be asked. */
+/** A pipe can't answer prompts, so it needs --yes. */
 const yesIn = ({ mode }: { mode: string }) => (mode === 'pipe' ? ['--yes'] : []);
 
-/** Collections, minions, masters and tokens: each made, seen, changed and taken away. */
+/** Steps that create, show, change and delete collections, minions, masters and tokens. */
 export const ESTATE_STEPS: readonly Step[] = [
   { command: 'collection create', args: (m) => [m.own('shop'), '--name', 'Shops'], shows: /name +Shops/ },
   {

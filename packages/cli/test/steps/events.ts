@@ -5,7 +5,7 @@ const service = (m: Memory) => [m.own('billing')];
 const keyDir = (m: Memory) => path.join(m.dir, m.own('billing'));
 const asService = (m: Memory) => ['--key-file', path.join(keyDir(m), 'key')];
 
-/** They follow each other, on a stack with an exchange and one pillar. */
+/** These steps run in order, on a stack with an exchange and one pillar. */
 export const EVENT_STEPS: readonly Step[] = [
   { command: 'bus exchange', args: (m) => ['--dir', m.dir], shows: /key_file/ },
   {

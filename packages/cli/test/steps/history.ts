@@ -5,7 +5,7 @@ const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
 const SECRET = 'correct horse battery staple';
 const NEXT = 'another horse';
 
-/** What becomes of a pillar over time: versions, ways back, other names and places, and its end. */
+/** Steps that follow a pillar through versions, restores, renames, moves and deletion. */
 export const HISTORY_STEPS: readonly Step[] = [
   {
     command: 'pillar create',

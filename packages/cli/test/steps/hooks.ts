@@ -3,7 +3,9 @@ import type { Step } from '../support.ts';
 export const HOOK = '20-say';
 const MINION = ['--master', 'salt', '--minion', 'web-1'];
 
-/** Hooks and generations; the test has made a master `salt` with a minion `web-1`, a hook, and two generations. */
+/**
+ * Steps for hooks and generations. They need the master `salt` with the minion `web-1`, a hook, and two generations.
+ */
 export const HOOK_STEPS: readonly Step[] = [
   {
     command: 'hooks list',

@@ -5,14 +5,14 @@ import type { Memory, Step } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
-/** Profiles of the mode's own, and none of the variables that beat them. */
+/** Gives each mode its own profiles, and clears the variables that would override them. */
 const OWN_HOME = ({ dir }: Memory) => ({
   XDG_CONFIG_HOME: path.join(dir, 'config'),
   COLONNADE_URL: '',
   COLONNADE_TOKEN_FILE: '',
 });
 
-/** What an operator does beside the estate: profiles, status, the audit log, the stores. */
+/** Steps for profiles, status, the audit log and the stores. */
 export const OPERATE_STEPS: readonly Step[] = [
   {
     command: 'login',
@@ -26,7 +26,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   },
   { command: 'profile list', args: () => [], env: OWN_HOME, shows: /\* +main +http/, reads: true },
   { command: 'profile use', args: () => ['main'], env: OWN_HOME, shows: /main/ },
-  { command: 'logout', args: () => [], env: OWN_HOME, shows: /token of profile .* is removed/ },
+  { command: 'logout', args: () => [], env: OWN_HOME, shows: /removed the token from profile/ },
   {
     command: 'profile delete',
     args: (m) => ['main', ...yesIn(m)],

@@ -12,7 +12,7 @@ const TWICE = [
   { expect: 'again: ', send: `${SECRET}\r` },
 ];
 
-/** What a preview supposes; each line of it is an element of the list. */
+/** Builds the changes to preview, with one list item per line. */
 function changesFile(m: Memory): string {
   const target = '{op: set, tgt_type: collection, collection_id: shop, name';
   const file = path.join(m.dir, 'changes.yaml');
@@ -21,7 +21,7 @@ function changesFile(m: Memory): string {
   return file;
 }
 
-/** Pillars of the root, plain and secret; the collection and the minion of the stack hang around them. */
+/** Steps for plain and secret pillars in base, which also use the stack's collection and minion. */
 export const PILLAR_STEPS: readonly Step[] = [
   {
     command: 'pillar create',

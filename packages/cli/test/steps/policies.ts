@@ -3,7 +3,10 @@ import type { Memory, Step } from '../support.ts';
 const repository = ({ dir }: Memory) => ['--repository', dir];
 const technique = ({ own }: Memory) => `${own('motd')}/1.0`;
 
-/** Techniques, directives and rules; the test has made `motd/`, `returns.json`, and the minions `web-1` and `db-1` of the master `salt`. */
+/**
+ * Steps for techniques, directives and rules. They need `motd/`, `returns.json`, and the minions `web-1` and `db-1` on
+ * the master `salt`.
+ */
 export const POLICY_STEPS: readonly Step[] = [
   { command: 'technique init', args: repository, shows: /post\.write_technique\.commit/ },
   {
@@ -40,7 +43,7 @@ export const POLICY_STEPS: readonly Step[] = [
     command: 'technique delete',
     args: (m) => [technique(m), ...repository(m), '--yes'],
     shows: /stays loaded/,
-    // Its hook writes to the terminal itself, so the terminal must be a real one.
+    // The hook writes directly to the terminal, so this step needs a real one.
     types: [],
   },
 ];

@@ -5,7 +5,7 @@ import type { Memory, Step } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
-/** Files every mode shares; `prepareTaskFiles` makes them. */
+/** Locates a file that all modes share. `prepareTaskFiles` creates them. */
 const at = (m: Memory, name: string) => path.join(m.dir, '..', name);
 
 export const TASK_FILES: Readonly<Record<string, string>> = {
@@ -15,7 +15,7 @@ export const TASK_FILES: Readonly<Record<string, string>> = {
   'secrets.yaml': 'key: s3cret\n',
 };
 
-/** A template, what somebody saved for it, and a task from its beginning to its end. */
+/** Steps for a template, a user's saved defaults, and a task from start to finish. */
 export const TASK_STEPS: readonly Step[] = [
   {
     command: 'template create',
@@ -50,7 +50,7 @@ export const TASK_STEPS: readonly Step[] = [
       '--save',
       path.join(m.dir, 'identity'),
     ],
-    // Its token is in the file, and nowhere else.
+    // The token must appear only in the file.
     shows: /^(?![\s\S]*eyJ)[\s\S]*state +created/,
     keep: { task: 'id' },
     after: (m) => assertSaved(path.join(m.dir, 'identity', 'token')),

@@ -1,6 +1,6 @@
 import type { Step } from '../support.ts';
 
-/** What an operator asks of tls-rotator; the rotator of the test has one IngressTLS that works, and one that is paused. */
+/** Steps that query tls-rotator. They need one working IngressTLS and one paused one. */
 export const TLS_STEPS: readonly Step[] = [
   {
     command: 'tls status',
