@@ -77,7 +77,10 @@ export function testOutlines(cli: () => Cli): void {
   test('a field of a plain pillar is set, sealed and unsealed', async () => {
     await create('nginx', '{workers: 4, "!odd": 1, auth: {pin: 12, on_call: [ann]}}');
     assert.match(await run('pillar set nginx --field workers --value 24'), /is_secret +false/u);
-    assert.match(await run('pillar seal nginx --field auth'), /warning: the history of nginx loses/u);
+    assert.match(
+      await run('pillar seal nginx --field auth'),
+      /warning: the history of nginx permanently loses/u,
+    );
     assert.doesNotMatch(await run('history nginx'), /ann/u);
     await run('pillar unseal nginx --field auth --yes');
     const whole = '{"workers":24,"!odd":1,"auth":{"pin":12,"on_call":["ann"]}}\n';
@@ -183,7 +186,7 @@ export function testOutlines(cli: () => Cli): void {
     await create('turn', '{all: !generate password, own: !generate {type: password, per: minion}}');
     assert.match(await run('pillar rotate turn --field all'), /turn:all is replaced for all minions/u);
     const one = await run('pillar rotate turn --field own --minion salt/web-1');
-    assert.match(one, /turn:own is replaced for salt\/web-1 alone; .* cannot be undone/u);
+    assert.match(one, /turn:own is replaced for salt\/web-1 only; .* cannot be undone/u);
     const advice = await run('pillar reveal turn --field own', { code: 5 });
     const command = /"colonnade (.*)"/u.exec(advice)?.[1] ?? '';
     const shown = await cli().pipe(command.replace('MINION', 'web-1').replace('MASTER', 'salt').split(' '));
