@@ -3,28 +3,28 @@ import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose'
 import { type IssuerKeys, unavailable } from './oidc-discovery.ts';
 import { isCompactToken } from './signed-token.ts';
 
-/** Signatures with a private key only: a shared secret or none at all is no proof of the issuer. */
+/** Only asymmetric algorithms: an unsigned token, or one signed with a shared secret, doesn't prove who issued it. */
 export const OIDC_ALGORITHMS = [
   ...['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'],
   ...['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'],
 ] as const;
 
-/** Seconds by which the clocks of two hosts may differ. */
+/** The allowed clock skew between two hosts. */
 const CLOCK_TOLERANCE_S = 30;
 
-/** How refusals speak of one kind of token, and of its settings. */
+/** The wording that error messages use for one kind of token and its settings. */
 export type IssuerWords = {
   /** Such as `the bearer token`. */
   subject: string;
-  /** The greatest age, such as the name of its setting. */
+  /** Describes the maximum token age, for example by naming its setting. */
   maxAge: string;
-  /** What to do about a token that has too many groups. */
+  /** Advice for a user whose token has too many groups. */
   fewerGroups: string;
 };
 
 /**
- * Checks signature, expiry and the given claims of a token of another party.
- * @throws ColonnadeError `unauthorized` | `unavailable` (the issuer's keys cannot be had)
+ * Verifies the signature, expiry and given claims of a third-party token.
+ * @throws ColonnadeError `unauthorized`, or `unavailable` if the issuer's keys cannot be fetched
  */
 export async function verifyIssuerToken(
   token: string,
@@ -54,14 +54,14 @@ export function refuseToken({ subject }: IssuerWords, why: string): ColonnadeErr
   return new ColonnadeError('unauthorized', `${subject} is refused: ${why}`);
 }
 
-/** What is wrong with the token, which is the sender's own. Undefined: the fault is the issuer's. */
+/** Describes what is wrong with the token, or returns undefined if the problem lies with the issuer. */
 function faultOf(thrown: unknown, { maxAge }: IssuerWords): string | undefined {
   if (thrown instanceof errors.JWTExpired)
-    return thrown.claim === 'iat' ? `it was issued longer ago than ${maxAge}` : 'it has expired';
+    return thrown.claim === 'iat' ? `it is older than ${maxAge}` : 'it has expired';
   if (thrown instanceof errors.JWTClaimValidationFailed) return `wrong or missing "${thrown.claim}"`;
   if (thrown instanceof errors.JOSEAlgNotAllowed) return 'signed with an algorithm that is not allowed';
   if (thrown instanceof errors.JWKSNoMatchingKey) return 'signed with a key the issuer does not have';
-  if (thrown instanceof errors.JWKSMultipleMatchingKeys) return 'its header does not say which key';
+  if (thrown instanceof errors.JWKSMultipleMatchingKeys) return 'its header does not identify a key';
   if (thrown instanceof errors.JWSSignatureVerificationFailed) return 'its signature is wrong';
   if (thrown instanceof errors.JWTInvalid || thrown instanceof errors.JWSInvalid) return 'not well formed';
   if (thrown instanceof errors.JOSENotSupported) return 'it uses a JWT feature that is not supported';

@@ -5,7 +5,7 @@ import { ROOT_KEY_RULE, zSignInSettings } from '@colonnade/contracts';
 import { proveKey, publicKeyOf } from './key-proof.ts';
 import { createSignInCheck, ROOT_KEY_SUB } from './sign-in.ts';
 
-test('a proof works only near the time at which it was made', async () => {
+test('accepts a proof only around the time it was created', async () => {
   const [key, url] = [randomBytes(32), 'https://pillars.example'];
   const check = createSignInCheck(zSignInSettings.parse({ url, root_public_key: publicKeyOf(key) }));
   const proof = await proveKey(key, ROOT_KEY_RULE, url);

@@ -1,11 +1,11 @@
-// The holder of a key signs in like a CI job, but signs its own token. The services get only a public key.
+// A key holder signs in like a CI job, except that it signs its own token. The services only get the public key.
 import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, randomUUID } from 'node:crypto';
 import type { CiRule, Role } from '@colonnade/contracts';
 import { SignJWT } from 'jose';
 
 const ISSUER = 'colonnade:key';
 const PROOF_LIFE_S = 120;
-/** PKCS #8 of an Ed25519 key, up to its seed (RFC 8410). */
+/** The PKCS #8 prefix that precedes the seed of an Ed25519 key (RFC 8410). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 function signingKeyOf(secret: Uint8Array): KeyObject {
@@ -13,26 +13,29 @@ function signingKeyOf(secret: Uint8Array): KeyObject {
   return createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' });
 }
 
-/** The Ed25519 key that verifies the proofs of a secret, as base64url. */
+/** Returns the base64url Ed25519 public key that verifies proofs made with this secret. */
 export function publicKeyOf(secret: Uint8Array): string {
   return String(createPublicKey(signingKeyOf(secret)).export({ format: 'jwk' }).x);
 }
 
-/** The rule by which the holder of a secret signs in. */
+/** Builds the CI rule that lets the holder of a secret sign in. */
 export function ruleOfKey(name: string, publicKey: string, role: Role, lifeS: number): CiRule {
   const jwks = { keys: [{ kty: 'OKP', crv: 'Ed25519', x: publicKey }] };
   return { name, issuer: ISSUER, jwks, claims: { sub: name }, roles: [{ role }], life_s: lifeS };
 }
 
 /**
- * What a verifier demands of the age of an issuer's tokens. A clock that is ahead would else make a proof that outlives
- * the record of its use.
+ * Limits the age of self-signed proofs. Otherwise, a clock that runs fast could produce a proof that outlives the
+ * record of its use.
  */
 export function ageLimitOf(issuer: string): { maxTokenAge?: number } {
   return issuer === ISSUER ? { maxTokenAge: PROOF_LIFE_S } : {};
 }
 
-/** The token for `POST /sign-in` under that rule. @param url `url` of SIGN_IN_FILE */
+/**
+ * Creates a token for `POST /sign-in` under the given rule.
+ * @param url the `url` setting in SIGN_IN_FILE
+ */
 export function proveKey(secret: Uint8Array, rule: string, url: string): Promise<string> {
   return new SignJWT()
     .setProtectedHeader({ alg: 'EdDSA' })

@@ -32,7 +32,7 @@ function newIssuer(...kids: string[]) {
   return { state, fetchKeys };
 }
 
-test('keys are read once for all who ask at the same time', async () => {
+test('shares one fetch among concurrent callers', async () => {
   const { state, fetchKeys } = newIssuer('a');
   const keys = createKeySet({ fetchKeys });
   const found = await Promise.all(Array.from({ length: 20 }, () => keys.find('a')));
@@ -41,7 +41,7 @@ test('keys are read once for all who ask at the same time', async () => {
   assert.equal(state.reads, 1);
 });
 
-test('an unknown kid makes them be read again, once in the cool-down however many ask', async () => {
+test('refetches the keys for an unknown kid, at most once per cooldown', async () => {
   const { state, fetchKeys } = newIssuer('a');
   const keys = createKeySet({ fetchKeys, cooldownMs: 60_000 });
   await keys.find('a');
@@ -54,7 +54,7 @@ test('an unknown kid makes them be read again, once in the cool-down however man
   assert.equal(await eager.find(undefined), undefined);
 });
 
-test('when they cannot be read, known ones serve on, an unknown one is nobody’s guess', async () => {
+test('keeps using known keys when a fetch fails, and reports an unknown kid as unavailable', async () => {
   const { state, fetchKeys } = newIssuer('a');
   state.isAway = true;
   const keys = createKeySet({ fetchKeys, cooldownMs: 0, maxAgeMs: 0 });
@@ -66,7 +66,7 @@ test('when they cannot be read, known ones serve on, an unknown one is nobody’
   await assert.rejects(keys.find('b'), { code: 'kms_unavailable' });
 });
 
-test('an unknown one is nobody’s guess in the cool-down after a read that failed either', async () => {
+test('reports an unknown kid as unavailable during the cooldown after a failed fetch', async () => {
   const { state, fetchKeys } = newIssuer('a');
   let now = 0;
   const keys = createKeySet({ fetchKeys, nowMs: () => now });
@@ -81,7 +81,7 @@ test('an unknown one is nobody’s guess in the cool-down after a read that fail
   assert.ok(await keys.find('a'));
 });
 
-test('keys that cannot be read anew are trusted for so long and no longer, until they can be read', async () => {
+test('trusts keys that cannot be refreshed for a limited time, and recovers after a successful fetch', async () => {
   const { state, fetchKeys } = newIssuer('a', 'm');
   state.masterKids = ['m'];
   let now = 0;
@@ -94,7 +94,7 @@ test('keys that cannot be read anew are trusted for so long and no longer, until
   await assert.rejects(keys.find('a'), { code: 'kms_unavailable' });
   await assert.rejects(keys.find('b'), { code: 'kms_unavailable' });
   await assert.rejects(keys.published(), { code: 'kms_unavailable' });
-  // What is barred are keys of identities alone.
+  // Only identity keys can be barred.
   assert.ok(await keys.findOfMasters('m'));
   state.isAway = false;
   now += 1;
@@ -102,7 +102,7 @@ test('keys that cannot be read anew are trusted for so long and no longer, until
   assert.equal((await keys.published()).keys.length, 1);
 });
 
-test('a barred key is gone once the keys are as old as they may be, however often others are asked for meanwhile', async () => {
+test('drops a barred key at the maximum cache age, however often other keys are looked up', async () => {
   const { state, fetchKeys } = newIssuer('a', 'b');
   let now = 0;
   const keys = createKeySet({ fetchKeys, nowMs: () => now });
@@ -112,7 +112,7 @@ test('a barred key is gone once the keys are as old as they may be, however ofte
   assert.equal(await keys.find('a'), undefined);
 });
 
-test('who asks all the time never waits for a read, and keys that are the same stay the same', async () => {
+test('never makes a frequent caller wait for a fetch, and reuses unchanged key objects', async () => {
   const { state, fetchKeys } = newIssuer('a');
   let now = 0;
   const keys = createKeySet({ fetchKeys, nowMs: () => now });
@@ -132,7 +132,7 @@ test('who asks all the time never waits for a read, and keys that are the same s
   assert.notEqual(await again.find('a'), first);
 });
 
-test('a key is for masters’ tokens or for identities, and never for both', async () => {
+test('uses a key for either master tokens or identities, never both', async () => {
   const { state, fetchKeys } = newIssuer('a', 'm');
   state.masterKids = ['m'];
   const keys = createKeySet({ fetchKeys });

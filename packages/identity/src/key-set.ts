@@ -10,36 +10,44 @@ import {
   startCall,
 } from '@colonnade/contracts';
 
-/** A public key, and the one algorithm it is for. */
+/** A public key and the only algorithm that it may be used with. */
 export type VerifyKey = { alg: PublicJwk['alg']; publicKey: KeyObject };
 
 /**
- * Unchanged keys stay the same objects, so that a caller who compares them need not check every signature again after
- * each read.
+ * An unchanged key keeps its object identity across fetches, so callers can compare keys instead of verifying every
+ * signature again.
  */
 export type KeySet = {
-  /** `iss` of workloads' tokens. @throws ColonnadeError `kms_unavailable` when it was never read */
+  /**
+   * Returns the `iss` of workload tokens.
+   * @throws ColonnadeError `kms_unavailable` if the keys have never been fetched
+   */
   issuer(): Promise<string>;
   /**
-   * The public key of identities with this id, or undefined when the KMS knows none.
-   * @throws ColonnadeError `kms_unavailable` when the keys were never read or not for too long, or an unknown one cannot be looked for
+   * Returns the identity public key with this ID, or undefined if the KMS doesn't know it.
+   * @throws ColonnadeError `kms_unavailable` if the keys have never been fetched, are too old, or cannot be refetched
+   * to look for an unknown ID
    */
   find(kid: string | undefined): Promise<VerifyKey | undefined>;
   /**
-   * Like find, for masters' tokens. This key may be of any age: it is never barred, and the estate revokes its tokens.
+   * Like `find`, but for master tokens. These keys have no age limit because they are never barred: their tokens are
+   * revoked in the estate instead.
    */
   findOfMasters(kid: string | undefined): Promise<VerifyKey | undefined>;
-  /** Those of identities, as they are published. @throws ColonnadeError `kms_unavailable` as find */
+  /**
+   * Returns the identity keys in their published form.
+   * @throws ColonnadeError `kms_unavailable`, like `find`
+   */
   published(): Promise<{ issuer: string; keys: readonly PublicJwk[] }>;
 };
 
 export type KeySetOptions = {
   fetchKeys: (call: Call) => Promise<Jwks>;
-  /** An unknown kid makes the keys be read again, but not more often than this; so does a read that failed. */
+  /** The minimum time between fetches that are triggered by an unknown kid or follow a failure. */
   cooldownMs?: number;
   /**
-   * Keys of this age are read again before their next use, and keys half as old in the background. If that fails, the
-   * old keys stay in use for `trustMs` in all.
+   * At this age, keys are refetched before their next use; at half this age, they are refetched in the background. If
+   * that fails, the old keys stay in use until they are `trustMs` old.
    */
   maxAgeMs?: number;
   trustMs?: number;
@@ -54,7 +62,7 @@ type Known = {
   masters: ReadonlyMap<string, VerifyKey>;
 };
 
-/** The public keys that crypto-kms signs with, read when they are needed, and kept. */
+/** Fetches and caches the public halves of crypto-kms's signing keys on demand. */
 export function createKeySet(options: KeySetOptions): KeySet {
   const { fetchKeys, cooldownMs = 5000, maxAgeMs = JWKS_MAX_AGE_MS, fetchTimeoutMs = 1000 } = options;
   const { trustMs = JWKS_TRUST_MS, nowMs = () => performance.now() } = options;
@@ -69,7 +77,7 @@ export function createKeySet(options: KeySetOptions): KeySet {
     known = importAll(await fetchKeys(startCall(fetchTimeoutMs)), known);
     readAtMs = startedMs;
   };
-  // Everyone who needs the keys at the same time shares one read.
+  // Concurrent callers share one fetch.
   const readShared = (): Promise<void> => {
     reading ??= read().finally(() => {
       reading = undefined;
@@ -79,12 +87,12 @@ export function createKeySet(options: KeySetOptions): KeySet {
   const refresh = async (isUnknown: boolean): Promise<void> => {
     const ageMs = nowMs() - readAtMs;
     const mayTry = reading !== undefined || nowMs() - triedAtMs > cooldownMs;
-    // A key that could not be looked up a moment ago does not count as unknown.
+    // If the last fetch failed, we can't tell whether the key exists.
     if (!mayTry && isUnknown && triedAtMs > readAtMs) unavailable(undefined);
     if (!mayTry) return;
     if (isUnknown) await readShared().catch(unavailable);
     else if (ageMs > maxAgeMs) await readShared().catch(() => {});
-    // Under load, no request ever waits for this read.
+    // Refresh early in the background, so that under load no request has to wait.
     else if (ageMs > maxAgeMs / 2) readShared().catch(() => {});
   };
   const get = async (): Promise<Known> => {
@@ -119,7 +127,7 @@ export function createKeySet(options: KeySetOptions): KeySet {
   };
 }
 
-/** A key that was known before stays the very object it was. */
+/** Imports the keys, reusing the existing object for each key that hasn't changed. */
 function importAll(jwks: Jwks, before: Known | undefined): Known {
   const keyOf = (use: 'identities' | 'masters', jwk: PublicJwk): VerifyKey => {
     const key = importKey(jwk);
@@ -138,5 +146,5 @@ function importKey(jwk: PublicJwk): VerifyKey {
 }
 
 function unavailable(cause: unknown): never {
-  throw new ColonnadeError('kms_unavailable', 'the keys of identities cannot be read', { cause });
+  throw new ColonnadeError('kms_unavailable', 'the identity keys cannot be read', { cause });
 }

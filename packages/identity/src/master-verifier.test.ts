@@ -35,7 +35,7 @@ async function setUp() {
   return { good, sign, check: async (token: string) => verify(token) };
 }
 
-test('a token of a master is good under the rules that KMS and merger go by, and no other is', async () => {
+test('accepts a master token only if it meets the rules that the KMS and the merger apply', async () => {
   const { good, sign, check } = await setUp();
   assert.equal((await check(await sign())).tokenId, 'token-1');
   assert.equal((await check(await sign({ exp: nowS() - 2 }))).tokenId, 'token-1');
@@ -52,7 +52,7 @@ test('a token of a master is good under the rules that KMS and merger go by, and
   }
 });
 
-test('mutants of good tokens are refused, whatever was changed and however it is spelt', async () => {
+test('rejects mutations of valid tokens, whatever the change or encoding', async () => {
   const { sign, check } = await setUp();
   await assertMutantsRefused([await sign(), await sign({ sub: masterSubject('m2') })], check, 1000);
 });

@@ -2,29 +2,31 @@ import { ColonnadeError, isSafeUrl } from '@colonnade/contracts';
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { z } from 'zod';
 
-/** The limits of a request to an issuer, in bytes and milliseconds. */
+/** Size and time limits for a request to an issuer. */
 const MAX_BYTES = 256 * 1024;
 const TIMEOUT_MS = 3000;
-/** Between two tries to reach an issuer that did not answer. */
+/** The delay before retrying an issuer that did not respond. */
 const RETRY_MS = 5000;
-/** Between two looks for a key that is not in the set: made-up key ids must not become a flood of requests. */
+/**
+ * The minimum time between fetches for an unknown key, so that made-up key IDs can't flood the issuer with requests.
+ */
 const REFETCH_MS = 10_000;
-/** A key that the issuer has removed from its set is accepted no longer than this. */
+/** How long a key can still be accepted after the issuer removes it. */
 const KEYS_KEPT_MS = 10 * 60_000;
-/** How long the discovered address of the keys is cached. */
+/** How long the discovered JWKS URL is cached. */
 const DISCOVERY_KEPT_MS = 60 * 60_000;
 
 const zDiscovery = z.object({ issuer: z.string(), jwks_uri: z.string() });
 
-/** Gives the keys of an issuer, asked for when they are needed first. */
+/** Provides an issuer's keys, fetching them on first use. */
 export type IssuerKeys = {
   /** @throws ColonnadeError `unavailable` while the issuer cannot be reached or gives an invalid answer */
   get(): Promise<JWTVerifyGetKey>;
 };
 
 /**
- * OpenID Connect Discovery 1.0 and the JWKS it names. Lazy: an issuer that is away at the start is asked again at the
- * next token of its, but not more often than every five seconds.
+ * Finds an issuer's JWKS through OpenID Connect Discovery 1.0. Discovery is lazy: if the issuer is down, it is retried
+ * when its next token arrives, at most once every five seconds.
  */
 export function createIssuerKeys(issuer: string, nowMs: () => number = () => performance.now()): IssuerKeys {
   let found: { keys: JWTVerifyGetKey; uri: string; untilMs: number } | undefined;
@@ -34,14 +36,14 @@ export function createIssuerKeys(issuer: string, nowMs: () => number = () => per
   const discover = async () => {
     try {
       const uri = await readJwksUri(issuer);
-      // The same set keeps its keys and its cooldown.
+      // If the URL hasn't changed, keep the cached keys and the cooldown.
       const keys = found?.uri === uri ? found.keys : remoteKeys(uri);
       found = { keys, uri, untilMs: nowMs() + DISCOVERY_KEPT_MS };
       return keys;
     } catch (cause) {
       const error = unavailable(cause);
       failed = { error, untilMs: nowMs() + RETRY_MS };
-      // The earlier result stays in use: it is only old, not wrong.
+      // Keep using the previous result, which is old but not wrong.
       if (found !== undefined) return found.keys;
       throw error;
     } finally {
@@ -69,9 +71,9 @@ export function unavailable(cause: unknown): ColonnadeError {
 async function readJwksUri(issuer: string): Promise<string> {
   const url = `${issuer.replace(/\/$/u, '')}/.well-known/openid-configuration`;
   const response = await fetchBounded(url, { headers: { accept: 'application/json' } });
-  if (response.status !== 200) throw new Error(`discovery answered ${response.status}`);
+  if (response.status !== 200) throw new Error(`discovery returned status ${response.status}`);
   const document = zDiscovery.parse(await response.json());
-  if (document.issuer !== issuer) throw new Error('discovery names another issuer');
+  if (document.issuer !== issuer) throw new Error('the discovery document names a different issuer');
   if (!isSafeUrl(document.jwks_uri)) throw new Error('jwks_uri is neither https nor on localhost');
   return document.jwks_uri;
 }
@@ -85,7 +87,7 @@ function remoteKeys(uri: string): JWTVerifyGetKey {
   });
 }
 
-/** No redirects, no endless answers, no endless waiting. */
+/** Fetches a URL with a timeout and a size limit, and without following redirects. */
 async function fetchBounded(url: string, init: RequestInit = {}): Promise<Response> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const response = await fetch(url, { ...init, signal, redirect: 'error' });
@@ -93,7 +95,7 @@ async function fetchBounded(url: string, init: RequestInit = {}): Promise<Respon
   let bytes = 0;
   for await (const chunk of response.body ?? []) {
     bytes += chunk.length;
-    if (bytes > MAX_BYTES) throw new Error(`the answer is larger than ${MAX_BYTES} bytes`);
+    if (bytes > MAX_BYTES) throw new Error(`the response is larger than ${MAX_BYTES} bytes`);
     chunks.push(chunk);
   }
   const { status, headers } = response;

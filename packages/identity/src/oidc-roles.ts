@@ -14,7 +14,10 @@ import { type IssuerWords, refuseToken } from './issuer-token.ts';
 
 export type Held = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
 
-/** Reads OIDC_ROLES_FILE. @throws ColonnadeError `misconfigured` naming the fault */
+/**
+ * Reads OIDC_ROLES_FILE.
+ * @throws ColonnadeError `misconfigured`, describing the problem
+ */
 export function readGroupRoles(path: string): readonly GroupRole[] {
   try {
     return decode(zGroupRoles, readFileSync(path));
@@ -25,8 +28,8 @@ export function readGroupRoles(path: string): readonly GroupRole[] {
 }
 
 /**
- * The roles that the groups of a token have; a group nobody has written down gives none.
- * @throws ColonnadeError `unauthorized` if the issuer has left the groups out
+ * Maps a token's groups to roles. Groups that aren't listed grant nothing.
+ * @throws ColonnadeError `unauthorized` if the issuer omitted the groups
  */
 export function rolesOfClaims(
   lines: readonly GroupRole[],
@@ -44,7 +47,7 @@ export function rolesOfClaims(
   );
 }
 
-/** Sorts roles into those for the whole estate and those with a scope. */
+/** Separates estate-wide roles from scoped ones. */
 export function rolesOfLines(lines: readonly RoleLine[]): Held {
   return {
     roles: [...new Set(lines.filter(isForWholeEstate).map(({ role }) => role))],
@@ -53,8 +56,9 @@ export function rolesOfLines(lines: readonly RoleLine[]): Held {
 }
 
 /**
- * The groups a token names: in the claim of this whole name, such as `https://example.com/roles`, or else at a path
- * such as `realm_access.roles`. One text is one group; what is neither text nor a list of texts is none.
+ * Reads a token's groups from the claim with this exact name (`https://example.com/roles`), or failing that, from a
+ * dotted path (`realm_access.roles`). A string counts as one group, and anything other than a string or a list of
+ * strings is ignored.
  */
 function groupsOf(claims: object, path: string): readonly string[] {
   let at: unknown = claims;

@@ -6,8 +6,9 @@ import { type IssuerWords, refuseToken } from './issuer-token.ts';
 const ESCAPED_END = /~sub-[0-9a-f]{32}$/u;
 
 /**
- * The user name for a subject of the issuer. A subject that is a valid name stays as it is. Any other becomes a
- * readable part and a hash of the whole, since names stand in pillarenvs, where `:`, `;` and `,` separate the parts.
+ * Converts an issuer's subject to a user name. A subject that is already a valid name is kept. Any other becomes a
+ * readable prefix plus a hash of the whole subject, because names appear in pillarenvs, where `:`, `;` and `,` are
+ * separators.
  */
 export function userNameOf(subject: string): string {
   if (zUserSub.safeParse(subject).success) return subject;
@@ -15,7 +16,10 @@ export function userNameOf(subject: string): string {
   return subject.replaceAll(/[^\w.@|+-]/gu, '_').slice(0, LIMITS.idBytes - end.length) + end;
 }
 
-/** The user name in a claim of a token. @throws ColonnadeError `unauthorized` */
+/**
+ * Reads the user name from the given claim.
+ * @throws ColonnadeError `unauthorized`
+ */
 export function userNameIn(claims: JWTPayload, claim: string, words: IssuerWords): string {
   const subject = claims[claim];
   if (typeof subject !== 'string' || subject === '' || imitatesEscaped(subject))
@@ -23,7 +27,7 @@ export function userNameIn(claims: JWTPayload, claim: string, words: IssuerWords
   return userNameOf(subject);
 }
 
-/** Whether a subject would keep a name that `userNameOf` makes for another subject. */
+/** Whether a subject could collide with the escaped name that `userNameOf` generates for a different subject. */
 function imitatesEscaped(subject: string): boolean {
   return ESCAPED_END.test(subject) && userNameOf(subject) === subject;
 }

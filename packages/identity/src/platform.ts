@@ -6,18 +6,25 @@ const ISSUER_LIMIT_MS = 1500;
 const RETRY_MS = 5000;
 const DISCOVERY_KEPT_MS = 3_600_000;
 
-/** Checks that tokens could be verified with this trust. It asks nobody. @throws ColonnadeError `unprocessable` */
+/**
+ * Checks, without any network request, that these settings can be used to verify tokens.
+ * @throws ColonnadeError `unprocessable`
+ */
 export function checkPlatformTrust({ issuer, jwks }: PlatformTrust): void {
   const refuse = (field: string, why: string) =>
     new ColonnadeError('unprocessable', `${field}: ${why}`, { field });
   if (jwks === undefined) {
-    if (!isProtected(issuer)) throw refuse('issuer', 'must be an https URL, unless jwks has its keys');
+    if (!isProtected(issuer))
+      throw refuse('issuer', 'must be an https URL, unless you provide its keys in jwks');
     return;
   }
   try {
     createLocalJWKSet(JSON.parse(jwks));
   } catch {
-    throw refuse('jwks', 'must be a JSON Web Key Set, as from "kubectl get --raw /openid/v1/jwks"');
+    throw refuse(
+      'jwks',
+      'must be a JSON Web Key Set, such as the output of "kubectl get --raw /openid/v1/jwks"',
+    );
   }
 }
 
@@ -64,7 +71,7 @@ async function discover(issuer: string): Promise<JWTVerifyGetKey> {
   const answer = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(ISSUER_LIMIT_MS) });
   const found = (await answer.json()) as { issuer: string; jwks_uri: string };
   if (found.issuer !== issuer || !isProtected(found.jwks_uri))
-    throw new Error(`${url} names another issuer, or keys without https`);
+    throw new Error(`${url} names a different issuer, or a jwks_uri that is not https`);
   return createRemoteJWKSet(new URL(found.jwks_uri), { timeoutDuration: ISSUER_LIMIT_MS });
 }
 

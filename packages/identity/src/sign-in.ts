@@ -1,4 +1,4 @@
-// What pillar-api and crypto-kms each check of a sign-in, so that neither has to believe the other.
+// Both pillar-api and crypto-kms run these sign-in checks, so that neither has to trust the other.
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import {
@@ -20,12 +20,15 @@ import { type Held, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
 import { userNameIn } from './oidc-user.ts';
 import { API_TOKEN_PREFIX } from './token-rules.ts';
 
-/** A signed-in person or job, with its roles and the end of its sign-in. */
+/** A signed-in person or job, with its roles and expiry time. */
 export type SignedIn = Held & {
   sub: string;
   identity: SignInIdentity;
   expiresAtMs: number;
-  /** The only id that the API token may have, so that an ID token or a proof of the root key works once. A job's may have any. */
+  /**
+   * The ID that the API token must have, which makes an ID token or a root key proof single-use. Undefined for a CI
+   * job, whose token can have any ID.
+   */
   tokenId: string | undefined;
 };
 
@@ -36,9 +39,9 @@ export type SignedIn = Held & {
  */
 export type SignInCheck = (proof: string, rule: string | null, nowMs: number) => Promise<SignedIn>;
 
-/** A CI job's user is this prefix and the name of its rule. */
+/** A CI job's user name is this prefix followed by the name of its rule. */
 export const CI_PREFIX = 'ci/';
-/** The user of a sign-in with the root key. */
+/** The user name given to anyone who signs in with the root key. */
 export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
 const ROOT_KEY_LIFE_S = 3600;
 
@@ -51,7 +54,10 @@ const OF_PERSON: IssuerWords = {
 const OF_JOB: IssuerWords = { ...OF_PERSON, subject: "the platform's token" };
 const OF_ROOT_KEY: IssuerWords = { ...OF_PERSON, subject: 'the proof of the root key', maxAge: '2 minutes' };
 
-/** Reads SIGN_IN_FILE, if it is set. @throws ColonnadeError `misconfigured` that names every fault */
+/**
+ * Reads SIGN_IN_FILE, if it is set.
+ * @throws ColonnadeError `misconfigured`, listing every problem
+ */
 export function readSignInSettings(file: string | undefined): SignInSettings | undefined {
   if (file === undefined) return undefined;
   const result = zSignInSettings.safeParse(readJson(file));
@@ -74,7 +80,7 @@ function readJson(file: string): unknown {
 /**
  * Whether the settings retire the bootstrap token.
  * @param tokenFile BOOTSTRAP_TOKEN_FILE
- * @throws ColonnadeError `misconfigured` if they do, and the service is given such a token
+ * @throws ColonnadeError `misconfigured` if the token is retired but still configured
  */
 export function isBootstrapRetired(
   settings: SignInSettings | undefined,
@@ -88,7 +94,7 @@ export function isBootstrapRetired(
   );
 }
 
-/** The refusal of a way to sign in that the settings do not have. */
+/** Builds the error for a sign-in method that isn't configured. */
 export function notSetUp(what: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
@@ -96,7 +102,9 @@ export function notSetUp(what: string): ColonnadeError {
   );
 }
 
-/** The check of issuers' tokens against these settings. It asks an issuer for its keys when it first needs them. */
+/**
+ * Creates a function that verifies issuers' tokens against these settings. Each issuer's keys are fetched on first use.
+ */
 export function createSignInCheck(settings: SignInSettings | undefined): SignInCheck {
   const discovered = new Map<string, IssuerKeys>();
   const keysOf = ({ issuer, jwks }: Pick<CiRule, 'issuer' | 'jwks'>): IssuerKeys => {
@@ -143,25 +151,25 @@ async function checkPerson(
     currentDate: new Date(nowMs),
   };
   const claims = await verifyIssuerToken(idToken, keys, options, OF_PERSON);
-  if ([claims.aud].flat().length > 1) throw refuseToken(OF_PERSON, 'it is for other audiences too');
+  if ([claims.aud].flat().length > 1) throw refuseToken(OF_PERSON, 'it is also addressed to other audiences');
   const identity = { kind: 'person', issuer, subject: subjectOf(claims, OF_PERSON) } as const;
   const sub = nameOf(claims, people.name_claim);
   const held = rolesOfClaims(people.roles, claims, people.groups_claim, OF_PERSON);
   if (held.roles.length + held.scopedRoles.length === 0) {
     const why = `no group in the claim "${people.groups_claim}" of the ID token has a role`;
-    throw new ColonnadeError('forbidden', `${why}: ask for a group that sign_in names`);
+    throw new ColonnadeError('forbidden', `${why}: ask to join a group that is listed in sign_in`);
   }
   return { ...held, sub, identity, tokenId: tokenIdOf(idToken), expiresAtMs: nowMs + people.life_s * 1000 };
 }
 
-/** Without the signature: anybody can make a second valid ECDSA signature from the first. */
+/** Leaves the signature out of the hash, because anyone can derive a second valid ECDSA signature from the first. */
 function tokenIdOf(proof: string): string {
   return hash('sha256', proof.slice(0, proof.lastIndexOf('.'))).slice(0, 32);
 }
 
 function nameOf(claims: JWTPayload, nameClaim: string): string {
   const name = userNameIn(claims, nameClaim, OF_PERSON);
-  // Some issuers, such as Cognito, send the flag as text.
+  // Some issuers, such as Cognito, send the flag as a string.
   if (nameClaim === 'email' && String(claims.email_verified) !== 'true')
     throw refuseToken(OF_PERSON, 'the issuer has not verified the email address');
   if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
@@ -188,7 +196,7 @@ async function checkJob(
   for (const [name, wanted] of Object.entries(rule.claims)) {
     const isScalar = ['string', 'number', 'boolean'].includes(typeof claims[name]);
     if (!isScalar || String(claims[name]) !== wanted)
-      throw refuseToken(words, `its claim "${name}" does not fit the rule`);
+      throw refuseToken(words, `its claim "${name}" does not match the rule`);
   }
   return {
     ...rolesOfLines(rule.roles),

@@ -3,23 +3,23 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { errors, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import type { VerifyKey } from './key-set.ts';
 
-/** Base64url of at least one byte, written the one way there is: no padding, no blanks, no stray bits behind the last byte. */
+/** Canonical base64url for at least one byte: no padding, no whitespace and no stray bits after the last byte. */
 const PART = '(?=[\\w-])(?:[\\w-]{4})*(?:[\\w-][AQgw]|[\\w-]{2}[AEIMQUYcgkosw048])?';
 const COMPACT = new RegExp(`^${PART}\\.${PART}\\.${PART}$`, 'u');
 
 /**
- * Whether a text is a signed token in its canonical spelling (RFC 7515, 7.1). The library also decodes signatures with
- * padding, blanks or stray bits. One token would then have many texts, and a cache or revocation by text would miss
- * some.
+ * Whether a string is a signed token in canonical form (RFC 7515, 7.1). The JWT library also accepts signatures with
+ * padding, whitespace or stray bits. That would give one token many spellings, and a cache or revocation list keyed on
+ * the string would miss some.
  */
 export function isCompactToken(text: string): boolean {
   return COMPACT.test(text);
 }
 
 /**
- * Says which rule a JWT broke, without repeating any of the token.
- * @param subject what it is called, such as `the grant`
- * @param not the words for a text that is no JWT or is wrongly signed: `is not a grant`
+ * Explains why a JWT was rejected, without quoting any of it.
+ * @param subject what to call the token, such as `the grant`
+ * @param not the wording for a malformed or badly signed token, such as `is not a grant`
  */
 export function explainRefusal(thrown: unknown, subject: string, not: string): ColonnadeError {
   const refuse = (why: string) => new ColonnadeError('unauthorized', `${subject} ${why}`);
@@ -31,41 +31,44 @@ export function explainRefusal(thrown: unknown, subject: string, not: string): C
   return new ColonnadeError('internal', `${subject} could not be checked`, { cause: thrown });
 }
 
-/** What one kind of token is checked by. */
+/** The rules for verifying one kind of token. */
 type TokenRules<K extends VerifyKey, T> = {
-  /** As for explainRefusal. */
+  /** See `explainRefusal` for `subject` and `not`. */
   subject: string;
   not: string;
   find(kid: string | undefined): Promise<K | undefined>;
   options(): Promise<JWTVerifyOptions> | JWTVerifyOptions;
-  /** What the claims say. @throws ColonnadeError `unauthorized` */
+  /**
+   * Extracts the token's content from its claims.
+   * @throws ColonnadeError `unauthorized`
+   */
   read(payload: JWTPayload, kid: string): T;
   nowMs: () => number;
 };
 
-/** What a token says, and the key as it was found for this check. */
+/** A token's content, and the key that was looked up for this check. */
 export type Checked<K extends VerifyKey, T> = { content: T; key: K };
 
-/** Tokens whose signature is not checked again, at most. */
+/** The maximum number of tokens whose signature check is cached. */
 const REMEMBERED = 1000;
 
 /**
- * A check for signed tokens of one kind. Algorithm and key belong together: a key is good only for its own algorithm, so neither
- * `none` nor a public key taken for a shared secret gets anywhere. A signature is checked once; that its key is there and its time
- * not over, every time.
- * @returns a function that throws ColonnadeError `unauthorized`, or what `find` and `options` throw
+ * Creates a verifier for one kind of signed token. Each key works only with its own algorithm, which defeats both
+ * `none` and the use of a public key as a shared secret. The signature is verified once, but the expiry and the key's
+ * presence are checked on every call.
+ * @returns a function that throws ColonnadeError `unauthorized`, or whatever `find` and `options` throw
  */
 export function createTokenCheck<K extends VerifyKey, T extends { kid: string; expiresAtMs: number }>(
   rules: TokenRules<K, T>,
 ): (token: string) => Promise<Checked<K, T>> {
-  // By digest: the memory of this process should not be a list of tokens.
+  // Keyed by digest, so that a memory dump doesn't yield a list of tokens.
   const checked = new Map<string, Checked<K, T>>();
   return async (token) => {
     const digest = hash('sha256', token, 'base64');
     const known = checked.get(digest);
     if (known !== undefined && rules.nowMs() < known.content.expiresAtMs) {
       const key = await rules.find(known.content.kid);
-      // Its `nbf` was checked when it was accepted, and clocks go forward.
+      // There is no need to check `nbf` again, because time only moves forward.
       if (key?.publicKey === known.key.publicKey) return { content: known.content, key };
     }
     checked.delete(digest);
@@ -86,7 +89,7 @@ async function checkSignature<K extends VerifyKey, T>(
   const keyFor = async ({ kid, alg }: { kid?: string; alg?: string }) => {
     const key = kid === undefined ? undefined : await find(kid);
     if (key === undefined) throw refuse('is signed with an unknown key');
-    if (key.alg !== alg) throw refuse('is signed with another algorithm than its key is for');
+    if (key.alg !== alg) throw refuse('is signed with an algorithm that does not match its key');
     used = { kid: kid as string, key };
     return key.publicKey;
   };

@@ -7,7 +7,7 @@ import { createTaskView, type TaskView, type TaskViewOptions } from './task-view
 
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 
-/** A bucket with one entry a subject, as NATS keeps it. */
+/** A fake bucket that, like NATS, keeps one entry per subject. */
 function newBucket() {
   const entries = new Map<string, Entry>();
   const bucket = { seq: 0, reads: 0, isAway: false };
@@ -44,13 +44,13 @@ const codeOf = (work: Promise<unknown>) =>
 const waitOk = (view: TaskView, task: string) =>
   waitFor('the view', async () => (await codeOf(view.requireLive(task))) === 'ok');
 
-/** Beats as pillar-api sends them. */
+/** Sends heartbeats the way pillar-api does. */
 function beating(bucket: ReturnType<typeof newBucket>): Disposable {
   const timer = setInterval(bucket.beat, 10);
   return { [Symbol.dispose]: () => clearInterval(timer) };
 }
 
-test('lives, has ended, was never there, expired', async () => {
+test('accepts a live task and rejects one that is ended, unknown or expired', async () => {
   const bucket = newBucket();
   using _beats = beating(bucket);
   bucket.say('a/ü:b', true);
@@ -65,7 +65,7 @@ test('lives, has ended, was never there, expired', async () => {
   await waitFor('its end', async () => (await codeOf(view.requireLive('a/ü:b'))) === 'unauthorized');
 });
 
-test('one that was made a moment ago is looked for at once', async () => {
+test('looks up a newly created task immediately', async () => {
   const bucket = newBucket();
   using _beats = beating(bucket);
   bucket.say('old', true);
@@ -75,7 +75,7 @@ test('one that was made a moment ago is looked for at once', async () => {
   assert.equal(await codeOf(view.requireLive('new')), 'ok');
 });
 
-test('one that was made during a read is looked for with another read', async () => {
+test('reads again to find a task that was created during a read', async () => {
   const bucket = newBucket();
   using _beats = beating(bucket);
   bucket.say('old', true);
@@ -87,7 +87,7 @@ test('one that was made during a read is looked for with another read', async ()
   await underWay;
 });
 
-test('the beat that is found there may be as old as the bucket: nothing is let through until a next one', async () => {
+test('accepts nothing until a second heartbeat, because the first may be as old as the bucket', async () => {
   const bucket = newBucket();
   bucket.say('a', true);
   bucket.beat();
@@ -98,7 +98,7 @@ test('the beat that is found there may be as old as the bucket: nothing is let t
   await waitOk(view, 'a');
 });
 
-test('without a new beat, or without an answer, nothing is let through, and it comes back by itself', async () => {
+test('accepts nothing when heartbeats or replies stop, and recovers by itself', async () => {
   const bucket = newBucket();
   bucket.say('a', true);
   await using view = open(bucket, { staleMs: 40 });
@@ -117,7 +117,7 @@ test('without a new beat, or without an answer, nothing is let through, and it c
   }
 });
 
-test('a bucket that was made anew counts from one again, and what lived in the old one lives no more', async () => {
+test('starts over when the bucket is recreated, and forgets the tasks of the old one', async () => {
   const bucket = newBucket();
   for (let at = 0; at < 50; at += 1) bucket.say(`t${at}`, true);
   await using view = open(bucket, { staleMs: 60 });

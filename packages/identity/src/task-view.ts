@@ -10,10 +10,13 @@ import { shareRun } from '@colonnade/service-kit';
 
 /** The active tasks, for a service that does not read the estate. */
 export type TaskView = {
-  /** Reads what is new in the bucket. A job must call it well within `staleMs`. @throws what `read` throws */
+  /**
+   * Reads new entries from the bucket. A job must call this well within every `staleMs`.
+   * @throws whatever `read` throws
+   */
   refresh(): Promise<void>;
   /**
-   * @throws ColonnadeError `unauthorized` (unknown or ended), `unavailable` when the view is too old to say
+   * @throws ColonnadeError `unauthorized` if the task is unknown or has ended, or `unavailable` if the view is stale
    */
   requireLive(task: string): Promise<void>;
 };
@@ -21,9 +24,9 @@ export type TaskView = {
 type Entry = { subject: string; seq: number; payload: Uint8Array };
 
 export type TaskViewOptions = {
-  /** Entries of the bucket behind a sequence. */
+  /** Returns the bucket's entries after the given sequence number. */
   read: (afterSeq: number) => Promise<readonly Entry[]>;
-  /** Wall clock, for when a task expires, milliseconds since the epoch. */
+  /** The wall clock that task expiry times are compared with. */
   nowMs?: () => number;
   staleMs?: number;
   /** Called when a read for `requireLive` fails. */
@@ -31,8 +34,9 @@ export type TaskViewOptions = {
 };
 
 /**
- * Watches the bucket of task states. Its age is counted from when the last new beat was *seen* here, by this process's own
- * clock: two machines' clocks are never compared. Without a beat for `staleMs` nothing is let through.
+ * Watches the bucket of task states. The view's age is measured on this process's own clock, from when it last *saw* a
+ * new heartbeat, so clocks on different machines are never compared. After `staleMs` without a heartbeat, every task is
+ * refused.
  */
 export function createTaskView(options: TaskViewOptions): TaskView {
   const { read, nowMs = Date.now, staleMs = TASK_STATES_STALE_MS, onFault = () => {} } = options;
@@ -43,7 +47,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
 
   const isStale = () => performance.now() - beatAtMs > staleMs;
   const readNews = async (): Promise<void> => {
-    // A bucket that was created again counts from one, which looks like silence.
+    // A recreated bucket restarts its sequence at one, which looks like silence, so read from the beginning.
     if (isStale()) [seq, live] = [0, new Map()];
     const askedAtMs = performance.now();
     for (const entry of await read(seq)) {
@@ -52,7 +56,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
       else apply(live, entry);
     }
   };
-  // The first beat may be as old as the bucket. Only the second shows that a writer lives.
+  // The first heartbeat may be as old as the bucket. Only a second one proves that a writer is alive.
   const noteBeat = (beat: number, atMs: number): void => {
     if (beatSeq !== undefined && beat !== beatSeq) beatAtMs = atMs;
     beatSeq = beat;
@@ -68,7 +72,7 @@ export function createTaskView(options: TaskViewOptions): TaskView {
   return {
     refresh,
     async requireLive(task) {
-      // A new task may be in the bucket, and not here yet.
+      // The bucket may hold a new task that this view hasn't read yet.
       const wasReading = isReading;
       if (isStale() || !live.has(task)) await refresh().catch(onFault);
       // The read that was under way may have begun before the task was written.

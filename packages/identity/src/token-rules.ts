@@ -9,10 +9,10 @@ import {
 } from '@colonnade/contracts';
 import type { Held } from './oidc-roles.ts';
 
-/** While people sign in, the names of new API tokens begin with this, and no person's name does. */
+/** When sign-in for people is enabled, new API token names must have this prefix and people's names must not. */
 export const API_TOKEN_PREFIX = 'token/';
 
-/** What crypto-kms lets a token with these roles do. */
+/** Returns the rights that crypto-kms grants to a token with these roles. */
 export function readerRights({ roles, scopedRoles }: Held): (typeof READER_RIGHTS)[number][] {
   const permissions = permissionsOf([...roles, ...scopedRoles.map(({ role }) => role)]);
   const reveal = permissions.has('secret:reveal') ? (['reveal'] as const) : [];
@@ -29,14 +29,14 @@ export function revealScopes({ roles, scopedRoles }: Held): { reveal_scopes?: Sc
   return scopes.length === 0 ? {} : { reveal_scopes: scopes };
 }
 
-/** The default and longest life of a new API token, in seconds. Undefined: there is no cap. */
+/** The default and maximum lifetime of a new API token, or undefined if there is no limit. */
 export function longestTokenLifeS(settings: SignInSettings | undefined): number | undefined {
   return settings?.max_token_days === undefined ? undefined : settings.max_token_days * 86_400;
 }
 
 /**
- * Checks the name and the life of a new API token.
- * @param lifeS undefined: it never expires
+ * Validates the name and lifetime of a new API token.
+ * @param lifeS undefined if the token never expires
  * @throws ColonnadeError `unprocessable`
  */
 export function checkNewToken(
@@ -45,11 +45,11 @@ export function checkNewToken(
   lifeS: number | undefined,
 ): void {
   if (settings?.people !== undefined && !(sub.startsWith(API_TOKEN_PREFIX) && sub !== API_TOKEN_PREFIX)) {
-    const why = `people sign in here, so name an API token ${API_TOKEN_PREFIX}NAME`;
+    const why = `sign-in for people is enabled, so name an API token ${API_TOKEN_PREFIX}NAME`;
     throw new ColonnadeError('unprocessable', `sub: ${why}`, { field: 'sub' });
   }
   const longestS = longestTokenLifeS(settings);
   if (longestS === undefined || (lifeS !== undefined && lifeS <= longestS)) return;
-  const why = `max_token_days is ${settings?.max_token_days}, so give a shorter life or none`;
+  const why = `max_token_days is ${settings?.max_token_days}, so choose a shorter lifetime or omit it`;
   throw new ColonnadeError('unprocessable', `expires_in_s: ${why}`, { field: 'expires_in_s' });
 }

@@ -50,12 +50,12 @@ const refuses = (token: string, why: string) =>
   assert.rejects(verify(token), (thrown: unknown) => {
     assert.ok(thrown instanceof ColonnadeError, `${why}: ${thrown}`);
     assert.equal(thrown.code, 'unauthorized', `${why}: ${thrown.message}`);
-    // Whatever was sent is not repeated.
+    // The error must not echo any part of the token.
     for (const part of token.split('.')) assert.ok(part.length < 8 || !thrown.message.includes(part), why);
     return true;
   });
 
-test('a token of either algorithm says whose it is', async () => {
+test('identifies the workload from a token signed with either algorithm', async () => {
   const identity = await verify(await sign());
   assert.deepEqual(identity.workload, WORKLOAD);
   assert.deepEqual([identity.sub, identity.expiresAtMs], ['task:t1', (NOW_S + 60) * 1000]);
@@ -64,7 +64,7 @@ test('a token of either algorithm says whose it is', async () => {
   assert.equal(looksLikeWorkloadToken(await sign({}, { typ: 'JWT' })), false);
 });
 
-test('no algorithm but the one of the key, and no shared secret', async () => {
+test('accepts only the algorithm of the key, and never a shared secret', async () => {
   const payload = text(CLAIMS);
   await refuses(`${text({ ...HEADER, alg: 'none' })}.${payload}.`, 'none');
   for (const alg of ['HS256', 'HS512']) {
@@ -86,7 +86,7 @@ test('no algorithm but the one of the key, and no shared secret', async () => {
   await refuses(await sign({}, {}, generateKeyPairSync('ed25519').privateKey), 'another key');
 });
 
-test('every claim is there, fits, and is of now', async () => {
+test('requires every claim to be present, correct and current', async () => {
   for (const claim of Object.keys(CLAIMS)) await refuses(await sign({ [claim]: undefined }), `no ${claim}`);
   for (const aud of ['kubernetes', '', ['kubernetes'], [], 7])
     await refuses(await sign({ aud }), `aud ${aud}`);
@@ -103,7 +103,7 @@ test('every claim is there, fits, and is of now', async () => {
   await verify(await sign({ aud: ['kubernetes', WORKLOAD_AUDIENCE] }));
 });
 
-test('a token that is cut, doubled or stretched anywhere is refused', async () => {
+test('rejects a token that is truncated, duplicated or padded anywhere', async () => {
   const token = await sign();
   for (let at = 0; at < token.length; at += 1) await refuses(token.slice(0, at), `cut at ${at}`);
   const parts = token.split('.');
@@ -113,13 +113,13 @@ test('a token that is cut, doubled or stretched anywhere is refused', async () =
   await refuses('x'.repeat(100_000), 'long');
 });
 
-/** Anything JSON can hold, and what tends to break parsers. */
+/** Arbitrary JSON, plus values that tend to break parsers. */
 const anything = fc.oneof(
   fc.jsonValue(),
   fc.constantFrom('', '0', -1, 1e308, '\u0000', '__proto__', 'task:t1', 'colonnade', null, [], {}, NOW_S),
 );
 
-test('whatever stands in a field, a token is good only when it is one', async () => {
+test('rejects arbitrary claim values unless the token is still valid', async () => {
   const field = fc.constantFrom(...Object.keys(CLAIMS), 'sid');
   await fc.assert(
     fc.asyncProperty(field, anything, async (name, value) => {
@@ -128,7 +128,7 @@ test('whatever stands in a field, a token is good only when it is one', async ()
       const identity = await verify(token).catch((thrown: unknown) => thrown as ColonnadeError);
       if (identity instanceof Error)
         return assert.equal(identity.code, 'unauthorized', String(identity.cause));
-      // What may differ without being another's: times within their bounds, an id of its own, further audiences.
+      // These claims can vary without changing the identity: times within their bounds, IDs and extra audiences.
       assert.ok(
         same || ['iat', 'nbf', 'exp', 'jti', 'sid', 'aud'].includes(name),
         `${name}: ${JSON.stringify(value)}`,
@@ -139,7 +139,7 @@ test('whatever stands in a field, a token is good only when it is one', async ()
   );
 });
 
-test('whatever stands in a field of the workload, it is that workload and no other', async () => {
+test('never resolves to another workload, whatever its fields contain', async () => {
   const field = fc.constantFrom('kind', 'task', 'template', 'owner', 'master', 'extra');
   await fc.assert(
     fc.asyncProperty(field, anything, async (name, value) => {
@@ -156,7 +156,7 @@ test('whatever stands in a field of the workload, it is that workload and no oth
   );
 });
 
-test('whatever stands in the header, only the real one passes', async () => {
+test('rejects any change to the header', async () => {
   const field = fc.constantFrom('alg', 'kid', 'typ', 'crit', 'b64', 'jwk', 'jku', 'x5c', 'zip');
   const real = await sign();
   const [, payload, signature] = real.split('.');
@@ -170,7 +170,7 @@ test('whatever stands in the header, only the real one passes', async () => {
   );
 });
 
-test('no text at all brings more than a refusal', async () => {
+test('rejects arbitrary strings without any other kind of error', async () => {
   const part = fc.oneof(
     fc.string({ unit: 'binary' }),
     fc.base64String(),
@@ -182,7 +182,7 @@ test('no text at all brings more than a refusal', async () => {
   );
 });
 
-test('a token that was good once is so only until it expires, or its key is gone', async () => {
+test('stops accepting a cached token once it expires or its key is removed', async () => {
   const state = { nowMs: NOW_S * 1000, kids: ['e1'] as string[] };
   const own = createWorkloadVerifier({
     keys: {

@@ -14,21 +14,20 @@ import type { JWTPayload } from 'jose';
 import type { VerifyKey } from './key-set.ts';
 import { type Checked, createTokenCheck } from './signed-token.ts';
 
-/** The owner of a token, by its signature. Its state says whether that workload is still alive. */
+/** The workload that a verified token belongs to. Whether that workload is still alive must be checked separately. */
 export type WorkloadIdentity = {
   workload: Workload;
   sub: string;
   jti: string;
-  /** The enrolment it came of; undefined for a task's. */
+  /** The enrolment that the token came from. Undefined for a task. */
   sid: string | undefined;
-  /** The key it is signed with. */
   kid: string;
-  /** The key version that signed the first token of its line of renewals, as the token claims. */
+  /** The key version that signed the first token in this chain of renewals, according to the token. */
   gen: number | undefined;
   expiresAtMs: number;
 };
 
-/** Where public keys come from: `KeySet`, or the KMS's own. */
+/** A source of public keys: either a `KeySet` or the KMS's own keys. */
 export type VerifyKeys<K extends VerifyKey = VerifyKey> = {
   issuer(): Promise<string>;
   find(kid: string | undefined): Promise<K | undefined>;
@@ -41,8 +40,8 @@ type VerifyOptions<K extends VerifyKey = VerifyKey> = {
 };
 
 /**
- * A verifier for tokens of workloads (docs/optional/identities.md).
- * @returns a function that throws ColonnadeError `unauthorized`, or `kms_unavailable` when there are no keys
+ * Creates a verifier for workload tokens (see docs/optional/identities.md).
+ * @returns a function that throws ColonnadeError `unauthorized`, or `kms_unavailable` if there are no keys
  */
 export function createWorkloadVerifier(options: VerifyOptions): (token: string) => Promise<WorkloadIdentity> {
   const check = createWorkloadCheck(options);
@@ -76,19 +75,22 @@ export function createWorkloadCheck<K extends VerifyKey>({
   };
 }
 
-/** A master's credential: its subject (`master:NAME`), and its id among the master's tokens. */
+/**
+ * A master's credential: its subject (`master:NAME`) and the ID that distinguishes it from the master's other tokens.
+ */
 export type MasterCredential = {
   sub: string;
   tokenId: string;
-  /** Only of a token that an admin made. An identity renews itself. */
+  /** Set only for a token that an admin created, because an identity renews itself. */
   expiresAtMs?: number;
 };
 
 /**
- * A verifier for what masters come with: the token an admin made, or the identity a host enrolled for, whose `sid` stands in place
- * of a `jti`. Which master may come and whether the credential was revoked is for the caller to say.
- * @param parts.findKey finds the public keys of tokens that admins made
- * @returns a function that throws ColonnadeError `unauthorized`, or what `findKey` and `verifyWorkload` throw
+ * Creates a verifier for a master's credential: either a token that an admin created, or the identity of an enrolled
+ * host, whose `sid` takes the place of `jti`. The caller must check that the master is allowed and that the credential
+ * hasn't been revoked.
+ * @param parts.findKey looks up the public keys for admin-created tokens
+ * @returns a function that throws ColonnadeError `unauthorized`, or whatever `findKey` and `verifyWorkload` throw
  */
 export function createMasterVerifier(parts: {
   findKey: (kid: string | undefined) => Promise<VerifyKey | undefined>;
@@ -103,7 +105,7 @@ export function createMasterVerifier(parts: {
     find: findKey,
     options: () => masterTokenRules,
     read: ({ sub, jti, exp }, kid) => {
-      // What stands in a token may be anything, whatever the library's types say.
+      // Claims can hold any value, whatever the library's types say.
       if (typeof sub !== 'string' || typeof jti !== 'string' || exp === undefined)
         throw new ColonnadeError('unauthorized', "the master's token lacks a claim");
       return { sub, tokenId: jti, kid, expiresAtMs: exp * 1000 };
@@ -118,13 +120,13 @@ export function createMasterVerifier(parts: {
   };
 }
 
-/** Tokens of one key share their header, and each merge brings one. */
+/** Caches the last header, because every merge request carries a token and all tokens from one key share a header. */
 let last: { header: string; typ: unknown } | undefined;
 
-/** By its form; whether it is one, the verifier says. An API token has no dots. */
+/** Checks only the token's shape, and doesn't verify it. An API token has no dots. */
 export function looksLikeWorkloadToken(token: string): boolean {
   const header = token.slice(0, Math.max(0, token.indexOf('.')));
-  // A copy: the slice would keep the whole token in memory.
+  // Copy the header, because a slice would keep the whole token in memory.
   if (last?.header !== header) last = { header: structuredClone(header), typ: headerTyp(header) };
   return last.typ === WORKLOAD_TOKEN_TYP && /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
 }
@@ -141,7 +143,7 @@ function identityOf(payload: JWTPayload, kid: string): WorkloadIdentity {
   const claims = zWorkloadClaims.safeParse(payload);
   if (!claims.success) throw refuse('has a wrong or missing claim');
   const { sub, jti, sid, gen, iat, exp, colonnade: workload } = claims.data;
-  if (sub !== workloadSubject(workload)) throw refuse('has a subject that is not its workload');
+  if (sub !== workloadSubject(workload)) throw refuse('has a subject that does not match its workload');
   if (exp - iat > WORKLOAD_LIFETIME_S) throw refuse('has a longer lifetime than is allowed');
   return { workload, sub, jti, sid, kid, gen, expiresAtMs: exp * 1000 };
 }

@@ -5,8 +5,9 @@ import type { State } from './state/state.ts';
 import { type KeyState, zKeyName } from './versions.ts';
 
 /**
- * A decision about the versions of a key. Each is one file, numbered without gaps and never changed. The replica that
- * creates the next number first has decided, so replicas never undo each other. Times are milliseconds since the epoch.
+ * A decision about a key's versions. Each decision is an immutable file, and the files are numbered without gaps. The
+ * first replica to create the next number wins, so replicas never undo each other's decisions. Times are in
+ * milliseconds since the epoch.
  */
 const zKeyChange = z.strictObject({
   format: z.literal('colonnade-key-change/1'),
@@ -14,8 +15,8 @@ const zKeyChange = z.strictObject({
   number: int({ min: 1 }),
   at_ms: int({ min: 0 }),
   /**
-   * `min-version`: older versions open nothing. `destroy`: the version is erased after `erase_after_ms`. `undestroy`:
-   * it is kept after all. `erase`: it is gone.
+   * `min-version` stops older versions from decrypting. `destroy` schedules a version to be erased at `erase_after_ms`,
+   * `undestroy` cancels that, and `erase` records that the version is gone.
    */
   op: z.enum(['min-version', 'destroy', 'undestroy', 'erase']),
   version: int({ min: 1 }),
@@ -24,11 +25,11 @@ const zKeyChange = z.strictObject({
 type KeyChange = z.output<typeof zKeyChange>;
 export type KeyDecision = Pick<KeyChange, 'op' | 'version' | 'erase_after_ms'>;
 
-/** The end of a version that is given up. */
+/** The destruction status of a key version. */
 type KeyEnd = { destroyedAtMs: number; eraseAfterMs: number; isErased: boolean };
 export type KeyRules = { minVersion: number; ends: ReadonlyMap<number, KeyEnd> };
 
-/** What holds after all these decisions, in their order. */
+/** Replays the decisions in order to get the current rules. */
 function rulesOf(changes: readonly KeyChange[]): KeyRules {
   let minVersion = 1;
   const ends = new Map<number, KeyEnd>();
@@ -43,12 +44,12 @@ function rulesOf(changes: readonly KeyChange[]): KeyRules {
   return { minVersion, ends };
 }
 
-/** What is known of a version when something is decided about it. */
+/** The state of a version at the time of a decision about it. */
 type Known = { state: KeyState | undefined; activeVersion: number; nowMs: number };
 
 /**
- * Refuses a decision that would break something. A version that seals or will seal is never barred, and one that may
- * still open is never destroyed.
+ * Rejects an unsafe decision. An active or pending version can never be barred, and a version that can still decrypt
+ * can never be destroyed.
  * @throws ColonnadeError `not_found`, `conflict`, `bad_request`
  */
 export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, known: Known): void {
@@ -59,7 +60,7 @@ export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, kno
       if (version <= known.activeVersion) return;
       throw new ColonnadeError(
         'bad_request',
-        `version ${known.activeVersion} still seals new values, and cannot be barred: rotate the key first`,
+        `version ${known.activeVersion} still encrypts new values and cannot be barred: rotate the key first`,
         {
           field: 'version',
         },
@@ -84,16 +85,19 @@ export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, kno
   }
 }
 
-/** The decisions about one key, as all replicas share them. */
+/** The log of decisions about one key, shared by all replicas. */
 type ChangeLog = {
   rules(): KeyRules;
-  /** Reads what other replicas have decided. Returns whether there is something new. */
+  /** Reads other replicas' decisions, and returns whether there were any new ones. */
   refresh(): Promise<boolean>;
-  /** Adds the next one. @returns false when another replica was first: read it and look again */
+  /**
+   * Appends a decision.
+   * @returns false if another replica got there first, in which case the caller must recheck the rules
+   */
   append(decision: KeyDecision, atMs: number): Promise<boolean>;
 };
 
-/** @throws ColonnadeError `misconfigured`: a broken file, or one that is missing */
+/** @throws ColonnadeError `misconfigured` if a file is corrupt or missing */
 export async function openChangeLog(state: State, dir: string, name: string): Promise<ChangeLog> {
   state.open(dir);
   let changes: readonly KeyChange[] = [];
@@ -104,7 +108,7 @@ export async function openChangeLog(state: State, dir: string, name: string): Pr
     if (change?.number === number && change.name === name) return change;
     throw new ColonnadeError(
       'misconfigured',
-      `${state.place(file)} is missing, or is not the change its name says`,
+      `${state.place(file)} is missing, or its content does not match its name`,
     );
   };
   const log: ChangeLog = {
@@ -113,7 +117,7 @@ export async function openChangeLog(state: State, dir: string, name: string): Pr
       const count = state.list(dir).length;
       const added: KeyChange[] = [];
       for (let number = changes.length + 1; number <= count; number += 1) added.push(await read(number));
-      // Another refresh may have read them meanwhile.
+      // A concurrent refresh may have read them already.
       if (added[0]?.number !== changes.length + 1) return false;
       changes = [...changes, ...added];
       rules = rulesOf(changes);

@@ -14,7 +14,7 @@ const PLAIN: Value = fromPlain({ user: 'app', password: 's3cret', ports: [1, 2],
 
 type Fields = { [key: string]: Value };
 
-/** A sealed value as it is stored, with its fields changed. */
+/** Builds an encrypted value in its stored form, optionally with modified fields. */
 function sealed(change: (enc: Fields) => void = () => {}, aad = AAD): Value {
   const stored = encodeTree(zEnc, sealValue(keys, aad, PLAIN)) as { $enc: Fields };
   change(stored.$enc);
@@ -33,7 +33,7 @@ function codeOf(act: () => unknown): string {
 
 const bytesOf = (value: Value | undefined) => Buffer.from(value as string, 'base64');
 
-/** base64 with stray bits behind the last byte: decodes to the same bytes, is another text. */
+/** Adds stray bits after the last byte, giving a different base64 string that decodes to the same bytes. */
 function withStrayBits(text: string): string {
   const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/';
   const at = text.indexOf('=') - 1;
@@ -41,7 +41,7 @@ function withStrayBits(text: string): string {
   return text.slice(0, at) + alphabet[alphabet.indexOf(text[at] as string) + 1] + text.slice(at + 1);
 }
 
-/** What a foreign program might seal: any bytes, under the right keys and contexts. */
+/** Encrypts arbitrary bytes with the right keys and AAD, as another program might. */
 function sealRaw(plaintext: Buffer): Value {
   const dek = randomBytes(32);
   const gcm = (key: Parameters<typeof createCipheriv>[1], nonce: Buffer, aad: string, data: Buffer) => {
@@ -63,7 +63,7 @@ function sealRaw(plaintext: Buffer): Value {
   };
 }
 
-test('opens what it sealed, and never seals twice the same', () => {
+test('round-trips a value and never produces the same ciphertext twice', () => {
   const one = sealed();
   assert.ok(valuesEqual(openValue(keys, AAD, one), PLAIN));
   const [a, b] = [one, sealed()].map((value) => (value as { $enc: Fields }).$enc);
@@ -71,7 +71,7 @@ test('opens what it sealed, and never seals twice the same', () => {
     assert.notEqual(a?.[field], b?.[field]);
 });
 
-test('any value opens to itself under its own context, and under no other', () => {
+test('decrypts any value with its own context and with no other', () => {
   const scalar = fc.oneof(
     fc.constant(null),
     fc.boolean(),
@@ -110,7 +110,7 @@ test('any value opens to itself under its own context, and under no other', () =
   );
 });
 
-describe('a context that differs in any part does not open', () => {
+describe('fails to decrypt if any part of the context differs', () => {
   const table: readonly [string, string][] = [
     ['tgt_type', 'root:web1:minion_id:web1;master:m1:db.password'],
     ['tgt_id', 'minion:web2:minion_id:web1;master:m1:db.password'],
@@ -130,7 +130,7 @@ describe('a context that differs in any part does not open', () => {
   }
 });
 
-describe('each field, broken', () => {
+describe('rejects a corrupt field', () => {
   const edit = (field: string, how: (text: string) => string) => (enc: Fields) => {
     enc[field] = how(enc[field] as string);
   };
@@ -239,7 +239,7 @@ describe('each field, broken', () => {
     );
   }
 
-  test('padding left out or stray bits behind the last byte', () => {
+  test('missing padding or stray bits after the last byte', () => {
     const value = encodeTree(zEnc, sealValue(keys, AAD, 'x')) as { $enc: Fields };
     const text = value.$enc.ct_b64 as string;
     assert.ok(text.endsWith('=='), 'three characters of JSON and the tag: 19 bytes');
@@ -252,7 +252,7 @@ describe('each field, broken', () => {
   });
 });
 
-describe('what is no sealed value', () => {
+describe('rejects input that is not an encrypted value', () => {
   const table: [string, Value][] = [
     ['null', null],
     ['a text', 'x'],
@@ -271,7 +271,7 @@ describe('what is no sealed value', () => {
     );
 });
 
-describe('plaintext that is not a value', () => {
+describe('rejects plaintext that is not a valid value', () => {
   const table: [string, Buffer][] = [
     ['no JSON', Buffer.from('{')],
     ['two texts', Buffer.from('1 2')],
@@ -288,14 +288,14 @@ describe('plaintext that is not a value', () => {
         'decrypt_failed',
       ),
     );
-  test('JSON that is not canonical is a value all the same', () => {
+  test('accepts plaintext that is not canonical JSON', () => {
     assert.ok(
       valuesEqual(openValue(keys, AAD, sealRaw(Buffer.from(' {"b" : 1, "a": 1.0} '))), { b: 1n, a: 1 }),
     );
   });
 });
 
-test('another KEK of the same name does not open it, and no error says why', () => {
+test('fails with a different KEK of the same name, without revealing why', () => {
   const other: Kek = { kid: kek.kid, key: createSecretKey(randomBytes(32)) };
   for (const open of [
     () => openValue(fixedKeys(other), AAD, sealed()),
@@ -304,7 +304,7 @@ test('another KEK of the same name does not open it, and no error says why', () 
     assert.throws(
       open,
       (error: Error) =>
-        error.message === 'the sealed value was changed, or has another key, target or name' &&
+        error.message === 'the encrypted value was modified, or belongs to another key, target or name' &&
         error.cause === undefined,
     );
   }

@@ -2,21 +2,22 @@ import { createCipheriv, createDecipheriv, type KeyObject, randomBytes, randomFi
 import { ColonnadeError, dekWrapAad, ENC_MARKER, type Enc, LIMITS } from '@colonnade/contracts';
 import { canonicalBytes, parseValue, type Value, ValueError } from '@colonnade/value';
 
-/** Sizes of AES-256-GCM as Salt.Box's format has it, in bytes. */
+/** The AES-256-GCM sizes that Salt.Box's format uses. */
 export const KEY_BYTES = 32;
 export const NONCE_BYTES = 12;
 export const TAG_BYTES = 16;
 
-/** The key that wraps every DEK, with its name. */
+/** A key encryption key, which wraps the DEKs, and its ID. */
 export type Kek = { kid: string; key: KeyObject };
 
-/** The available keys. One seals, and all of them open. */
+/** The available keys. Only the active key encrypts, but any of them can decrypt. */
 export type Keys = {
   /** @throws ColonnadeError `key_not_configured` */
   active(): Kek;
   find(kid: string): Kek | undefined;
   /**
-   * Call it before sealing this many values. It makes sure that the active key is current, and counts the uses.
+   * Call this before encrypting the given number of values. It makes sure that the active key is current, and counts
+   * the uses.
    * @throws ColonnadeError `unavailable`
    */
   prepare(encryptions: number): Promise<void>;
@@ -24,13 +25,13 @@ export type Keys = {
 
 const ALGORITHM = 'aes-256-gcm';
 const OPTIONS = { authTagLength: TAG_BYTES };
-/** A value sits a few levels below the top of the message that carries it. */
+/** Leaves room for the few levels of nesting in the message that carries the value. */
 const OPENED_LIMITS = { maxDepth: LIMITS.messageDepth - 8 };
 
 /**
- * Seals a value (Salt.Box's envelope encryption): a fresh DEK and fresh nonces each time, so two sealings of one value
- * differ. The bytes that are sealed are the canonical ones.
- * @param aad the data AAD of the pillar
+ * Encrypts a value's canonical bytes with Salt.Box's envelope encryption. Each call uses a fresh DEK and fresh nonces,
+ * so encrypting the same value twice gives different results.
+ * @param aad the pillar's data AAD
  */
 export function sealValue(keys: Pick<Keys, 'active'>, aad: string, value: Value): Enc {
   const kek = keys.active();
@@ -43,7 +44,7 @@ export function sealValue(keys: Pick<Keys, 'active'>, aad: string, value: Value)
 }
 
 function sealBytes(kek: Kek, aad: string, plaintext: Uint8Array): Enc {
-  // Not from the shared pool: a pooled slice would lie beside buffers that others may read.
+  // Avoid the shared buffer pool, whose memory other code can read.
   const dek = Buffer.allocUnsafeSlow(KEY_BYTES);
   try {
     randomFillSync(dek);
@@ -67,30 +68,30 @@ function sealBytes(kek: Kek, aad: string, plaintext: Uint8Array): Enc {
 }
 
 /**
- * Opens a sealed value under exactly this AAD.
- * @throws ColonnadeError `value_invalid` (form), `kid_unknown`, `decrypt_failed`: which of key, nonce, AAD, ciphertext
- * or tag did not fit is not said, and not known
+ * Decrypts a value, which must have been encrypted with exactly this AAD.
+ * @throws ColonnadeError `value_invalid` (malformed), `kid_unknown` or `decrypt_failed`. There is no way to tell
+ * whether the key, nonce, AAD, ciphertext or tag was wrong.
  */
 export function openValue(keys: Keys, aad: string, sealed: Value): Value {
   return withPlaintext(keys, aad, sealed, parsePlaintext);
 }
 
 /**
- * Seals what was sealed under one AAD under another, with a DEK of its own and by the key that seals now; byte for byte, whatever form
- * it was kept in.
- * @throws ColonnadeError as openValue
+ * Re-encrypts a value under a different AAD, with a fresh DEK and the active key. The plaintext is preserved byte for
+ * byte, even if it isn't canonical.
+ * @throws ColonnadeError like `openValue`
  */
 export function resealValue(keys: Keys, aad: { from: string; to: string }, sealed: Value): Enc {
   return withPlaintext(keys, aad.from, sealed, (plaintext) => sealBytes(keys.active(), aad.to, plaintext));
 }
 
-/** How the DEK of a sealed value is wrapped: the part of `$enc` that a change of the KEK changes. */
+/** The fields of `$enc` that hold the wrapped DEK. Only these change when the KEK does. */
 export type Wrapping = Pick<Enc['$enc'], 'kid' | 'dek_wrap_nonce_b64' | 'dek_wrapped_b64'>;
 
 /**
- * Wraps the DEK of a value again, under the key that seals now. The value and its place do not change: the old and the
- * new wrapping open only under this AAD.
- * @throws ColonnadeError as openValue
+ * Rewraps a value's DEK with the active key. The ciphertext is untouched, and the new wrapping is bound to the same AAD
+ * as the old one.
+ * @throws ColonnadeError like `openValue`
  */
 export function rewrapDek(keys: Keys, aad: string, wrapping: Wrapping): Wrapping {
   const active = keys.active();
@@ -134,7 +135,7 @@ function withPlaintext<T>(keys: Keys, aad: string, sealed: Value, use: (plaintex
   }
 }
 
-/** @returns base64 of ciphertext || tag, as Python's `cryptography` lays it out */
+/** @returns ciphertext || tag in base64, the layout that Python's `cryptography` uses */
 export function encrypt(key: KeyObject | Buffer, nonce: Buffer, aad: string, plaintext: Uint8Array): string {
   const cipher = createCipheriv(ALGORITHM, key, nonce, OPTIONS);
   cipher.setAAD(Buffer.from(aad, 'utf8'));
@@ -144,7 +145,7 @@ export function encrypt(key: KeyObject | Buffer, nonce: Buffer, aad: string, pla
 }
 
 /**
- * @returns an unpooled buffer the caller fills after use
+ * @returns an unpooled buffer, which the caller must zero after use
  * @throws ColonnadeError `decrypt_failed`
  */
 export function decrypt(key: KeyObject | Buffer, nonce: Buffer, aad: string, sealed: Buffer): Buffer {
@@ -160,7 +161,7 @@ export function decrypt(key: KeyObject | Buffer, nonce: Buffer, aad: string, sea
     plaintext.fill(0);
     throw new ColonnadeError(
       'decrypt_failed',
-      'the sealed value was changed, or has another key, target or name',
+      'the encrypted value was modified, or belongs to another key, target or name',
     );
   }
 }
@@ -174,7 +175,7 @@ function parsePlaintext(plaintext: Buffer): Value {
   }
 }
 
-/** A sealed value, decoded: every length is right, nothing is verified yet. */
+/** A decoded encrypted value. Its lengths have been checked, but nothing has been authenticated yet. */
 type SealedParts = {
   kek: Kek;
   nonce: Buffer;
@@ -197,16 +198,16 @@ const FIELDS = [
 ] as const;
 
 /**
- * Reads `{"$enc": {…}}`, version 1 of Salt.Box's format: exactly its eight fields, strict base64, exact lengths. v, alg and kid
- * are looked at before the rest, so that a record of another key or version is named as such.
- * @throws ColonnadeError `value_invalid` naming the field, `kid_unknown`; never with any content
+ * Parses `{"$enc": {…}}`, version 1 of Salt.Box's format, requiring exactly eight fields, strict base64 and exact
+ * lengths. `v`, `alg` and `kid` are checked first, so that a record with another key or version is reported as such.
+ * @throws ColonnadeError `value_invalid` or `kid_unknown`, naming the field but never its content
  */
 function readSealed(value: Value, find: (kid: string) => Kek | undefined): SealedParts {
   const outer = asObject(value);
   if (outer === undefined || !Object.hasOwn(outer, ENC_MARKER))
-    throw malformed(undefined, 'a sealed value is an object with the key "$enc"');
+    throw malformed(undefined, 'an encrypted value must be an object with the key "$enc"');
   if (Object.keys(outer).length !== 1)
-    throw malformed(undefined, 'a sealed value has no other key beside "$enc"');
+    throw malformed(undefined, 'an encrypted value must have no keys other than "$enc"');
   const enc = asObject(outer[ENC_MARKER] as Value);
   if (enc === undefined) throw malformed(ENC_MARKER, '"$enc" is not an object');
   for (const field of FIELDS) if (!Object.hasOwn(enc, field)) throw malformed(field, 'is missing');
@@ -225,15 +226,18 @@ function readSealed(value: Value, find: (kid: string) => Kek | undefined): Seale
   };
 }
 
-/** Reads the fields of `$enc` that are about its DEK. @throws ColonnadeError as readSealed */
+/**
+ * Parses the fields of `$enc` that hold the DEK.
+ * @throws ColonnadeError like `readSealed`
+ */
 function readWrapping(
   enc: { readonly [field: string]: Value },
   find: (kid: string) => Kek | undefined,
 ): Pick<SealedParts, 'kek' | 'wrapNonce' | 'wrappedDek'> {
-  if (typeof enc.kid !== 'string') throw malformed('kid', 'must be a text');
+  if (typeof enc.kid !== 'string') throw malformed('kid', 'must be a string');
   const kek = find(enc.kid);
   if (kek === undefined)
-    throw new ColonnadeError('kid_unknown', 'sealed under a key that crypto-kms does not have', {
+    throw new ColonnadeError('kid_unknown', 'encrypted with a key that crypto-kms does not have', {
       field: 'kid',
     });
   return {
@@ -244,8 +248,8 @@ function readWrapping(
 }
 
 /**
- * Standard base64 (RFC 4648, section 4), stricter than Python's `validate=True`: no white space, exact padding, no
- * stray bits behind the last byte, so that one byte string has exactly one text.
+ * Decodes standard base64 (RFC 4648, section 4). This is stricter than Python's `validate=True`: it allows no
+ * whitespace, wrong padding or stray bits after the last byte, so each byte string has exactly one encoding.
  */
 export function decodeBase64(text: string): Buffer | undefined {
   const bytes = Buffer.from(text, 'base64');
@@ -253,11 +257,11 @@ export function decodeBase64(text: string): Buffer | undefined {
 }
 
 function readBytes(field: string, value: Value, exactly?: number): Buffer {
-  if (typeof value !== 'string') throw malformed(field, 'must be a text');
+  if (typeof value !== 'string') throw malformed(field, 'must be a string');
   const bytes = decodeBase64(value);
   if (bytes === undefined) throw malformed(field, 'is not standard base64');
   if (exactly !== undefined && bytes.length !== exactly) throw malformed(field, `must be ${exactly} bytes`);
-  // One byte of plaintext at least: no JSON text is empty.
+  // JSON is never empty, so there must be at least one byte of plaintext.
   if (exactly === undefined && bytes.length <= TAG_BYTES)
     throw malformed(field, `must be longer than ${TAG_BYTES} bytes`);
   return bytes;

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Kek, Keys } from './envelope.ts';
 
-/** One key that is configured, or none: without one every seal and open says so. */
+/** Wraps a single configured key. If there is none, encrypting and decrypting fail with `key_not_configured`. */
 export function fixedKeys(kek: Kek | undefined): Keys {
   const active = () => {
     if (kek === undefined) throw keyNotConfigured();
@@ -10,7 +10,7 @@ export function fixedKeys(kek: Kek | undefined): Keys {
   return { active, find: (kid) => (kek?.kid === kid ? kek : undefined), prepare: async () => {} };
 }
 
-/** The error of every seal and open while no KEK is configured (Salt.Box's PillarEncryptionKeyNotConfiguredException). */
+/** The equivalent of Salt.Box's PillarEncryptionKeyNotConfiguredException. */
 function keyNotConfigured(): ColonnadeError {
   return new ColonnadeError(
     'key_not_configured',

@@ -34,7 +34,7 @@ async function prepare() {
 const states = (ring: Awaited<ReturnType<typeof openKeyring>>) =>
   ring.versions().map(({ kid, state }) => `${kid} ${state}`);
 
-test('the first start makes version one, and a later one finds it', async () => {
+test('creates version 1 on the first start and finds it on later ones', async () => {
   await using world = await prepare();
   const ring = await world.open();
   assert.deepEqual(states(ring), ['pillars-v1 active']);
@@ -45,14 +45,14 @@ test('the first start makes version one, and a later one finds it', async () => 
   assert.ok(!text.includes(ring.active().key.export().toString('base64')));
 });
 
-test('replicas that start at once end with one key', async () => {
+test('replicas that start together agree on one key', async () => {
   await using world = await prepare();
   const rings = await Promise.all(Array.from({ length: 8 }, () => world.open()));
   const [first] = rings;
   for (const ring of rings) assert.ok(ring.active().key.equals(first?.active().key ?? assert.fail()));
 });
 
-test('a KEK that is configured is version one, under its own kid', async () => {
+test('adopts a configured KEK as version 1 and keeps its kid', async () => {
   await using world = await prepare();
   const first = { kid: 'core-kek-v1', key: createSecretKey(randomBytes(32)) };
   const ring = await world.open({ first });
@@ -73,7 +73,7 @@ test('a KEK that is configured is version one, under its own kid', async () => {
   });
 });
 
-test('a new version is known before it seals, and what it replaced still opens', async () => {
+test('distributes a new version before it encrypts, and still decrypts with the old one', async () => {
   await using world = await prepare();
   const ring = await world.open();
   const replica = await world.open();
@@ -91,7 +91,7 @@ test('a new version is known before it seals, and what it replaced still opens',
   assert.ok(replica.find('pillars-v1'));
 });
 
-test('of several rotations at once one happens', async () => {
+test('only one of several concurrent rotations succeeds', async () => {
   await using world = await prepare();
   const rings = await Promise.all([world.open(), world.open(), world.open()]);
   const results = await Promise.allSettled(rings.map((ring) => ring.rotate()));
@@ -100,14 +100,14 @@ test('of several rotations at once one happens', async () => {
   assert.equal((await world.open()).versions().length, 2);
 });
 
-test('another root key opens nothing, and changes nothing', async () => {
+test('the wrong root key decrypts nothing and changes nothing', async () => {
   await using world = await prepare();
   const ring = await world.open();
   await assert.rejects(world.open({ root: newRoot() }), { code: 'misconfigured', message: /root key/u });
   assert.ok((await world.open()).active().key.equals(ring.active().key));
 });
 
-test('a change of the root key seals the keys anew, and leaves them what they are', async () => {
+test('changing the root key re-encrypts the keys without changing them', async () => {
   await using world = await prepare();
   const ring = await world.open();
   await ring.rotate();
@@ -117,7 +117,7 @@ test('a change of the root key seals the keys anew, and leaves them what they ar
   await assert.rejects(world.open(), { code: 'misconfigured' });
   const later = await world.open({ root: next });
   assert.deepEqual(states(later), states(ring));
-  // A replica of the old root key goes on with the keys it has, also when it reads the folder again.
+  // A replica with the old root key keeps using the keys it has, even after it rereads the folder.
   assert.equal(ring.active().kid, 'pillars-v1');
   const key = ring.active().key;
   assert.equal(await ring.refresh(), true);
@@ -129,7 +129,7 @@ test('a change of the root key seals the keys anew, and leaves them what they ar
   assert.deepEqual([ring.active().kid, states(ring)], ['pillars-v2', states(later)]);
 });
 
-test('a clock that went back keeps no replica from reading what the others have made', async () => {
+test('a replica still sees new versions after its clock goes back', async () => {
   await using world = await prepare();
   const ring = await world.open();
   const another = await world.open();
@@ -142,7 +142,7 @@ test('a clock that went back keeps no replica from reading what the others have 
   assert.equal(ring.active().kid, 'pillars-v2');
 });
 
-test('a replica of a root key that was replaced makes no version, and seals with none it cannot open', async () => {
+test('a replica with a replaced root key neither creates a version nor uses one that it cannot decrypt', async () => {
   await using world = await prepare();
   const ring = await world.open();
   const next = newRoot();
@@ -155,7 +155,7 @@ test('a replica of a root key that was replaced makes no version, and seals with
   assert.deepEqual(states(await world.open({ root: next })), ['pillars-v1 retired', 'pillars-v2 active']);
 });
 
-test('a version of a clock that goes a year ahead is not waited for', async () => {
+test('does not wait for a version created by a clock that is a year fast', async () => {
   await using world = await prepare();
   const ring = await world.open();
   const ahead = await world.open({ nowMs: () => world.clock.ms + YEAR_MS });
@@ -163,7 +163,7 @@ test('a version of a clock that goes a year ahead is not waited for', async () =
   await ring.refresh();
   assert.deepEqual([states(ring), ring.ageMs()], [['pillars-v1 active', 'pillars-v2 prepublished'], 0]);
   await ring.rotate();
-  // The one made now is waited for, by hand and by age, and is the next one for the other clock too.
+  // The version just created blocks both manual and age-based rotation, and is also next in line on the fast clock.
   await assert.rejects(ring.rotate(), { code: 'conflict' });
   assert.equal(ring.ageMs(), undefined);
   world.clock.ms += 1000;
@@ -172,7 +172,7 @@ test('a version of a clock that goes a year ahead is not waited for', async () =
   assert.equal((await ring.rotate()).version, 4);
 });
 
-test('a clock that is late waits for the version of the others, and makes none that is used at once', async () => {
+test('a replica with a slow clock waits for the pending version, and never creates one that is active immediately', async () => {
   await using world = await prepare();
   const late = await world.open({ nowMs: () => world.clock.ms - 10 * 60_000 });
   world.clock.ms += 20 * 60_000;
@@ -186,7 +186,7 @@ for (const [what, spoil] of [
   ['a key under another kid', (text: string) => text.replace('"kid":"pillars-v1"', '"kid":"pillars-v9"')],
   ['half a file', (text: string) => text.slice(0, 60)],
 ] as const) {
-  test(`${what} is refused, by name`, async () => {
+  test(`rejects ${what}, naming the file`, async () => {
     await using world = await prepare();
     await world.open();
     const file = path.join(world.folder, 'v000001.json');

@@ -17,10 +17,10 @@ import {
 
 export type KeyVersion = Pick<VersionFile, 'version' | 'kid' | 'created_at_ms' | 'active_from_ms'> & {
   state: KeyState;
-  /** When it was given up, and when it is erased; null: it is kept. */
+  /** When the version was destroyed, and when it will be erased. Both are null unless it has been destroyed. */
   destroyed_at_ms: number | null;
   erase_after_ms: number | null;
-  /** At most so many encryptions were done with it. */
+  /** An upper bound on the number of encryptions with this version. */
   encryptions: number;
 };
 
@@ -28,35 +28,41 @@ export type KeyVersion = Pick<VersionFile, 'version' | 'kid' | 'created_at_ms' |
 export type Keyring = Keys & {
   name: string;
   versions(): readonly KeyVersion[];
-  /** Older versions open nothing. */
+  /** The oldest version that may decrypt. */
   minVersion(): number;
   /**
-   * How long the active version has been active, in milliseconds. Undefined while a next version waits, or when another
-   * root key must make it.
+   * How long the active version has been active. Undefined while a new version is pending, or if a different root key
+   * must create the next one.
    */
   ageMs(): number | undefined;
-  /** Whether another process has changed the root key, so that this one must seal no new key. */
+  /** Whether another process has changed the root key, in which case this process must not create any new keys. */
   isMoved(): boolean;
   /**
-   * Makes the next version, which seals after the time it takes every replica to know it.
-   * @throws ColonnadeError `conflict` while a next version waits already, `unavailable`
+   * Creates the next version, which becomes active once every replica has had time to load it.
+   * @throws ColonnadeError `conflict` if a new version is already pending, or `unavailable`
    */
   rotate(): Promise<KeyVersion>;
   /**
-   * Bars versions below this one from opening, or lets them open again.
+   * Bars older versions from decrypting. Lowering the minimum lets them decrypt again.
    * @throws ColonnadeError `bad_request`, `not_found`, `conflict`, `unavailable`
    */
   setMinVersion(version: number): Promise<void>;
-  /** Destroys a retired version that is barred from opening. It is erased after `undoMs`. @throws as setMinVersion */
+  /**
+   * Destroys a retired, barred version. It is erased after `undoMs`.
+   * @throws like `setMinVersion`
+   */
   destroy(version: number, undoMs: number): Promise<KeyVersion>;
-  /** Undoes `destroy`, until the version is erased. @throws as setMinVersion */
+  /**
+   * Undoes `destroy`, unless the version has already been erased.
+   * @throws like `setMinVersion`
+   */
   undestroy(version: number): Promise<KeyVersion>;
   /**
-   * Erases the versions that are due, and those that a killed replica had decided to erase. Returns them.
+   * Erases and returns the versions that are due, including any that a replica was killed while erasing.
    * @param record wraps each erasure
    */
   eraseDue(record?: RecordErasure): Promise<readonly KeyVersion[]>;
-  /** Reads what other replicas have made and decided. Returns whether there is something new. */
+  /** Loads other replicas' versions and decisions, and returns whether anything changed. */
   refresh(): Promise<boolean>;
 };
 
@@ -66,25 +72,26 @@ export type KeyringOptions = {
   state: State;
   name: string;
   root: RootKey;
-  /** Keys sealed by this one are sealed anew by `root`; values stay as they are. */
+  /** Keys encrypted with this root key are re-encrypted with `root`. Pillar values don't change. */
   oldRoot?: RootKey | undefined;
-  /** Becomes version one of a keyring that is empty, and must agree with the one that is not. */
+  /** Becomes version 1 of an empty keyring. An existing keyring must already contain it. */
   first?: Kek | undefined;
-  /** From a version's making to its first use, milliseconds. */
+  /** The delay between creating a version and first using it. */
   prepublishMs: number;
   nowMs?: () => number;
 };
 
 /**
- * A version that waits longer than this, or than twice the delay before its first use, was made by a wrong clock. The
- * limit cannot be lower: to a late clock every next version lies far ahead, and its replacement would be used at once.
+ * If a version's activation is further away than both this and twice `prepublishMs`, assume that the clock that created
+ * it was wrong. The limit can't be lower: to a slow clock every pending version looks far away, and its replacement
+ * would become active immediately on the other replicas.
  */
 const WAIT_MOST_MS = 3_600_000;
 
 /**
- * Opens a key of the keyring, and makes its first version if there is none. When replicas start at once on one folder,
- * exactly one makes it.
- * @throws ColonnadeError `misconfigured`: a root key that cannot open it, a broken file, another first key
+ * Opens a named key, creating its first version if needed. If several replicas start on the same folder at once,
+ * exactly one creates it.
+ * @throws ColonnadeError `misconfigured` for the wrong root key, a corrupt file, or a `first` key that doesn't match
  */
 export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   const { state, name, prepublishMs, nowMs = Date.now } = options;
@@ -115,7 +122,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
     if (!(await log.append(decision, nowMs())))
       throw new ColonnadeError(
         'conflict',
-        `the key ${name} was changed at the same time by another request: check its versions, and ask again`,
+        `another request changed the key ${name} at the same time: check its versions and try again`,
       );
     return viewVersion(decision.version) as KeyVersion;
   };
@@ -145,8 +152,8 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       return key && { kid, key };
     },
     async prepare(encryptions) {
-      // A new version seals only after a delay, so a replica that read the folder within that delay knows it. After the
-      // clock went back, the time since the read is unknown.
+      // A new version becomes active only after a delay, so a replica that has read the folder within that delay
+      // already has it. If the clock went back, we can't tell how long ago that read was.
       const sinceMs = nowMs() - readAtMs;
       if (sinceMs < 0 || sinceMs >= prepublishMs / 2) await refresh();
       const active = activeOf(files(), nowMs());
@@ -162,7 +169,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
       if (stored.isMoved())
         throw new ColonnadeError(
           'conflict',
-          `another root key seals the key ${name} now: rotate on a replica with the new root key, and restart this replica with that key`,
+          `the key ${name} is now encrypted with another root key: rotate on a replica that has the new root key, and restart this replica with it`,
         );
       if (isNextWaiting(files(), nowMs(), farMs) || !(await make(next, nowMs() + prepublishMs)))
         throw new ColonnadeError(
@@ -194,7 +201,10 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   };
 }
 
-/** A KEK that is configured beside a keyring must be in it: sealing with one and opening with another loses data. */
+/**
+ * A KEK that is configured alongside a keyring must be part of it. Encrypting with one key and decrypting with another
+ * would lose data.
+ */
 function checkFirst({ first, name }: KeyringOptions, stored: Pick<VersionFiles, 'find'>): void {
   if (first === undefined) return;
   const known = stored.find(first.kid);
@@ -202,7 +212,7 @@ function checkFirst({ first, name }: KeyringOptions, stored: Pick<VersionFiles, 
   const what = known === undefined ? 'is not in the keyring' : 'differs from the one in the keyring';
   throw new ColonnadeError(
     'misconfigured',
-    `the KEK ${first.kid} ${what} (key ${name}). A KEK becomes version one only of an empty keyring; remove PILLARS_KEK_FILE and PILLARS_KEK_B64, or give the keyring's own`,
+    `the KEK ${first.kid} ${what} (key ${name}). A KEK can only be imported into an empty keyring; remove PILLARS_KEK_FILE and PILLARS_KEK_B64, or provide the KEK that the keyring has`,
   );
 }
 
@@ -223,19 +233,22 @@ function viewOf(files: readonly VersionFile[], { ends }: KeyRules, uses: Uses, n
 }
 
 /**
- * Encryptions a replica may do for one byte in the file: it is written before they are done, so a replica that is killed counts too
- * many and never too few.
+ * The number of encryptions that each byte of a counter file represents. The byte is written first, so a killed replica
+ * may overcount but never undercounts.
  */
 export const USES_PER_BYTE = 16_384;
 
-/** Encryptions with random nonces after which a key of AES-GCM should seal nothing more (NIST SP 800-38D, 8.3). */
+/** The maximum number of encryptions with random nonces for one AES-GCM key (NIST SP 800-38D, 8.3). */
 export const USES_LIMIT = 2 ** 32;
 
-/** How often each version of a key has encrypted, over all replicas. */
+/** Counts the encryptions done with each key version, across all replicas. */
 export type Uses = {
-  /** Before a replica encrypts so many times. @throws ColonnadeError `unavailable` */
+  /**
+   * Reserves `count` encryptions before a replica performs them.
+   * @throws ColonnadeError `unavailable`
+   */
   claim(version: number, count: number): Promise<void>;
-  /** At most so many encryptions were done. */
+  /** Returns an upper bound on the number of encryptions. */
   count(version: number): number;
 };
 
@@ -245,7 +258,7 @@ function openUses(state: State, dir: string): Uses {
   const fileOf = (version: number) => path.join(dir, `v${String(version).padStart(6, '0')}`);
   return {
     async claim(version, count) {
-      // Claimed before the wait, so that two batches at once never use the same count.
+      // Deduct before awaiting, so that concurrent batches never spend the same allowance.
       const after = (left.get(version) ?? 0) - count;
       left.set(version, after);
       if (after >= 0) return;

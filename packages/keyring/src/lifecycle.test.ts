@@ -41,7 +41,7 @@ const opens = (ring: Ring) => [1, 2].filter((version) => ring.find(`pillars-v${v
 const refused = (work: Promise<unknown>, code: string, message: RegExp) =>
   assert.rejects(work, { code, message });
 
-test('versions below the least one open nothing, until it is lowered', async () => {
+test('versions below the minimum cannot decrypt until it is lowered', async () => {
   await using world = await prepare();
   const replica = await world.open();
   await world.ring.setMinVersion(2);
@@ -54,10 +54,10 @@ test('versions below the least one open nothing, until it is lowered', async () 
   assert.deepEqual(opens(world.ring), [1, 2]);
 });
 
-test('a version that seals or will seal is never barred or given up, nor one there is not', async () => {
+test('refuses to bar or destroy an active, pending or unknown version', async () => {
   await using world = await prepare();
   await world.ring.rotate();
-  await refused(world.ring.setMinVersion(3), 'bad_request', /version 2 still seals/u);
+  await refused(world.ring.setMinVersion(3), 'bad_request', /version 2 still encrypts/u);
   await refused(world.ring.setMinVersion(9), 'not_found', /no such version/u);
   for (const [version, why] of [
     [1, /can still decrypt/u],
@@ -76,7 +76,7 @@ test('a version that seals or will seal is never barred or given up, nor one the
   );
 });
 
-test('a destroyed version can be taken back for a while, and is gone after it', async () => {
+test('a destroyed version can be restored until it is erased', async () => {
   await using world = await prepare();
   const { ring, clock } = world;
   const file = path.join(world.folder, 'pillars', 'v000001.json');
@@ -84,7 +84,7 @@ test('a destroyed version can be taken back for a while, and is gone after it', 
   const ended = await ring.destroy(1, UNDO_MS);
   assert.deepEqual([ended.state, ended.erase_after_ms], ['destroyed', clock.ms + UNDO_MS]);
   await refused(ring.destroy(1, UNDO_MS), 'conflict', /is destroyed/u);
-  // Lowering the least version does not bring it back.
+  // Lowering the minimum version doesn't bring it back.
   await ring.setMinVersion(1);
   assert.deepEqual(opens(ring), [2]);
   clock.ms += UNDO_MS - 1;
@@ -114,7 +114,7 @@ test('a destroyed version can be taken back for a while, and is gone after it', 
   assert.deepEqual(statesOf(await world.open()), ['1 destroyed', '2 active']);
 });
 
-test('what was decided but not done when a process was killed is done by the next', async () => {
+test('finishes an erasure that a killed process left incomplete', async () => {
   await using world = await prepare();
   const { ring, clock } = world;
   const file = path.join(world.folder, 'pillars', 'v000001.json');
@@ -122,7 +122,7 @@ test('what was decided but not done when a process was killed is done by the nex
   await ring.destroy(1, 0);
   const before = await readFile(file, 'utf8');
   await ring.eraseDue();
-  // As it is when the process dies between its decision and the file.
+  // Simulate a crash between recording the decision and erasing the file.
   await writeFile(file, before);
   clock.ms += 1;
   const next = await world.open();
@@ -131,7 +131,7 @@ test('what was decided but not done when a process was killed is done by the nex
   assert.match(await readFile(file, 'utf8'), /"sealed":null/u);
 });
 
-test('of replicas that decide at once one does', async () => {
+test('only one of several concurrent decisions takes effect', async () => {
   await using world = await prepare();
   const rings = [world.ring, await world.open(), await world.open()];
   const results = await Promise.allSettled(rings.map((ring) => ring.setMinVersion(2)));
@@ -149,7 +149,7 @@ test('of replicas that decide at once one does', async () => {
   assert.equal([back, again].filter((one) => one?.status === 'fulfilled').length, 1);
 });
 
-test('a decision that is missing or changed is named, and keeps the service from starting', async () => {
+test('refuses to start if a decision file is missing or modified, and names it', async () => {
   await using world = await prepare();
   await world.ring.setMinVersion(2);
   const file = path.join(world.folder, 'pillars.changes', 'c000001.json');
@@ -158,7 +158,7 @@ test('a decision that is missing or changed is named, and keeps the service from
   await assert.rejects(world.open(), { code: 'misconfigured', message: /c000001/u });
 });
 
-test('who has not read the keyring for a while reads it before it seals', async () => {
+test('refreshes a stale keyring before encrypting', async () => {
   await using world = await prepare();
   const stopped = await world.open();
   await world.ring.rotate();
@@ -168,7 +168,7 @@ test('who has not read the keyring for a while reads it before it seals', async 
   assert.equal(stopped.active().kid, 'pillars-v3');
 });
 
-test('encryptions are counted over all replicas, and never too few', async () => {
+test('counts encryptions across replicas and never undercounts', async () => {
   await using world = await prepare();
   const replica = await world.open();
   const counted = () => world.ring.versions().map(({ encryptions }) => encryptions / USES_PER_BYTE);

@@ -8,11 +8,12 @@ import { openStreamState } from './state/stream.ts';
 import { toRootKey } from './versions.ts';
 
 /**
- * Opens the keys in a restored stream as the service does at its start, for the drill of a backup. It writes to the stream.
+ * Opens the keys in a restored stream the same way the service does at startup, so that a backup can be tested. This
+ * writes to the stream.
  * @param dir an empty private folder
- * @param rootKey base64, as `oldRootKey`
- * @returns what decrypts a secret and drops the result; it throws as `openValue`
- * @throws ColonnadeError `misconfigured` for another root key, or a state that is missing or damaged
+ * @param rootKey in base64, like `oldRootKey`
+ * @returns a function that decrypts a secret, discards the result, and throws like `openValue`
+ * @throws ColonnadeError `misconfigured` if the root key is wrong, or the state is missing or damaged
  */
 export async function openRestoredKeys(
   bus: StateBus,

@@ -5,12 +5,14 @@ import { z } from 'zod';
 import { decodeBase64, decrypt, encrypt, KEY_BYTES, type Kek, NONCE_BYTES, TAG_BYTES } from './envelope.ts';
 import type { State } from './state/state.ts';
 
-export const zKeyName = z.string().regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a key name is a–z, 0–9 and -');
+export const zKeyName = z
+  .string()
+  .regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a key name may contain only a–z, 0–9 and -');
 
-/** What every key of the keyring is sealed with. It seals nothing else, and never leaves this service. */
+/** The key that encrypts every key in the keyring. It never encrypts pillar values, and never leaves this service. */
 export type RootKey = { id: string; key: KeyObject };
 
-/** A key of the keyring as it lies on the disk. */
+/** An encrypted key as it is stored on disk. */
 export const zSealedKey = z.strictObject({
   v: int({ min: 1, max: 1 }),
   root: z.string(),
@@ -19,23 +21,29 @@ export const zSealedKey = z.strictObject({
 });
 type SealedKey = z.output<typeof zSealedKey>;
 
-/** One version of a named key, one file: nothing but its end is ever changed. Times are milliseconds since the epoch. */
+/**
+ * The file for one version of a named key. Only erasure or a root key change modifies it. Times are in milliseconds
+ * since the epoch.
+ */
 const zVersionFile = z.strictObject({
   format: z.literal('colonnade-key-version/1'),
   name: zKeyName,
   version: int({ min: 1 }),
-  /** What `$enc` names it by. */
+  /** The ID that `$enc` uses to refer to this version. */
   kid: z.string().min(1).max(128),
   created_at_ms: int({ min: 0 }),
-  /** From then on it seals; before, it is there only so that every replica can open what it will seal. */
+  /**
+   * When the version starts encrypting. It is published earlier so that every replica can decrypt its output from the
+   * start.
+   */
   active_from_ms: int({ min: 0 }),
-  /** Null once it is destroyed. */
+  /** Null once the key has been erased. */
   sealed: zSealedKey.nullable(),
   destroyed_at_ms: int({ min: 0 }).nullable(),
 });
 export type VersionFile = z.output<typeof zVersionFile>;
 
-/** How one version of a key reads on record; a key's name holds no colon. */
+/** Formats a key version for audit records. This is unambiguous because a key name can't contain a colon. */
 export function versionRef(name: string, version: number): string {
   return `${name}:${version}`;
 }
@@ -43,9 +51,9 @@ export function versionRef(name: string, version: number): string {
 export type KeyState = (typeof KEY_STATES)[number];
 
 /**
- * The state of each version of one key, by its own times and those of the others: the newest that may be used is active,
- * older ones only open. No state is stored, so no two replicas can disagree for longer than their clocks do.
- * @param ended versions that are given up
+ * Derives each version's state from the timestamps: the newest usable version is active, and older ones only decrypt.
+ * The state is never stored, so replicas can't disagree for longer than their clocks differ.
+ * @param ended the destroyed versions
  */
 export function statesOf(
   versions: readonly VersionFile[],
@@ -62,7 +70,7 @@ export function statesOf(
   );
 }
 
-/** The version that seals now. */
+/** Returns the version that currently encrypts. */
 export function activeOf(versions: readonly VersionFile[], nowMs: number): VersionFile | undefined {
   return versions
     .filter((one) => one.destroyed_at_ms === null && one.active_from_ms <= nowMs)
@@ -70,8 +78,9 @@ export function activeOf(versions: readonly VersionFile[], nowMs: number): Versi
 }
 
 /**
- * The age of the active version, which says when the next is due. Undefined: a next version exists already.
- * @param farMs as isNextWaiting
+ * Returns the age of the active version, which determines when to rotate, or undefined if a new version is already
+ * pending.
+ * @param farMs see `isNextWaiting`
  */
 export function ageOfActiveMs(
   versions: readonly VersionFile[],
@@ -84,29 +93,32 @@ export function ageOfActiveMs(
 }
 
 /**
- * Whether a version waits for its first use.
- * @param farMs one that lies further ahead was made by a wrong clock, and is not waited for
+ * Whether a new version is pending.
+ * @param farMs ignore versions that activate further ahead than this, because a wrong clock created them
  */
 export function isNextWaiting(versions: readonly VersionFile[], nowMs: number, farMs: number): boolean {
   const active = activeOf(versions, nowMs)?.version ?? 0;
   return versions.some((one) => one.version > active && one.active_from_ms <= nowMs + farMs);
 }
 
-/** The files of one key's versions, and the keys they hold; what was decided about them stands elsewhere. */
+/** The version files of one key, and the keys in them. Decisions about the versions are kept in the change log. */
 export type VersionFiles = {
   files(): readonly VersionFile[];
-  /** Its key, unless that was erased. */
+  /** Looks up a version by kid. `key` is undefined if it has been erased. */
   find(kid: string): { file: VersionFile; key: KeyObject | undefined } | undefined;
   /**
-   * Whether a version is sealed by a root key that this process lacks. A version made here would then be sealed by a
-   * retired root key.
+   * Whether any version is encrypted with a root key that this process doesn't have. If so, a version created here
+   * would be encrypted with a retired root key.
    */
   isMoved(): boolean;
-  /** Reads what other replicas have made, and seals anew what is the old root key's. Returns whether there is something new. */
+  /**
+   * Loads versions that other replicas have created, and re-encrypts any that still use the old root key. Returns
+   * whether anything changed.
+   */
   refresh(): Promise<boolean>;
-  /** Returns false when a version of this number exists. */
+  /** Returns false if a version with this number already exists. */
   make(version: number, times: { nowMs: number; activeFromMs: number }, given?: Kek): Promise<boolean>;
-  /** Leaves a file without the key, which shows that the version existed. */
+  /** Removes the key but keeps the file, as a record that the version existed. */
   erase(version: number, destroyedAtMs: number): Promise<void>;
 };
 
@@ -115,11 +127,14 @@ type VersionFilesOptions = {
   dir: string;
   name: string;
   root: RootKey;
-  /** Keys sealed by this one are sealed anew by `root`; values stay as they are. */
+  /** Keys encrypted with this root key are re-encrypted with `root`. Pillar values don't change. */
   oldRoot?: RootKey | undefined;
 };
 
-/** Nothing is read before `refresh`, which throws ColonnadeError `misconfigured`: a root key that cannot open one, a broken file. */
+/**
+ * Reads nothing until `refresh` is called, which throws ColonnadeError `misconfigured` for the wrong root key or a
+ * corrupt file.
+ */
 export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
   const { state, dir, name, root } = options;
   state.open(dir);
@@ -134,7 +149,7 @@ export function openVersionFiles(options: VersionFilesOptions): VersionFiles {
         known.file.sealed?.root === file.sealed?.root
       )
         continue;
-      // A version that another root key has sealed again is still the key that was read before.
+      // Re-encrypting a version with another root key doesn't change the key, so keep the one already loaded.
       const kept = isForeign(file, options) ? known?.key : undefined;
       loaded.set(file.version, { file, key: kept ?? (await openVersion(file, options)) });
       isNew = true;
@@ -183,16 +198,16 @@ async function readVersion(state: State, dir: string, entry: string, name: strin
   if (fits) return file;
   throw new ColonnadeError(
     'misconfigured',
-    `${state.place(path.join(dir, entry))} is not the version its name says`,
+    `${state.place(path.join(dir, entry))} does not contain the version that its name indicates`,
   );
 }
 
-/** Whether neither root key here opens it. */
+/** Whether the version is encrypted with neither the current nor the old root key. */
 function isForeign({ sealed }: VersionFile, { root, oldRoot }: VersionFilesOptions): boolean {
   return sealed !== null && sealed.root !== root.id && sealed.root !== oldRoot?.id;
 }
 
-/** Opens a version, and seals it anew when it is still the old root key's. */
+/** Decrypts a version, and re-encrypts it if it still uses the old root key. */
 async function openVersion(
   file: VersionFile,
   { state, dir, root, oldRoot }: VersionFilesOptions,
@@ -220,13 +235,16 @@ function contextOf(name: string, version: number, kid: string): string {
   return `${name}:${version}:${kid}`;
 }
 
-/** Names a root key without telling anything of it, so that a file says which one it needs. */
+/** Derives an ID that reveals nothing about the root key, so that a file can say which root key it needs. */
 export function toRootKey(key: KeyObject): RootKey {
   const id = createHmac('sha256', key).update('colonnade root key id').digest('hex').slice(0, 16);
   return { id, key };
 }
 
-/** Encrypts a key with the root key. @param context what the key is, so that no file can stand in for another */
+/**
+ * Encrypts a key with the root key.
+ * @param context identifies the key, so that one file can't be substituted for another
+ */
 export function sealKey(root: RootKey, context: string, bytes: Uint8Array): SealedKey {
   const nonce = randomBytes(NONCE_BYTES);
   const ct_b64 = encrypt(root.key, nonce, aadOf(root, context), bytes);
@@ -234,18 +252,18 @@ export function sealKey(root: RootKey, context: string, bytes: Uint8Array): Seal
 }
 
 /**
- * Decrypts what `sealKey` made.
- * @returns the bytes of the key, for the caller to fill after use
- * @throws ColonnadeError `misconfigured`: another root key, or a file that was changed
+ * Decrypts the output of `sealKey`.
+ * @returns the key's bytes, which the caller must zero after use
+ * @throws ColonnadeError `misconfigured` if the root key is wrong or the file was modified
  */
 export function openKey(root: RootKey, context: string, sealed: SealedKey): Buffer {
   const fault = (why: string) => new ColonnadeError('misconfigured', `the key ${context} ${why}`);
   if (sealed.root !== root.id)
-    throw fault(`is sealed by the root key ${sealed.root}, and the root key given is ${root.id}`);
+    throw fault(`is encrypted with the root key ${sealed.root}, but the configured root key is ${root.id}`);
   const nonce = decodeBase64(sealed.nonce_b64);
   const bytes = decodeBase64(sealed.ct_b64);
   if (nonce?.length !== NONCE_BYTES || bytes?.length !== KEY_BYTES + TAG_BYTES)
-    throw fault('is not a sealed key');
+    throw fault('is not a valid encrypted key');
   try {
     return decrypt(root.key, nonce, aadOf(root, context), bytes);
   } catch {

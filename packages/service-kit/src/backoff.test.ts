@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { backoffMs } from './backoff.ts';
 
-test('pauses double up to their limit, and stay the same without one', () => {
+test('doubles the delay up to the limit, and keeps it constant if there is no limit', () => {
   const after = (failures: number) => backoffMs(failures, { firstMs: 100, maxMs: 1000 });
   assert.deepEqual([1, 2, 3, 4, 5, 5000].map(after), [100, 200, 400, 800, 1000, 1000]);
   assert.equal(backoffMs(9, { firstMs: 100 }), 100);

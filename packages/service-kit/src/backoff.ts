@@ -1,22 +1,25 @@
-/** How a pause grows while something fails again and again. */
+/** Controls how the retry delay grows with repeated failures. */
 export type Backoff = {
-  /** The pause after the first failure, milliseconds. */
+  /** The delay after the first failure. */
   firstMs: number;
-  /** The pause stops growing here. Without it, every pause is `firstMs`. */
+  /** The maximum delay. If unset, every delay is `firstMs`. */
   maxMs?: number;
-  /** Each pause is so many times the one before: 2 unless set. */
+  /** The multiplier from one delay to the next. Defaults to 2. */
   factor?: number;
-  /** Each pause is multiplied by a random number in this range, so that processes that failed together come apart. */
+  /**
+   * Each delay is multiplied by a random number in this range, so that processes that failed together don't retry
+   * together.
+   */
   jitter?: readonly [least: number, most: number];
 };
 
-/** The usual jitter: up to a quarter is taken off. */
+/** The standard jitter, which shortens a delay by up to a quarter. */
 export const JITTER = [0.75, 1] as const;
 
 /**
- * The pause before the next try, in whole milliseconds.
- * @param failures in a row, from 1
- * @param chance from 0 to 1: the place in the range of the jitter
+ * Returns the delay before the next attempt, in whole milliseconds.
+ * @param failures the number of consecutive failures, starting at 1
+ * @param chance the position within the jitter range, from 0 to 1
  */
 export function backoffMs(failures: number, backoff: Backoff, chance: number = Math.random()): number {
   const { firstMs, maxMs = firstMs, factor = 2, jitter: [least, most] = [1, 1] } = backoff;

@@ -26,13 +26,13 @@ describe('configuration', () => {
     return name;
   };
 
-  test('defaults, optional ones, and texts that are read', () => {
+  test('applies defaults, allows optional settings and parses values', () => {
     const config = readConfig(settings, { WAIT_MS: '250', PASSWORD: 'hidden', HTTP_PORT: '' });
     assert.deepEqual([config.port, config.waitMs, config.mode, config.strict], [8080, 250, 'a', undefined]);
     assert.equal(config.password.reveal(), 'hidden');
   });
 
-  test('all faults are reported together, and no text is repeated', () => {
+  test('reports all errors together, without echoing any value', () => {
     const env = { HTTP_PORT: '99999', WAIT_MS: '1s', MODE: 'oops', STRICT: 'yes', URL: 'http://x' };
     assert.throws(
       () => readConfig(settings, env),
@@ -47,12 +47,12 @@ describe('configuration', () => {
   });
 
   for (const text of ['-1', '1.5', '0x10', '1e3', ' 1', 'ten', '١']) {
-    test(`${JSON.stringify(text)} is no number`, () => {
+    test(`${JSON.stringify(text)} is not a number`, () => {
       assert.throws(() => readConfig(settings, { WAIT_MS: text, PASSWORD: 'x' }), { code: 'misconfigured' });
     });
   }
 
-  test('a secret comes from its file first, and the file must be private', () => {
+  test('prefers to read a secret from its file, which must be private', () => {
     const env = { WAIT_MS: '1', PASSWORD: 'from-env', PASSWORD_FILE: file(0o600) };
     assert.equal(readConfig(settings, env).password.reveal(), 'from-file');
     assert.throws(() => readConfig(settings, { ...env, PASSWORD_FILE: file(0o644) }), /chmod 600/u);
@@ -62,7 +62,7 @@ describe('configuration', () => {
     );
   });
 
-  test('a secret does not show', () => {
+  test('never prints a secret', () => {
     const { password } = readConfig(settings, { WAIT_MS: '1', PASSWORD: 'hidden' });
     for (const shown of [
       String(password),

@@ -7,7 +7,7 @@ export type Setting<T> = {
   env: string;
   parse: Parse<T>;
   help: string;
-  /** Text as it would stand in the environment; undefined: the setting is required. */
+  /** The default, written as it would be in the environment. Undefined if there is none. */
   fallback: string | undefined;
   optional: boolean;
   secret: boolean;
@@ -20,7 +20,7 @@ export type ConfigOf<S extends Settings> = {
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** A setting that must be given, or falls back to a default. */
+/** Declares a setting that is required unless it has a default. */
 export function setting<T>(
   env: string,
   parse: Parse<T>,
@@ -29,7 +29,6 @@ export function setting<T>(
   return { env, parse, help: options.help, fallback: options.default, optional: false, secret: false };
 }
 
-/** A setting that may be absent. */
 export function optionalSetting<T>(
   env: string,
   parse: Parse<T>,
@@ -38,7 +37,7 @@ export function optionalSetting<T>(
   return { env, parse, help: options.help, fallback: undefined, optional: true, secret: false };
 }
 
-/** A secret from the file named by `<env>_FILE` (mode 0600), or from `<env>` itself. */
+/** Declares a secret, which is read from the file named by `<env>_FILE` (mode 0600) or from `<env>` itself. */
 export function secretSetting(env: string, options: { help: string }): Setting<Secret> {
   return { env, parse: createSecret, help: options.help, fallback: undefined, optional: false, secret: true };
 }
@@ -48,8 +47,8 @@ export function optionalSecretSetting(env: string, options: { help: string }): S
 }
 
 /**
- * Reads all settings from an environment; an empty variable counts as absent.
- * @throws ColonnadeError `misconfigured` that names every fault at once
+ * Reads all settings from an environment, treating an empty variable as unset.
+ * @throws ColonnadeError `misconfigured`, listing every problem
  */
 export function readConfig<S extends Settings>(settings: S, env: Env): ConfigOf<S> {
   const faults: string[] = [];
@@ -83,7 +82,7 @@ function readSecretText(name: string, env: Env): string | undefined {
   return path ? readPrivateText(path, setting) : env[name];
 }
 
-/** How a service reaches NATS; what `connectService` of `packages/bus` takes. */
+/** The NATS connection settings that `connectService` in `packages/bus` takes. */
 export function busSettings(user: string) {
   return {
     natsUrl: setting('NATS_URL', plainText, {
@@ -95,22 +94,25 @@ export function busSettings(user: string) {
       help: 'CA of the NATS servers. Set it to use TLS',
     }),
     hostName: optionalSetting('HOST_NAME', plainText, {
-      help: "The name under which `colonnade health` lists this host. `colonnade deploy` sets it. Unset: the system's host name",
+      help: "The name under which `colonnade health` lists this host. `colonnade deploy` sets it. Defaults to the system's host name",
     }),
   };
 }
 
-/** Health and metrics of a service that has no HTTP of its own. */
+/** The health and metrics settings for a service that has no other HTTP server. */
 export function opsSettings(defaultPort: number, serves = 'health and metrics') {
   return {
-    opsHost: setting('OPS_HOST', plainText, { help: `Address of ${serves}`, default: '127.0.0.1' }),
+    opsHost: setting('OPS_HOST', plainText, { help: `Listen address for ${serves}`, default: '127.0.0.1' }),
     opsPort: setting('OPS_PORT', portNumber, {
-      help: 'Port of health and metrics. 0: any free port',
+      help: 'Port for health and metrics, or 0 for any free port',
       default: String(defaultPort),
     }),
   };
 }
 
 export const logSettings = {
-  logLevel: setting('LOG_LEVEL', oneOf(LOG_LEVELS), { help: 'How much is logged', default: 'info' }),
+  logLevel: setting('LOG_LEVEL', oneOf(LOG_LEVELS), {
+    help: 'Minimum level of messages to log',
+    default: 'info',
+  }),
 };

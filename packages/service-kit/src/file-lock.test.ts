@@ -11,14 +11,14 @@ const acquire = async (file: string): Promise<FileLock> => {
   assert.ok(lock !== undefined);
   return lock;
 };
-/** Whether somebody else would get it now. */
+/** Whether another caller could take the lock right now. */
 const isFree = async (file: string) => {
   const stop = new AbortController();
   using lock = await acquireFileLock(file, stop.signal, () => stop.abort());
   return lock !== undefined;
 };
 
-test('a lock is one holder only, until he lets go of it', async () => {
+test('a lock has only one holder until it is released', async () => {
   await using dir = await tempDir('lock');
   const file = path.join(dir.path, 'lock');
   const lock = await acquire(file);
@@ -33,7 +33,7 @@ for (const [what, spoil] of [
   ['removed', (file: string) => rm(file)],
   ['moved away', (file: string) => rename(file, `${file}.old`)],
 ] as const) {
-  test(`whose file was ${what} knows that he holds nothing, and others get the new one`, async () => {
+  test(`a holder whose file was ${what} sees that the lock is lost, and others can lock the new file`, async () => {
     await using dir = await tempDir('lock');
     const file = path.join(dir.path, 'lock');
     using lock = await acquire(file);

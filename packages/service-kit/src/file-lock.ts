@@ -9,16 +9,16 @@ const SQLITE_BUSY = 5;
 const LOOK_EVERY_MS = 250;
 
 export type FileLock = Disposable & {
-  /** False when the file is not at its path any more: somebody removed or replaced it, and others can lock the new one. */
+  /** Returns false if the file has been removed or replaced, which lets others lock the new one. */
   isHeld(): boolean;
 };
 
 /**
- * Waits until this process is the only one that writes what the file stands for. The lock is the operating system's
- * (SQLite takes it, since Node has no call for that): it ends with the process that holds it, however that ends, so the next
- * replica takes over at once and a clock decides nothing. A process that is merely stopped keeps it, and writes nothing.
- * @returns undefined at the signal
- * @throws ColonnadeError `unavailable` when the file cannot be locked at all
+ * Waits for an exclusive lock on a file. This is an operating system lock, taken through SQLite because Node has no API
+ * for it. It is released however the process exits, so the next replica takes over immediately and no timeouts are
+ * involved. A suspended process keeps the lock, but can't write anything either.
+ * @returns undefined if the signal aborts first
+ * @throws ColonnadeError `unavailable` if the file cannot be locked at all
  */
 export async function acquireFileLock(
   file: string,
@@ -47,15 +47,15 @@ export function fileMark(file: string): string | undefined {
   }
 }
 
-/** A right that can be taken from its holder, and the signal that it was. Once lost it stays so. */
+/** A lock or similar right that its holder can lose. `lost` aborts when that happens, and the loss is permanent. */
 export type Hold = Disposable & {
-  /** Checks the right now. */
+  /** Checks immediately whether the right is still held. */
   isHeld(): boolean;
   lost: AbortSignal;
   giveUp(): void;
 };
 
-/** Checks a right at each `isHeld` and four times a second, until it is disposed of. */
+/** Calls `look` on every `isHeld` and four times a second, until the hold is disposed of. */
 export function watchHold(look: () => boolean): Hold {
   const lost = new AbortController();
   const isHeld = () => {
@@ -67,7 +67,7 @@ export function watchHold(look: () => boolean): Hold {
     everyMs: LOOK_EVERY_MS,
     waitsFirst: true,
     run: () => void isHeld(),
-    // A right that cannot be checked counts as lost.
+    // If the check itself fails, treat the right as lost.
     logFailure: giveUp,
   });
   return {
@@ -82,7 +82,7 @@ function tryLock(file: string): FileLock | undefined {
   const database = lock(file);
   if (database === undefined) return undefined;
   const mark = fileMark(file);
-  // A file that was replaced since it was opened is not the one that others lock.
+  // If a second lock succeeds, the file was replaced after we opened it, so ours isn't the one that others lock.
   const other = mark === undefined ? undefined : lock(file);
   if (mark === undefined || other !== undefined) {
     other?.close();
@@ -92,7 +92,7 @@ function tryLock(file: string): FileLock | undefined {
   return { isHeld: () => fileMark(file) === mark, [Symbol.dispose]: () => database.close() };
 }
 
-/** @returns undefined: another has it */
+/** @returns undefined if someone else holds the lock */
 function lock(file: string): DatabaseSync | undefined {
   const database = openDatabase(file);
   try {

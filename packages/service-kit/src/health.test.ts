@@ -4,7 +4,7 @@ import { pino } from 'pino';
 import { createHealth, createOpsServer } from './health.ts';
 import { createMetrics } from './telemetry.ts';
 
-test('readiness follows its checks and names the one that fails; liveness does not', async () => {
+test('readiness reflects its checks and names the failing one, while liveness ignores them', async () => {
   const health = createHealth();
   let broken = false;
   health.addCheck('store', () => {
@@ -39,7 +39,7 @@ test('readiness follows its checks and names the one that fails; liveness does n
   assert.equal((await get('/healthz', 'POST')).status, 405);
 });
 
-test('a check that hangs ends readiness, is begun once, and counts again when it answers', async () => {
+test('a hanging check fails readiness, is started only once, and recovers when it returns', async () => {
   const health = createHealth();
   let begun = 0;
   let answer = Promise.withResolvers<void>();

@@ -7,18 +7,18 @@ type CheckResult = { name: string; ok: boolean; reason?: string };
 export type Readiness = { ok: boolean; checks: readonly CheckResult[] };
 
 /**
- * Readiness of one service. Liveness asks no neighbour: a process that can answer is alive, and restarting it does not
- * bring back a store or a bus.
+ * Tracks a service's readiness. Liveness deliberately ignores dependencies: a process that responds is alive, and
+ * restarting it won't bring back a store or the bus.
  */
 export type Health = {
   /**
-   * A check throws, or rejects, with a reason that is safe to show. It asks the thing itself, not a remembered state. A
-   * running check is not started again: callers share its result.
-   * @param options `isOptional`: a failure is shown, but the service stays ready
+   * Adds a check, which fails by throwing an error whose message is safe to show. It should query the dependency itself
+   * rather than cached state. Concurrent callers share one run of the check.
+   * @param options with `isOptional`, a failure is reported but the service stays ready
    */
   addCheck(name: string, check: () => Promise<void> | void, options?: { isOptional: boolean }): void;
   ready(): Promise<Readiness>;
-  /** From now on not ready: the process is leaving. */
+  /** Permanently marks the service as not ready, because it is shutting down. */
   setDraining(): void;
 };
 
@@ -63,7 +63,7 @@ export type OpsAnswer = {
   body: string;
   headers?: Record<string, string>;
 };
-/** A further GET route of the ops server, such as the JWKS. */
+/** An extra GET route on the ops server, such as the JWKS. */
 export type OpsRoute = { path: string; answer: () => Promise<OpsAnswer> | OpsAnswer };
 export type OpsServer = AsyncDisposable & { url: string };
 
@@ -90,7 +90,10 @@ export function opsRoutes(health: Health, metrics: Metrics): readonly OpsRoute[]
   ];
 }
 
-/** A small HTTP server for liveness, readiness, metrics and what else is public. GET and HEAD only, no bodies read. */
+/**
+ * Starts a small HTTP server for liveness, readiness, metrics and other public data. It accepts only GET and HEAD, and
+ * never reads request bodies.
+ */
 export async function createOpsServer(options: {
   host: string;
   port: number;

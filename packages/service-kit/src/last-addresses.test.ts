@@ -5,7 +5,7 @@ import net from 'node:net';
 import { test } from 'node:test';
 import { type Lookup, useLastAddresses, withLastAddresses } from './last-addresses.ts';
 
-test('a late lookup gets the last address, and one in time gets the present answer', (t) => {
+test('uses the last known address when a lookup is slow, and the current one otherwise', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const asked: Parameters<Lookup>[2][] = [];
   const got: unknown[] = [];
@@ -33,7 +33,7 @@ test('a late lookup gets the last address, and one in time gets the present answ
   assert.deepEqual(got, ['EAI_AGAIN', '192.0.2.2']);
 });
 
-test('a name that is gone loses its last address, also if the name server says so late', (t) => {
+test('forgets the address of a deleted name, even if the name server answers late', (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const asked: Parameters<Lookup>[2][] = [];
   const got: unknown[] = [];
@@ -47,7 +47,7 @@ test('a name that is gone loses its last address, also if the name server says s
   assert.deepEqual(got, ['192.0.2.1', '192.0.2.1', 'ENOTFOUND']);
 });
 
-test('a socket connects again while the name server hangs', async (t) => {
+test('a socket reconnects while the name server hangs', async (t) => {
   await using server = net.createServer((socket) => socket.end()).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as net.AddressInfo;

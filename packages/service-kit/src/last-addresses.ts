@@ -4,14 +4,15 @@ type Answer = [error: NodeJS.ErrnoException | null, ...found: unknown[]];
 type Callback = (...answer: Answer) => void;
 export type Lookup = (name: string, options: unknown, callback: Callback) => void;
 
-/** A name server that works answers sooner, and every client waits longer for its connection. */
+/** Longer than a healthy name server needs, but shorter than any client's connection timeout. */
 const PATIENCE_MS = 250;
-/** Webhooks can have any number of names. */
+/** Caps the cache, because webhooks can use any number of host names. */
 const MAX_NAMES = 1000;
 
 /**
- * A name server that hangs delays each lookup by seconds, so no client could connect again in time. The function that
- * this returns asks for a name only once at a time, and gives the name's last addresses while the answer is late.
+ * Wraps a DNS lookup so that it falls back to a name's last known addresses when the answer is slow, and runs only one
+ * query per name at a time. Otherwise a hanging name server would add seconds to each lookup, and no client could
+ * reconnect in time.
  */
 export function withLastAddresses(lookup: Lookup): Lookup {
   const known = new Map<string, Answer>();
@@ -22,7 +23,7 @@ export function withLastAddresses(lookup: Lookup): Lookup {
       asking.delete(key);
       if (known.size >= MAX_NAMES) known.clear();
       if (answer[0] === null) known.set(key, answer);
-      // The address of a deleted name may be somebody else's by now.
+      // The address of a deleted name may now belong to someone else.
       else if (answer[0].code === 'ENOTFOUND') known.delete(key);
       for (const callback of waiting) callback(...answer);
     });
@@ -43,7 +44,7 @@ export function withLastAddresses(lookup: Lookup): Lookup {
   };
 }
 
-/** For the whole process, because the client of NATS takes no function for lookups. */
+/** Patches `dns.lookup` for the whole process, because the NATS client doesn't accept a custom lookup function. */
 export function useLastAddresses(): void {
   const lookup = withLastAddresses(dns.lookup as Lookup);
   const withOptionalOptions = (name: string, ...rest: [Callback] | [unknown, Callback]): void =>

@@ -1,9 +1,9 @@
-// Where the programs of Colonnade are: as sources in a checkout, or as bundles in `lib/` of the package.
+// Locates Colonnade's programs: source files in a checkout, or bundles in the package's `lib/`.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** The source of each program. */
+/** The entry point of each program. */
 export const PROGRAMS = {
   colonnade: 'packages/cli/src/main.ts',
   'audit-sink': 'services/audit-sink/src/main.ts',
@@ -19,29 +19,32 @@ export const PROGRAMS = {
 
 export type ProgramName = keyof typeof PROGRAMS;
 
-/** The checkout, or the installed package. Bundles find their other files at the same paths as the sources do. */
+/** The root of the checkout or installed package. Other files have the same relative paths in both. */
 export const PACKAGE_ROOT = path.join(import.meta.dirname, '..', '..', '..');
 
-/** Only a bundle is CommonJS, and has `__dirname`. */
+/** Only bundles are CommonJS, so only they have `__dirname`. */
 export const IS_BUNDLED = typeof __dirname === 'string';
 
-/** The bundle of a program, relative to the package. */
+/** The path of a program's bundle, relative to the package root. */
 export const bundleOf = (name: ProgramName): string => `lib/${name}.cjs`;
 
-/** The file for `node FILE`. A source starts sources, unless the tests ask for bundles with COLONNADE_TEST_BUNDLES. */
+/**
+ * Returns the file to pass to `node`. Code that runs from source starts source files, unless tests set
+ * COLONNADE_TEST_BUNDLES.
+ */
 export function programOf(name: ProgramName): string {
   const wantsBundle = IS_BUNDLED || process.env.COLONNADE_TEST_BUNDLES !== undefined;
   return path.join(PACKAGE_ROOT, wantsBundle ? bundleOf(name) : PROGRAMS[name]);
 }
 
-/** Whether the rest of the package is there. The command also exists as one file. */
+/** Whether the full package is installed. The CLI is also distributed as a single file. */
 export const hasPackage = (): boolean => existsSync(programOf('pillar-api'));
 
-/** @throws ColonnadeError `misconfigured` in the command as one file */
+/** @throws ColonnadeError `misconfigured` in the single-file CLI */
 export function requirePackage(what: string): void {
   if (hasPackage()) return;
   throw new ColonnadeError(
     'misconfigured',
-    `${what} needs the whole npm package, and this is only the command as one file: install colonnade-VERSION.tgz with npm`,
+    `${what} needs the whole npm package, but this is the single-file CLI: install colonnade-VERSION.tgz with npm`,
   );
 }

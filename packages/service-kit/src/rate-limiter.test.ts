@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createRateLimiter } from './rate-limiter.ts';
 
-test('each key has a burst, and then what comes back with time', () => {
+test('allows each key a burst, then refills over time', () => {
   let nowMs = 1000;
   const limiter = createRateLimiter({ perMinute: 60, burst: 3 }, () => nowMs);
   const take = (key: string, times: number) => Array.from({ length: times }, () => limiter.take(key).allowed);
@@ -17,7 +17,7 @@ test('each key has a burst, and then what comes back with time', () => {
   assert.deepEqual(limiter.take('a'), { allowed: true, limit: 3, remaining: 2, resetMs: 1000 });
 });
 
-test('several tokens are taken all or not at all', () => {
+test('takes either all of the requested tokens or none', () => {
   let nowMs = 0;
   const limiter = createRateLimiter({ perSecond: 1000, burst: 1000 }, () => nowMs);
   const take = (count: number) => limiter.take('a', count).allowed;
@@ -26,7 +26,7 @@ test('several tokens are taken all or not at all', () => {
   assert.deepEqual([101, 100].map(take), [false, true]);
 });
 
-test('it forgets the keys that were unused for longest, and never a busy one', () => {
+test('evicts the least recently used keys, and never a busy one', () => {
   const limiter = createRateLimiter({ perSecond: 1, burst: 1 }, () => 0);
   limiter.take('busy');
   for (let i = 0; i < 25_000; i += 1) {

@@ -1,4 +1,4 @@
-/** A token bucket for each key, in the memory of this process. A new bucket is full. */
+/** An in-memory token bucket for each key. New buckets start full. */
 export type RateLimiter = {
   /** Takes `count` tokens, or none if the bucket has fewer. */
   take(key: string, count?: number): RateDecision;
@@ -8,23 +8,23 @@ export type RateLimiter = {
 
 export type RateDecision = {
   allowed: boolean;
-  /** Tokens in a full bucket. */
+  /** The bucket's capacity. */
   limit: number;
   /** Whole tokens left. */
   remaining: number;
-  /** Milliseconds until the bucket is full again. After a refusal: until it has the tokens that were asked for. */
+  /** The time until the bucket is full again or, after a refusal, until it has the requested tokens. */
   resetMs: number;
 };
 
 export type Rate = ({ perSecond: number } | { perMinute: number }) & {
-  /** Tokens in a full bucket. */
+  /** The bucket's capacity. */
   burst: number;
 };
 
-/** Beyond so many buckets, the one that was unused for longest is forgotten. */
+/** Beyond this many buckets, the least recently used one is evicted. */
 const MAX_KEYS = 10_000;
 
-/** @param nowMs a clock that never goes back */
+/** @param nowMs a monotonic clock */
 export function createRateLimiter(rate: Rate, nowMs: () => number = () => performance.now()): RateLimiter {
   const { burst } = rate;
   const perMs = 'perSecond' in rate ? rate.perSecond / 1000 : rate.perMinute / 60_000;
@@ -37,7 +37,7 @@ export function createRateLimiter(rate: Rate, nowMs: () => number = () => perfor
       const available = Math.min(burst, before.tokens + (atMs - before.atMs) * perMs);
       const allowed = available >= count;
       const tokens = allowed ? available - count : available;
-      // A Map keeps the order of insertion, so its first key is the least recently used.
+      // A Map preserves insertion order, so its first key is the least recently used.
       buckets.delete(key);
       if (buckets.size >= MAX_KEYS) buckets.delete(buckets.keys().next().value as string);
       buckets.set(key, { tokens, atMs });

@@ -6,7 +6,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { replaceFile, replaceFileSync } from './replace-file.ts';
 
 for (const replace of [replaceFile, replaceFileSync]) {
-  test(`${replace.name} replaces a file with its mode, and leaves no draft, also after a failure`, async () => {
+  test(`${replace.name} replaces a file, sets its mode and leaves no draft, even after a failure`, async () => {
     await using dir = await tempDir('replace');
     const file = path.join(dir.path, 'file');
     await writeFile(file, 'old', { mode: 0o644 });
@@ -17,7 +17,7 @@ for (const replace of [replaceFile, replaceFileSync]) {
     assert.deepEqual(await readdir(dir.path), ['file', 'folder']);
   });
 
-  test(`${replace.name} replaces an old draft, which does not pass on its mode`, async () => {
+  test(`${replace.name} overwrites an old draft without inheriting its mode`, async () => {
     await using dir = await tempDir('replace');
     const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
     await writeFile(draft, 'left behind', { mode: 0o644 });
@@ -27,7 +27,7 @@ for (const replace of [replaceFile, replaceFileSync]) {
   });
 }
 
-test('content that breaks off leaves the old file', async () => {
+test('keeps the old file if the content stream fails partway', async () => {
   await using dir = await tempDir('replace');
   const file = path.join(dir.path, 'file');
   await replaceFile(file, 'old', { mode: 0o600 });
@@ -40,7 +40,7 @@ test('content that breaks off leaves the old file', async () => {
   assert.deepEqual(await readdir(dir.path), ['file']);
 });
 
-test('the draft is synced before the rename and the folder after it, unless the caller wants no sync', async (t) => {
+test('syncs the draft before the rename and the folder after it, unless sync is off', async (t) => {
   await using dir = await tempDir('replace');
   const [file, draft] = [path.join(dir.path, 'file'), path.join(dir.path, 'draft')];
   await using handle = await open(dir.path);

@@ -4,22 +4,22 @@ import { open, rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 
 export type ReplaceOptions = {
-  /** The rights of the new file, less the umask. The draft has them from its first byte on. */
+  /** The permissions of the new file, minus the umask. The draft is created with them too. */
   mode: number;
   /**
-   * The file that is written first, in the same folder: `FILE.RANDOM.new` unless set. A killed process leaves its draft
-   * behind. The next writer overwrites a draft with a fixed name.
+   * The temporary file, which must be in the same folder. Defaults to `FILE.RANDOM.new`. A killed process leaves its
+   * draft behind, but if the name is fixed, the next writer overwrites it.
    */
   draft?: string;
-  /** False: nothing is synced, and a power cut may lose the file. */
+  /** If false, nothing is synced, so a power failure may lose the file. */
   sync?: boolean;
 };
 
 const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY;
 
 /**
- * Creates or replaces a file. A reader sees the old content or the new, never a part, also after a power cut.
- * @throws what the file system or the content throws; the draft is removed then
+ * Atomically creates or replaces a file. Readers see either the old content or the new, even after a power failure.
+ * @throws whatever the file system or the content throws, after removing the draft
  */
 export async function replaceFile(
   file: string,
@@ -42,7 +42,9 @@ export async function replaceFile(
   if (sync) await syncFolder(path.dirname(file));
 }
 
-/** `replaceFile` for a command that cannot await. A service must not block on the disk. */
+/**
+ * A synchronous `replaceFile` for commands that can't await. Services must not use it, because it blocks on the disk.
+ */
 export function replaceFileSync(
   file: string,
   content: string | Uint8Array,
@@ -66,7 +68,7 @@ export function replaceFileSync(
   }
 }
 
-/** Makes the names in a folder survive a power cut. */
+/** Flushes a folder's entries to disk so that they survive a power failure. */
 export async function syncFolder(dir: string): Promise<void> {
   await using handle = await open(dir, FOLDER);
   await handle.sync().catch(ignoreUnsupported);

@@ -3,14 +3,14 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { backoffMs } from './backoff.ts';
 import type { Logger } from './telemetry.ts';
 
-/** Long enough that no supervisor takes the restarts after it for a crash loop. */
+/** Long enough that a supervisor won't mistake the resulting restarts for a crash loop. */
 const RETRY_FOR_MS = 120_000;
 const BACKOFF = { firstMs: 250, maxMs: 5000 };
 
 /**
- * Starts a service again and again, for two minutes, while NATS or its store is not there. Logs each reason once.
- * @returns undefined when `stop` came first
- * @throws what `start` throws last
+ * Keeps trying to start a service for two minutes while NATS or its store is unavailable. Logs each reason once.
+ * @returns undefined if `stop` resolves first
+ * @throws the last error from `start`
  */
 export async function retryStart<T>(
   start: () => Promise<T>,

@@ -6,16 +6,17 @@ import { startTracing } from './tracing.ts';
 
 const FORCE_EXIT_MS = 10_000;
 
-/** A running service: `url` and the like go into the ready line. */
+/** A running service. The fields of `announce`, such as `url`, are added to the `ready` log line. */
 export type Running = AsyncDisposable & { announce?: Readonly<Record<string, unknown>> };
 
 /**
- * The life of a process: start, one `ready` line, wait for SIGTERM or SIGINT, dispose, leave. Exit codes: 0 stopped as
- * asked, 78 misconfigured (EX_CONFIG), 1 anything else. Ten seconds after a signal it leaves in any case.
+ * Runs a service process: starts it, logs `ready`, waits for SIGTERM or SIGINT, then disposes of it and exits. The exit
+ * code is 0 after a requested stop, 78 (EX_CONFIG) for bad configuration, and 1 otherwise. If shutdown takes more than
+ * ten seconds, the process exits anyway.
  */
 export async function runService(options: {
   name: string;
-  /** Where the log goes: 1, standard output, unless said. */
+  /** The file descriptor to log to. Defaults to 1, standard output. */
   logFd?: (env: NodeJS.ProcessEnv) => 1 | 2;
   start: (env: NodeJS.ProcessEnv, logger: Logger) => Promise<Running>;
 }): Promise<void> {
@@ -47,7 +48,7 @@ export async function runService(options: {
   }
 }
 
-/** Keeps the process alive until then, also while none of its sockets is open. */
+/** Resolves on SIGTERM or SIGINT, and keeps the process alive until then even if it has no open sockets. */
 function stopSignal(): Promise<string> {
   const alive = setInterval(() => {}, 2 ** 30);
   return new Promise((resolve) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shareRun, within } from './scheduling.ts';
 
-test('callers share the work that is under way, and its fault; a later caller starts it again', async () => {
+test('concurrent callers share one run and its error, and a later caller starts a new run', async () => {
   let runs = 0;
   const run = shareRun(async () => {
     runs += 1;
@@ -17,7 +17,7 @@ test('callers share the work that is under way, and its fault; a later caller st
   assert.deepEqual(await Promise.all([run(), run()]), [2, 2]);
 });
 
-test('nobody waits longer than the limit', async () => {
+test('within rejects when the time limit passes', async () => {
   const late = () => new Error('late');
   assert.equal(await within(Promise.resolve(1), 10_000, late), 1);
   await assert.rejects(within(new Promise(() => {}), 1, late), /late/u);

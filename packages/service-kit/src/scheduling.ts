@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 
-/** Callers that come while the work is under way share its outcome. */
+/** Wraps a function so that calls made while it is running share that run's result. */
 export function shareRun<T>(work: () => Promise<T>): () => Promise<T> {
   let running: Promise<T> | undefined;
   return () => {
@@ -12,8 +12,8 @@ export function shareRun<T>(work: () => Promise<T>): () => Promise<T> {
 }
 
 /**
- * Waits for a promise, but not longer than `ms` milliseconds; then throws `late()`. The promise's own later outcome
- * is ignored, an error included.
+ * Waits up to `ms` milliseconds for a promise, then throws `late()`. If the promise settles later, its result or error
+ * is ignored.
  */
 export function within<T>(promise: Promise<T>, ms: number, late: () => Error): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -23,8 +23,8 @@ export function within<T>(promise: Promise<T>, ms: number, late: () => Error): P
 }
 
 /**
- * Waits for so many milliseconds, or until the signal: that ends it early, and is no error.
- * @param options `ref: false`: the wait keeps no process alive
+ * Waits for `ms` milliseconds. If the signal aborts, it resolves early instead of throwing.
+ * @param options with `ref: false`, the wait doesn't keep the process alive
  */
 export function pause(ms: number, signal: AbortSignal | undefined, { ref = true } = {}): Promise<void> {
   return new Promise((resolve) => {
@@ -40,7 +40,6 @@ export function pause(ms: number, signal: AbortSignal | undefined, { ref = true 
   });
 }
 
-/** Resolves when the signal is aborted. */
 export async function untilAborted(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');
 }

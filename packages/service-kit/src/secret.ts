@@ -2,7 +2,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { inspect } from 'node:util';
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** A secret setting. Logging, printing or serialising it gives `[secret]`; only `reveal()` gives the text. */
+/** A secret setting. Logging, printing or serializing it gives `[secret]`; only `reveal()` returns the value. */
 export type Secret = { reveal(): string; toString(): string; toJSON(): string };
 
 export function createSecret(text: string): Secret {
@@ -11,9 +11,9 @@ export function createSecret(text: string): Secret {
 }
 
 /**
- * The bytes of a secret file that only its owner can read.
- * @param setting the environment variable that names it
- * @throws ColonnadeError `misconfigured` naming setting, file and mode
+ * Reads a secret file, which must be accessible only to its owner.
+ * @param setting the environment variable that names the file
+ * @throws ColonnadeError `misconfigured`, naming the setting, file and mode
  */
 export function readPrivateFile(path: string, setting: string): Buffer {
   let mode: number;
@@ -25,11 +25,11 @@ export function readPrivateFile(path: string, setting: string): Buffer {
   }
   throw new ColonnadeError(
     'misconfigured',
-    `${setting}: ${path} has mode 0${mode.toString(8)}; others may read it: chmod 600 (or 400)${mode === 0o777 ? '. On a Windows drive of WSL that changes nothing: use a folder of Linux' : ''}`,
+    `${setting}: ${path} has mode 0${mode.toString(8)}; others may read it: chmod 600 (or 400)${mode === 0o777 ? '. In WSL, chmod has no effect on a Windows drive: use a folder on the Linux file system' : ''}`,
   );
 }
 
-/** As readPrivateFile, as text without its last line end. */
+/** Like `readPrivateFile`, but returns a string without the trailing newline. */
 export function readPrivateText(path: string, setting: string): string {
   return readPrivateFile(path, setting)
     .toString('utf8')

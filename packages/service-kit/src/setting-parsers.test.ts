@@ -111,7 +111,7 @@ const cases: readonly [
 ];
 
 for (const [what, parse, good, bad] of cases) {
-  test(`${what} is read, and a fault says what to set without the text`, () => {
+  test(`parses ${what}, and explains errors without echoing the value`, () => {
     for (const [text, value] of good) assert.deepEqual(parse(text), value, text);
     for (const [text, message] of bad) assert.throws(() => parse(text), { message }, text);
   });

@@ -1,14 +1,14 @@
 import { isIP } from 'node:net';
 
 /**
- * Reads the text of one environment variable.
- * @throws Error that says what is wrong and what to set, never the text itself: it may be a secret in the wrong place
+ * Parses the value of an environment variable.
+ * @throws Error that says what is wrong and what to set. It never quotes the value, which could be a misplaced secret.
  */
 export type Parse<T> = (text: string) => T;
 
 type Limits = { min?: number; max?: number };
 
-/** Digits alone, from `min` (0) to `max` (1,000,000,000). `unit` stands in the message, such as "milliseconds". */
+/** Parses a plain integer between `min` and `max`. `unit`, such as "milliseconds", appears in error messages. */
 export function wholeNumber({
   min = 0,
   max = 1_000_000_000,
@@ -24,12 +24,12 @@ export function wholeNumber({
   };
 }
 
-/** A day at most, unless said. */
+/** `max` defaults to one day. */
 export function milliseconds({ min = 0, max = 86_400_000 }: Limits = {}): Parse<number> {
   return wholeNumber({ min, max, unit: 'milliseconds' });
 }
 
-/** A leap year at most, unless said. */
+/** `max` defaults to 366 days. */
 export function seconds({ min = 0, max = 366 * 86_400 }: Limits = {}): Parse<number> {
   return wholeNumber({ min, max, unit: 'seconds' });
 }
@@ -38,10 +38,10 @@ export function byteCount({ min = 0, max = Number.MAX_SAFE_INTEGER }: Limits = {
   return wholeNumber({ min, max, unit: 'bytes' });
 }
 
-/** A port to listen on; 0: any free one. */
+/** A port to listen on, where 0 means any free port. */
 export const portNumber = wholeNumber({ max: 65_535 });
 
-/** Above 0 and below a million, with up to three decimals. */
+/** Parses a number greater than 0 and less than a million, with up to three decimal places. */
 export const positiveNumber: Parse<number> = (text) => {
   const value = /^\d{1,6}(\.\d{1,3})?$/u.test(text) ? Number(text) : 0;
   if (value <= 0) throw new Error('is not a number above 0; set one such as 10 or 0.5');
@@ -49,17 +49,17 @@ export const positiveNumber: Parse<number> = (text) => {
 };
 
 export const plainText: Parse<string> = (text) => {
-  if (/[\u0000-\u001f]/u.test(text)) throw new Error('holds a control character; leave it out');
+  if (/[\u0000-\u001f]/u.test(text)) throw new Error('contains a control character; remove it');
   return text;
 };
 
 /** The path of a file or folder, which need not exist yet. */
 export const filePath: Parse<string> = (text) => {
-  if (text.includes('\0')) throw new Error('holds a NUL; set a path');
+  if (text.includes('\0')) throw new Error('contains a NUL character; set a valid path');
   return text;
 };
 
-/** @param protocols as `URL` has them, such as `https:` */
+/** @param protocols in the form that `URL` uses, such as `https:` */
 export function urlOf(...protocols: readonly string[]): Parse<string> {
   return (text) => {
     const url = URL.canParse(text) ? new URL(text) : undefined;
@@ -96,7 +96,7 @@ export const hostAndPort: Parse<{ host: string; port: number }> = (text) => {
   return { host, port: portNumber(port) };
 };
 
-/** Items separated by commas. Blanks around an item do not count, nor do empty items. `min`: how many there must be. */
+/** Parses a comma-separated list of at least `min` items, trimming spaces and skipping empty items. */
 export function listOf<T>(parseItem: Parse<T>, { min = 0 } = {}): Parse<readonly T[]> {
   return (text) => {
     const items = text.split(',').map((item) => item.trim());
@@ -106,7 +106,7 @@ export function listOf<T>(parseItem: Parse<T>, { min = 0 } = {}): Parse<readonly
   };
 }
 
-/** As `parse`, with one more rule. `fault` says what is wrong and what to set. */
+/** Adds a validation rule to `parse`. `fault` should say what is wrong and what to set. */
 export function withRule<T>(parse: Parse<T>, isRight: (value: T) => boolean, fault: string): Parse<T> {
   return (text) => {
     const value = parse(text);

@@ -1,29 +1,32 @@
 import { toColonnadeError } from '@colonnade/contracts';
 import type { Attributes } from '@opentelemetry/api';
 
-/** Attributes hold names and numbers, never a value or a token. */
+/** Attributes may hold names and numbers, but never a pillar value or a token. */
 export type SpanOptions = {
   kind?: 'server' | 'client' | 'producer' | 'consumer';
   attributes?: Attributes;
 };
 
-/** `traceparent` names the parent in another process. Without a well-formed one, the span begins a trace. */
+/**
+ * `traceparent` identifies the parent span in another process. If it is missing or malformed, the span starts a new
+ * trace.
+ */
 export type EntryOptions = SpanOptions & { traceparent: string | undefined };
 
 export type Span = {
-  /** Spans, log lines and audit records of the work belong to this span. */
+  /** Runs `work` so that its spans, log lines and audit records belong to this span. */
   run<T>(work: () => T): T;
-  /** @param failure the code of an error; its message stays out of the trace */
+  /** @param failure the error code, because error messages are kept out of traces */
   end(failure?: string, attributes?: Attributes): void;
 };
 
-/** What `tracing.ts` makes of OpenTelemetry. */
+/** The interface that `tracing.ts` implements with OpenTelemetry. */
 export type Tracer = {
   start(name: string, options: SpanOptions | EntryOptions): Span;
   current(): { traceId: string; traceparent: string } | undefined;
 };
 
-/** Undefined while tracing is off: every function here then costs one comparison. */
+/** Undefined while tracing is off, so that each function here costs only one comparison. */
 let tracer: Tracer | undefined;
 
 /** Turns tracing on for this process. */
@@ -31,16 +34,16 @@ export function setTracer(given: Tracer): void {
   tracer = given;
 }
 
-/** Begins a span where work enters this process; the caller ends it. Undefined while tracing is off. */
+/** Starts a span for work that enters this process. The caller must end it. Returns undefined while tracing is off. */
 export function startEntrySpan(name: string, options: EntryOptions): Span | undefined {
   return tracer?.start(name, options);
 }
 
 /**
- * Does the work in a span. With `traceparent` among the options, the work enters this process here. Otherwise it is a step of
- * the current span, and has no span outside of one: what a service polls for makes no traces.
- * @param failureOf for work that returns its failure instead of throwing it
- * @throws what the work throws
+ * Runs work in a span. If the options include `traceparent`, this is an entry span. Otherwise it is a child of the
+ * current span, and is skipped if there isn't one, so that background polling creates no traces.
+ * @param failureOf extracts the error code from work that returns a failure instead of throwing
+ * @throws whatever the work throws
  */
 export function inSpan<T>(
   name: string,
@@ -62,12 +65,15 @@ export function inSpan<T>(
   });
 }
 
-/** The id of the current trace, 32 hex digits. Undefined outside of a span, and while tracing is off. */
+/** Returns the current trace ID as 32 hex digits, or undefined outside a span or while tracing is off. */
 export function currentTraceId(): string | undefined {
   return tracer?.current()?.traceId;
 }
 
-/** The current span as a W3C `traceparent`, for another process. Undefined outside of a span, and while tracing is off. */
+/**
+ * Returns the current span as a W3C `traceparent` for another process, or undefined outside a span or while tracing is
+ * off.
+ */
 export function currentTraceparent(): string | undefined {
   return tracer?.current()?.traceparent;
 }

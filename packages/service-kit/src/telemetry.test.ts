@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createLogger } from './telemetry.ts';
 
-test('fields that hold secrets are censored at every level they may stand at', () => {
+test('redacts secret fields at every supported depth', () => {
   const lines: string[] = [];
   const logger = createLogger({
     service: 'x',

@@ -6,7 +6,7 @@ export type Logger = PinoLogger;
 export const LOG_LEVELS = ['fatal', 'error', 'warn', 'info', 'debug', 'trace', 'silent'] as const;
 export type LogLevel = (typeof LOG_LEVELS)[number];
 
-/** Fields that never reach a log, wherever they stand in the first three levels. */
+/** Fields that are redacted from logs, down to three levels of nesting. */
 const SECRET_FIELDS = [
   'value',
   'token',
@@ -21,8 +21,8 @@ const SECRET_FIELDS = [
 ];
 
 /**
- * JSON lines. Messages are constant, data stands in fields; redaction is configured here, once.
- * Errors are reduced to code, message and stack: an error of a library may carry the request it failed on.
+ * Creates a JSON lines logger. Keep messages constant and put data in fields, where it can be redacted. Errors are
+ * reduced to their code, message and stack, because a library's error may carry the request that failed.
  */
 export function createLogger(options: {
   service: string;
@@ -44,10 +44,10 @@ export function createLogger(options: {
   );
 }
 
-/** Lines that cannot be written wait in memory up to this size. Later ones are dropped. */
+/** Lines that can't be written yet are buffered up to this size, and any more are dropped. */
 const MAX_WAITING_BYTES = 64 * 1024 * 1024;
 
-/** Writes the log to standard output or standard error. A full disk under it neither ends the process nor blocks its exit. */
+/** Opens standard output or standard error for logging. A full disk neither crashes the process nor blocks its exit. */
 export function openLogDestination(fd: 1 | 2): DestinationStream {
   const destination = pino.destination({ dest: fd, sync: false, maxLength: MAX_WAITING_BYTES });
   let isFailing = false;
@@ -57,7 +57,7 @@ export function openLogDestination(fd: 1 | 2): DestinationStream {
   destination.on('write', () => {
     isFailing = false;
   });
-  // pino calls this at the exit, and it would retry a failing write for ever.
+  // pino calls this on exit, and would retry a failing write forever.
   const flushSync = destination.flushSync.bind(destination);
   destination.flushSync = () => (isFailing ? undefined : flushSync());
   return destination;
@@ -74,7 +74,7 @@ function describeError(thrown: unknown): object {
 export type Metrics = {
   counter<L extends string>(name: string, help: string, labels: readonly L[]): Counter<L>;
   gauge<L extends string>(name: string, help: string, labels: readonly L[]): Gauge<L>;
-  /** Seconds. */
+  /** Creates a histogram of durations in seconds. */
   histogram<L extends string>(
     name: string,
     help: string,

@@ -3,12 +3,12 @@ import type * as OpenTelemetry from '@opentelemetry/api';
 import { setTracer, type Tracer } from './spans.ts';
 import type { Logger } from './telemetry.ts';
 
-/** A collector that is down holds up the end of a service no longer than this. */
+/** The longest that an unreachable collector can delay shutdown. */
 const FLUSH_MS = 2000;
-/** Only versions after 00 may have further fields. */
+/** Only versions after 00 may have extra fields. */
 const TRACEPARENT = /^(?!ff|00.{53}-)[\da-f]{2}-([\da-f]{32})-([\da-f]{16})-([\da-f]{2})(?:-.*)?$/u;
 
-/** Whether the standard `OTEL_*` variables name a place for spans. */
+/** Whether the standard `OTEL_*` variables configure a span exporter. */
 function isTracingOn(env: NodeJS.ProcessEnv): boolean {
   if (env.OTEL_SDK_DISABLED?.toLowerCase() === 'true' || env.OTEL_TRACES_EXPORTER === 'none') return false;
   return Boolean(
@@ -17,8 +17,8 @@ function isTracingOn(env: NodeJS.ProcessEnv): boolean {
 }
 
 /**
- * Exports this process's spans as its `OTEL_*` variables say. Without them it does not even load the SDK.
- * @returns what sends the last spans when it is disposed of; undefined while tracing is off
+ * Exports spans as configured by the `OTEL_*` variables. If they aren't set, the SDK isn't even loaded.
+ * @returns a disposable that flushes the remaining spans, or undefined while tracing is off
  */
 export async function startTracing(service: string, logger: Logger): Promise<AsyncDisposable | undefined> {
   if (!isTracingOn(process.env)) return undefined;
@@ -28,7 +28,7 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
   ]);
   const warn = (reason: unknown) => logger.warn({ reason: String(reason) }, 'tracing failed');
   api.diag.setLogger({ error: warn, warn, info: warn, debug: warn, verbose: warn }, api.DiagLogLevel.WARN);
-  // Metrics are Prometheus', and logs go to standard output.
+  // Export only traces: metrics go to Prometheus, and logs to standard output.
   const sdk = new NodeSDK({
     serviceName: process.env.OTEL_SERVICE_NAME || service,
     metricReaders: [],
@@ -42,7 +42,7 @@ export async function startTracing(service: string, logger: Logger): Promise<Asy
   };
 }
 
-/** Services pass on nothing but W3C's `traceparent`, so the propagators that OTEL_PROPAGATORS chooses must not read it. */
+/** Parses `traceparent` directly. Our services always use the W3C format, whatever OTEL_PROPAGATORS selects. */
 function continueTrace({ ROOT_CONTEXT, isSpanContextValid, trace }: typeof OpenTelemetry, traceparent = '') {
   const [, traceId = '', spanId = '', flags = ''] = TRACEPARENT.exec(traceparent.trim()) ?? [];
   const parent = { traceId, spanId, traceFlags: Number.parseInt(flags, 16), isRemote: true };

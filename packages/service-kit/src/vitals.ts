@@ -16,7 +16,7 @@ export type TlsServer = {
   greets?: boolean;
 };
 
-/** What a service depends on. Undefined stands for a setting that is not set. */
+/** The resources that a service depends on. An undefined entry is a setting that isn't set. */
 export type Dependencies = {
   folders?: readonly (string | undefined)[];
   certificateFiles?: readonly (string | undefined)[];
@@ -27,16 +27,19 @@ type Certificate = Vitals['certificates'][number];
 
 const HANDSHAKE_MS = 5000;
 const KEPT_MS = 30_000;
-/** The caller collects answers for a second, so a slow server must not hold up the rest. */
+/** The caller only collects replies for one second, so a slow server must not delay the rest. */
 const PATIENCE_MS = 300;
 const PEM = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/gu;
 
-/** @returns a function that reads free space and expiry dates. It leaves out what it cannot read, and never throws */
+/**
+ * @returns a function that reads free disk space and certificate expiry dates. It omits anything it can't read, and
+ * never throws.
+ */
 export function createVitalsReader(dependencies: Dependencies): () => Promise<OwnVitals> {
   const { folders = [], certificateFiles = [], servers = [] } = dependencies;
   const shown = new Map<TlsServer, Certificate>();
   let asked = { atMs: Number.NEGATIVE_INFINITY, done: Promise.resolve<unknown>(undefined) };
-  // A server that is away keeps its last known certificate.
+  // An unreachable server keeps its last known certificate.
   const ask = async (server: TlsServer) => shown.set(server, await readServerCertificate(server));
   return async () => {
     if (performance.now() - asked.atMs > KEPT_MS)
@@ -57,12 +60,15 @@ async function readEach<T>(paths: readonly (string | undefined)[], read: (path: 
 
 async function readDisk(folder: string): Promise<Vitals['disks'][number]> {
   const { bavail, blocks, bsize } = await statfs(folder);
-  // Network file systems claim exabytes.
+  // Network file systems may report exabytes.
   const bytesOf = (count: number) => Math.min(count * bsize, Number.MAX_SAFE_INTEGER);
   return { folder, free_bytes: bytesOf(bavail), total_bytes: bytesOf(blocks) };
 }
 
-/** A CA that was renewed stands in a bundle twice, and its later end counts. A CA that has ended beside others is a leftover. */
+/**
+ * A renewed CA appears twice in a bundle, so use its later expiry. An expired CA alongside other certificates is a
+ * leftover, and is ignored.
+ */
 async function readCertificateFile(file: string): Promise<Certificate[]> {
   const all = ((await readFile(file, 'utf8')).match(PEM) ?? [])
     .map((pem) => new X509Certificate(pem))
@@ -96,7 +102,7 @@ function describe({ ca, validToDate }: X509Certificate, name: string): Certifica
   return { name, is_ca: ca, ends_at_ms: validToDate.getTime() };
 }
 
-/** The servers of a list such as `tls://a:4222,b`. */
+/** Parses a server list such as `tls://a:4222,b`. */
 export function listServers(name: string, addresses: string, usualPort: number): TlsServer[] {
   return addresses.split(',').flatMap((address) => {
     const url = URL.parse(`tcp://${address.trim().replace(/^[\w+]+:\/\//u, '')}`);

@@ -13,7 +13,10 @@ import {
 } from '../src/jobs/index.ts';
 import { untilAborted } from '../src/scheduling.ts';
 
-/** Stops the clock. @returns a function that moves it on, and lets the jobs react every ten milliseconds */
+/**
+ * Freezes the clock.
+ * @returns a function that advances it in 10 ms steps, letting jobs run after each
+ */
 function fakeClock(t: TestContext): (ms: number) => Promise<void> {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
@@ -26,7 +29,7 @@ function fakeClock(t: TestContext): (ms: number) => Promise<void> {
   };
 }
 
-/** Starts a job, and notes when its rounds begin and when its failures are logged. */
+/** Starts a job, and records when its rounds start and its failures are logged. */
 function observe(job: Partial<Job>) {
   const rounds: number[] = [];
   const logged: number[] = [];
@@ -48,7 +51,7 @@ function fail(): never {
 const hang = (): Promise<never> => new Promise(() => {});
 
 describe('a job', () => {
-  test('runs at once and after each pause, or begins with the pause', async (t) => {
+  test('runs immediately and after each pause, or starts with a pause', async (t) => {
     const pass = fakeClock(t);
     await using eager = observe({ everyMs: 100 });
     await using late = observe({ everyMs: 100, waitsFirst: true });
@@ -57,7 +60,7 @@ describe('a job', () => {
     assert.deepEqual([eager.rounds, late.rounds, rare.rounds], [[0, 100, 200], [100, 200], [0]]);
   });
 
-  test('goes on at once while more work waits, and may name its next pause', async (t) => {
+  test('continues immediately when there is more work, and can choose its next pause', async (t) => {
     const pass = fakeClock(t);
     const answers = ['more', 'more', { pauseMs: 30 }] as const;
     let round = 0;
@@ -67,20 +70,20 @@ describe('a job', () => {
     assert.deepEqual(job.rounds, [0, 0, 0, 30, 130]);
   });
 
-  test('lets the event loop turn although it never pauses', async () => {
+  test('yields to the event loop even if it never pauses', async () => {
     await using job = observe({ run: () => 'more' });
     await nextTurn();
     assert.ok(job.rounds.length > 0);
   });
 
-  test('skips the rounds for which its condition is false', async (t) => {
+  test('skips rounds while its condition is false', async (t) => {
     const pass = fakeClock(t);
     await using job = observe({ everyMs: 100, when: () => Date.now() >= 200 });
     await pass(300);
     assert.deepEqual(job.rounds, [200, 300]);
   });
 
-  test('keeps the wake-ups of a round for one more round', async () => {
+  test('runs one more round if it is woken during a round', async () => {
     const first = Promise.withResolvers<void>();
     await using job = observe({ run: () => first.promise });
     await nextTurn();
@@ -95,7 +98,7 @@ describe('a job', () => {
     assert.equal(job.rounds.length, 3);
   });
 
-  test('backs off after a throw, even when it is woken, and begins anew after a success', async (t) => {
+  test('backs off after an error even when woken, and resets after a success', async (t) => {
     const pass = fakeClock(t);
     const backoff = { firstMs: 100, maxMs: 400 };
     await using job = observe({
@@ -119,7 +122,7 @@ describe('a job', () => {
     assert.equal(job.logged.length, 7);
   });
 
-  test('may log each outage once, also one that follows a long one', async (t) => {
+  test('can log each outage once, even right after a long one', async (t) => {
     const pass = fakeClock(t);
     await using job = observe({
       everyMs: 100,
@@ -130,7 +133,7 @@ describe('a job', () => {
     assert.deepEqual(job.logged, [0, 1100]);
   });
 
-  test('survives a throw in its condition, its log and its finish', async (t) => {
+  test('survives errors in its condition, logger and finish step', async (t) => {
     const pass = fakeClock(t);
     const job = observe({
       everyMs: 100,
@@ -143,7 +146,7 @@ describe('a job', () => {
     assert.deepEqual(job.rounds, [100]);
   });
 
-  test('is stopped by its signal, and finishes once after the round', async () => {
+  test('aborts the round when stopped, then finishes once', async () => {
     const steps: string[] = [];
     const job = observe({
       async run({ signal }) {
@@ -163,7 +166,7 @@ describe('a job', () => {
 });
 
 describe('a lease', () => {
-  /** A store with one lease. A test can replace what it does with a request for the lease. */
+  /** A store with a single lease. Tests can override how it responds to an acquire request. */
   function createStore() {
     const state = { holder: '', untilMs: 0, fault: undefined as (() => Promise<never>) | undefined };
     const store: LeaseStore = {
@@ -180,7 +183,7 @@ describe('a lease', () => {
     return { state, lease: { store, name: 'work', ttlMs: 400 } };
   }
 
-  test('lets one job work for many lifetimes, and the next as soon as that one stops', async (t) => {
+  test('stays with one job for many TTLs, and passes to the next as soon as that job stops', async (t) => {
     const pass = fakeClock(t);
     const { lease } = createStore();
     const job: Partial<Job> = { everyMs: 100, lease, run: ({ signal }) => untilAborted(signal) };
@@ -193,7 +196,7 @@ describe('a lease', () => {
   });
 
   for (const [what, fault] of Object.entries({ hangs: hang, throws: fail })) {
-    test(`aborts the round when it runs out, because the store ${what}`, async (t) => {
+    test(`aborts the round when it expires because the store ${what}`, async (t) => {
       const pass = fakeClock(t);
       const { lease, state } = createStore();
       const aborted: number[] = [];
@@ -212,7 +215,7 @@ describe('a lease', () => {
     });
   }
 
-  test('outlives a short outage, and is lost when the store names another holder', async (t) => {
+  test('survives a short outage, and is lost when the store reports another holder', async (t) => {
     const pass = fakeClock(t);
     const { lease, state } = createStore();
     await using held = await holdLease(lease);
@@ -234,7 +237,7 @@ describe('a lease', () => {
     assert.throws(() => held?.check(), { code: 'conflict' });
   });
 
-  test('waits for a hanging store to take it back only until it runs out', async (t) => {
+  test('waits for a hanging release only until it expires', async (t) => {
     const pass = fakeClock(t);
     const { lease, state } = createStore();
     const held = await holdLease(lease);
@@ -257,7 +260,7 @@ describe('a table', () => {
     };
   }
 
-  test('stops its jobs together, and then those that stop last', async () => {
+  test('stops its jobs together, followed by those marked stopsLast', async () => {
     const steps: string[] = [];
     {
       await using jobs = startJobs({
@@ -272,7 +275,7 @@ describe('a table', () => {
     assert.deepEqual(steps, ['a aborted', 'b aborted', 'a ended', 'b ended', 'last aborted', 'last ended']);
   });
 
-  test('that runs together throws its first failure after all jobs have ended', async () => {
+  test('under runTogether throws the first failure after all jobs have stopped', async () => {
     const steps: string[] = [];
     const table = { a: noteSteps(steps, 'a'), broken: { run: fail } };
     await assert.rejects(runTogether(table, new AbortController().signal), /broken/u);
@@ -281,7 +284,7 @@ describe('a table', () => {
   });
 });
 
-test('logUnlessOutage logs a fault of the job, and not a server that is away', async () => {
+test('logUnlessOutage logs a bug in the job, but not an unreachable server', async () => {
   const lines: unknown[] = [];
   const logger = { warn: (fields: unknown) => void lines.push(fields) };
   const logFailure = (error: unknown) => logUnlessOutage(logger, 'measure', error);

@@ -36,8 +36,8 @@ async function untilReady(one: { child: ChildProcess; output: () => string }): P
     await once(one.child.stdout as NodeJS.ReadableStream, 'data');
 }
 
-describe('the life of a service', () => {
-  test('ready, SIGTERM, disposed, exit 0', async () => {
+describe('service lifecycle', () => {
+  test('logs ready, then disposes of the service and exits 0 on SIGTERM', async () => {
     const one = run(
       `async () => ({ announce: { url: 'http://x' }, async [Symbol.asyncDispose]() { console.log('DISPOSED'); } })`,
     );
@@ -49,7 +49,7 @@ describe('the life of a service', () => {
     assert.match(one.output(), /DISPOSED/u);
   });
 
-  test('a log on a full disk neither ends it nor blocks its exit', {
+  test('logging to a full disk neither crashes the service nor blocks its exit', {
     skip: !existsSync('/dev/full'),
     timeout: 60_000,
   }, async (t) => {
@@ -65,13 +65,13 @@ describe('the life of a service', () => {
     assert.equal(await exitOf(one.child), 0);
   });
 
-  test('a fault of the configuration exits 78 and says it plainly', async () => {
+  test('a configuration error exits 78 with a plain message', async () => {
     const one = run(`async () => { throw new ColonnadeError('misconfigured', 'PORT: must be a port'); }`);
     assert.equal(await exitOf(one.child), 78);
     assert.match(one.output(), /^PORT: must be a port$/mu);
   });
 
-  test('a service waits for a neighbour, says so once, and can be stopped meanwhile', async () => {
+  test('a service waits for a dependency, logs that once, and can be stopped while waiting', async () => {
     const away = `throw new ColonnadeError('bus_unavailable', 'NATS is away')`;
     const late = run(
       `((tries) => async () => { if (++tries < 3) ${away}; return new AsyncDisposableStack(); })(0)`,

@@ -15,10 +15,10 @@ import type { MasterTokens } from './master-tokens.ts';
 import type { SignIns } from './sign-ins.ts';
 import type { Revocations } from './spent-tokens.ts';
 
-/** The longest life of an identity, seconds: how long a revoked jti has to be remembered at most. */
+/** The maximum lifetime of an identity, and so how long a revoked jti must be remembered. */
 const LONGEST_LIFE_S = 366 * 86_400 + 60;
 
-/** Seconds by which the clock of pillar-api may be ahead when it gives a token the longest life. */
+/** How far ahead pillar-api's clock may be when it gives a token the maximum lifetime. */
 const SKEW_S = 60;
 
 export function identityRoutes(
@@ -46,7 +46,7 @@ export function identityRoutes(
   ];
 }
 
-/** The registry of grant keys. */
+/** Routes for the registry of grant keys. */
 export function readerRoutes(
   readers: Readers,
   signIns: SignIns,

@@ -23,33 +23,39 @@ const zReader = z.strictObject({
   token_id: zTokenId,
   sub: z.string().min(1).max(128),
   rights: z.array(z.enum(READER_RIGHTS)).min(1),
-  /** Where it may reveal; absent: everywhere. */
+  /** The scopes in which the token may reveal secrets. If absent, it may reveal anywhere. */
   reveal_scopes: z.array(zScope).min(1).max(LIMITS.scopedRoles).optional(),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
   expires_at_ms: int({ min: 0 }).nullable(),
   origin: z.enum(['bootstrap', 'api']),
-  /** Deleted by an admin. Kept for the bootstrap token alone, which the next start would bring back. */
+  /**
+   * Set when an admin deletes the bootstrap token, which the next start would otherwise register again. Other tokens
+   * are simply removed.
+   */
   deleted: z.boolean(),
 });
 export type Reader = z.output<typeof zReader>;
 
-/** The readers registry: `readers/<token id>.json`, one file each, so that processes never rewrite each other's entries. */
+/**
+ * The registry of API tokens. Each has its own file, `readers/<token id>.json`, so that processes never overwrite each
+ * other's entries.
+ */
 export type Readers = {
   find(tokenId: string): Promise<Reader | undefined>;
   /**
-   * @param revive takes back a deletion
-   * @throws ColonnadeError `conflict` when the token is known with another key, or was deleted
+   * @param revive whether to restore a deleted token
+   * @throws ColonnadeError `conflict` if the token is registered with another key, or was deleted
    */
   put(reader: Omit<Reader, 'format' | 'deleted'>, revive?: boolean): Promise<void>;
-  /** Whether some token may administer now. */
+  /** Whether any unexpired token has admin rights. */
   hasAdmin(nowMs: number): Promise<boolean>;
-  /** @returns false when there was none */
+  /** @returns false if there was no such token */
   remove(tokenId: string): Promise<boolean>;
-  /** Deletes every bootstrap token for good. */
+  /** Permanently deletes every bootstrap token. */
   retireBootstrap(): Promise<void>;
 };
 
-/** @throws ColonnadeError `misconfigured` when a file of the registry is broken; nothing is changed */
+/** @throws ColonnadeError `misconfigured` if a registry file is corrupt; nothing is modified */
 export async function openReaders(state: State): Promise<Readers> {
   const dir = 'readers';
   state.open(dir);
@@ -70,10 +76,10 @@ export async function openReaders(state: State): Promise<Readers> {
       if (await state.create(fileOf(reader.token_id), zReader, reader)) return;
       const known = await read(reader.token_id);
       if (known === undefined || (known.deleted && !revive))
-        throw new ColonnadeError('conflict', 'the API token was deleted; its id is never used again');
+        throw new ColonnadeError('conflict', 'the API token was deleted, and its id cannot be reused');
       if (known.grant_key_hex !== reader.grant_key_hex)
         throw new ColonnadeError('conflict', 'the API token is registered with another key');
-      // Writing the same again could bring back a token that another process deletes at this moment.
+      // Skip an identical write, which could resurrect a token that another process is deleting.
       if (!isDeepStrictEqual(known, reader)) await state.replace(fileOf(reader.token_id), zReader, reader);
     },
     async hasAdmin(nowMs) {
@@ -96,7 +102,7 @@ export async function openReaders(state: State): Promise<Readers> {
       for (const name of state.list(dir)) {
         const known = await state.read(path.join(dir, name), zReader);
         if (known?.sub !== BOOTSTRAP_SUB || known.expires_at_ms === 0) continue;
-        // With another key, no start can revive it, whatever its settings or its release.
+        // Replace the key too, so that no later start can revive the token, whatever its settings or release.
         const dead = { deleted: true, expires_at_ms: 0, grant_key_hex: randomBytes(32).toString('hex') };
         await state.replace(fileOf(known.token_id), zReader, { ...known, ...dead });
       }
@@ -105,10 +111,10 @@ export async function openReaders(state: State): Promise<Readers> {
 }
 
 /**
- * Registers the API token of BOOTSTRAP_TOKEN_FILE, the first token that may reveal and administer. If it was deleted,
- * it stays deleted as long as there is another admin, as in pillar-api.
- * @returns the token's public id, and whether it is registered now
- * @throws ColonnadeError `misconfigured` for a file that others may read, that holds no API token, or whose id belongs
+ * Registers the API token in BOOTSTRAP_TOKEN_FILE, which is the first token with reveal and admin rights. As in
+ * pillar-api, a deleted bootstrap token stays deleted as long as there is another admin.
+ * @returns the token's public ID, and whether it is now registered
+ * @throws ColonnadeError `misconfigured` if other users can read the file, it contains no API token, or the ID belongs
  * to another token
  */
 export async function registerBootstrapToken(
@@ -118,7 +124,10 @@ export async function registerBootstrapToken(
   const token = readPrivateText(file, 'BOOTSTRAP_TOKEN_FILE');
   const tokenId = apiTokenId(token);
   if (tokenId === undefined)
-    throw new ColonnadeError('misconfigured', 'BOOTSTRAP_TOKEN_FILE holds no API token (col_<id>_<secret>)');
+    throw new ColonnadeError(
+      'misconfigured',
+      'BOOTSTRAP_TOKEN_FILE does not contain an API token (col_<id>_<secret>)',
+    );
   const reader = {
     token_id: tokenId,
     sub: BOOTSTRAP_SUB,
@@ -136,7 +145,7 @@ export async function registerBootstrapToken(
     if ((await readers.find(tokenId)) === undefined) return { tokenId, registered: false };
     throw new ColonnadeError(
       'misconfigured',
-      'BOOTSTRAP_TOKEN_FILE holds a token with the id of another registered token',
+      'the token in BOOTSTRAP_TOKEN_FILE has the same id as another registered token',
     );
   }
 }

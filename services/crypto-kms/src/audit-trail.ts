@@ -13,7 +13,10 @@ import {
 } from '@colonnade/contracts';
 import type { RecordQueue } from './record-queue.ts';
 
-/** One request to this service. The subject names the calling service, and `user` is the user that it acts for. */
+/**
+ * One request to this service. The NATS subject identifies the calling service, and `user` is the user that it acts
+ * for.
+ */
 type Act = {
   verb: string;
   call: Call;
@@ -23,12 +26,15 @@ type Act = {
   objectRef?: ObjectRef;
 };
 
-/** Begins the record of a request once its user is known. */
+/** Starts a request's audit record once its user is known. */
 export type BeginAs = (user: Act['user']) => AuditSpan;
 
 export type Trail = {
   begin(act: Act): AuditSpan;
-  /** Hands the record over to be stored; the answer does not wait for the stream. @throws ColonnadeError `overloaded` */
+  /**
+   * Queues the record, so that the reply doesn't have to wait for the stream.
+   * @throws ColonnadeError `overloaded`
+   */
   later(span: AuditSpan, outcome: AuditOutcome, call: Call): Promise<void>;
 };
 
@@ -42,7 +48,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
         requestURI: `nats:${endpoint.subject}`,
         user,
         userAgent: caller,
-        // One id finds the HTTP request and the work that was done for it here.
+        // Reuse the audit ID, so that one search finds both the HTTP request and the work done for it here.
         ...(call.auditID === undefined ? {} : { auditID: call.auditID }),
         ...(objectRef === undefined ? {} : { objectRef }),
         ...(call.user === undefined || call.user === user.username
@@ -51,7 +57,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
       }),
     later(span, outcome, call) {
       const store = async () => {
-        // Lets the answer leave before the record is made.
+        // Let the reply go out before building the record.
         await nextTurn();
         await span.completeUntilStored(outcome);
       };
@@ -61,9 +67,8 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
 }
 
 /**
- * Runs work whose answer needs a record. The record of its success or failure is acknowledged before the caller learns
- * of either.
- * @throws ColonnadeError what the work threw, or `bus_unavailable` when there is no record
+ * Runs audited work. The record of its success or failure is acknowledged before the caller sees the result.
+ * @throws ColonnadeError whatever the work threw, or `bus_unavailable` if the record can't be stored
  */
 export async function onRecord<T>(
   span: AuditSpan,
@@ -82,8 +87,8 @@ export async function onRecord<T>(
 }
 
 /**
- * Authenticates the caller. A refusal is recorded without a user, before the caller learns of it.
- * @throws what `verify` threw, or ColonnadeError `bus_unavailable` when there is no record
+ * Authenticates the caller, and records a refusal as anonymous before the caller sees it.
+ * @throws whatever `verify` threw, or ColonnadeError `bus_unavailable` if the record can't be stored
  */
 export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {
   try {
@@ -94,7 +99,7 @@ export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>
   }
 }
 
-/** Like onRecord, for a change: the change begins only after it is recorded. */
+/** Like `onRecord`, but also records the request before the change starts. */
 export async function changeOnRecord<T>(
   span: AuditSpan,
   work: () => Promise<T>,
@@ -112,12 +117,12 @@ export function failure(error: ColonnadeError, annotations?: Readonly<Record<str
   };
 }
 
-/** A pillar in an audit record: its target and name, which are no secrets. */
+/** Identifies a pillar in an audit record by its target and name, which aren't secret. */
 export function pillarRef(context: OpenContext): ObjectRef {
   return pillarRefOf({ tgtType: context.tgt_type, tgtId: context.tgt_id, name: context.name });
 }
 
-/** The HTTP statuses in the records of a caller's mistakes. Every other error is 500. */
+/** The HTTP status that audit records give each error code. Any other code is recorded as 500. */
 const STATUS: Partial<Record<ErrorCode, number>> = {
   bad_request: 400,
   unauthorized: 401,

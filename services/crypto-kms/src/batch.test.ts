@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { remainingMs, startCall } from '@colonnade/contracts';
 import { answerEach } from './batch.ts';
 
-test('a batch stops when its caller no longer waits', async () => {
+test('a batch stops when its caller has stopped waiting', async () => {
   let worked = 0;
   const call = startCall(200);
   const untilLate = () => {

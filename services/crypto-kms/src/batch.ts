@@ -13,13 +13,13 @@ export type ItemResult<R> =
   | { ok: true; result: R }
   | { ok: false; error: { code: ErrorCode; message: string } };
 
-/** Milliseconds a batch may keep the event loop for itself. */
+/** How long a batch may hold the event loop before yielding. */
 const SLICE_MS = 5;
 
 /**
- * Answers each item on its own: a faulty one gets its error, the others their result. Other requests get their turn in
- * between, and the work ends when the caller stops waiting.
- * @throws ColonnadeError `expired`, `internal` for a fault of ours
+ * Processes each item independently, so an invalid item gets an error while the rest get results. Yields to other
+ * requests along the way, and stops when the caller's deadline passes.
+ * @throws ColonnadeError `expired`, or `internal` for a bug
  */
 export async function answerEach<I, R>(
   items: readonly I[],
@@ -37,7 +37,7 @@ export async function answerEach<I, R>(
       throw new ColonnadeError('expired', 'the time budget of the request is used up');
     try {
       const answered = answer(item);
-      // Merges come through here too, and their items need no wait.
+      // Merges use this path too, so avoid awaiting their synchronous results.
       results.push({ ok: true, result: answered instanceof Promise ? await answered : answered });
     } catch (thrown) {
       results.push(asItemError(thrown));
@@ -52,7 +52,7 @@ function asItemError(thrown: unknown): ItemResult<never> {
   return { ok: false, error: { code, message } };
 }
 
-/** How many items of a batch ended how: `ok` or an error code. */
+/** Counts a batch's items by outcome, which is `ok` or an error code. */
 export function countOutcomes(results: readonly ItemResult<unknown>[]): Map<string, number> {
   const counts = new Map<string, number>();
   for (const result of results) {
@@ -62,7 +62,7 @@ export function countOutcomes(results: readonly ItemResult<unknown>[]): Map<stri
   return counts;
 }
 
-/** Those counts as annotations of an audit record. */
+/** Formats the outcome counts as audit annotations. */
 export function outcomeAnnotations(results: readonly ItemResult<unknown>[]): Record<string, string> {
   const entries = [...countOutcomes(results)].map(([code, count]) => [
     `colonnade/items-${code}`,
@@ -71,14 +71,14 @@ export function outcomeAnnotations(results: readonly ItemResult<unknown>[]): Rec
   return Object.fromEntries(entries);
 }
 
-/** @throws ColonnadeError `too_large` for a batch whose answer would not fit a message */
+/** @throws ColonnadeError `too_large` if the batch's reply wouldn't fit in a message */
 export function checkBatchBytes(items: readonly { enc: Value }[]): void {
   const bytes = items.reduce((sum, { enc }) => sum + sealedSize(enc), 0);
   if (bytes <= LIMITS.kmsBatchBytes) return;
   throw new ColonnadeError('too_large', `the batch is over ${LIMITS.kmsBatchBytes} bytes; split it`);
 }
 
-/** Characters of a stored value's texts: close to its size in a message. */
+/** Estimates a stored value's size in a message by adding up the lengths of its strings. */
 function sealedSize(enc: Value): number {
   if (typeof enc === 'string') return enc.length;
   if (typeof enc !== 'object' || enc === null) return 0;

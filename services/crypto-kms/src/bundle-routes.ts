@@ -22,7 +22,7 @@ type Deps = MergerOpenDeps & { auditor: Auditor };
 type Release = z.output<typeof kmsRelease.request>;
 type Merge = Release['merges'][number];
 
-/** What mergers ask for: a bundle once, and its key for each merge. */
+/** Routes for pillar-merger, which fetches a bundle once and then asks for its key on every merge. */
 export function bundleRoutes(deps: Deps): Route[] {
   return [
     route(kmsBundle, (request, call) => makeBundle(request, deps, call)),
@@ -38,7 +38,7 @@ async function makeBundle(
   try {
     await deps.tokens.verify(token, master);
     checkBatchBytes(items);
-    // Counted apart from merges, or the first merge would count twice.
+    // Use a separate limit from merges, or the first merge would count twice.
     checkRate(deps.limit, `bundles of ${master}`, items.length);
     const opened = await answerEach(items, call, ({ context, enc }) => {
       checkMergeScope(context, master, minion_id);
@@ -106,11 +106,14 @@ async function releaseKeys(
 function itemAt<T>(list: readonly T[], position: number): T {
   const item = list[position];
   if (item === undefined)
-    throw new ColonnadeError('bad_request', 'a merge names a position outside its list');
+    throw new ColonnadeError('bad_request', 'a merge refers to an index that is out of range');
   return item;
 }
 
-/** @returns the refusal, once it is on record @throws ColonnadeError `bus_unavailable` */
+/**
+ * Records a refusal and returns it.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 async function recordRefusal(
   thrown: unknown,
   {

@@ -4,7 +4,8 @@ import { encrypt, type Keys, NONCE_BYTES } from '@colonnade/keyring';
 import { canonicalBytes, type Value } from '@colonnade/value';
 
 /**
- * The key of a bundle: the same on every replica, and gone with the key version that seals its secrets.
+ * Derives a bundle's key. It is the same on every replica, and becomes unavailable along with the key version that
+ * encrypts the bundle's secrets.
  * @throws ColonnadeError `kid_unknown`
  */
 export function bundleKey(
@@ -19,9 +20,9 @@ export function bundleKey(
 }
 
 /**
- * Seals the values of these items together.
- * @param items all of them have opened, so they are well formed
- * @throws ColonnadeError `bad_request`: they are of several scopes or key versions
+ * Encrypts these items' values together as one bundle.
+ * @param items must all have been decrypted already, which proves that they are well formed
+ * @throws ColonnadeError `bad_request` if they span several scopes or key versions
  */
 export function sealBundle(
   keys: Keys,
@@ -36,12 +37,15 @@ export function sealBundle(
   }));
   const [place] = places;
   if (place === undefined || new Set(places.map((one) => JSON.stringify(one))).size > 1) {
-    throw new ColonnadeError('bad_request', 'the secrets of a bundle share one scope and one key version');
+    throw new ColonnadeError(
+      'bad_request',
+      'all secrets in a bundle must have the same scope and key version',
+    );
   }
   const label = { ...place, secrets: items.length, id: randomUUID() };
   const [key, nonce, plaintext] = [bundleKey(keys, label), randomBytes(NONCE_BYTES), canonicalBytes(values)];
   try {
-    // The base64 of 12 bytes has no padding, so the two texts join.
+    // Twelve bytes of base64 need no padding, so the two strings can be concatenated.
     return { label, sealed_b64: nonce.toString('base64') + encrypt(key, nonce, '', plaintext) };
   } finally {
     key.fill(0);

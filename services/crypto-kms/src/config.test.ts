@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { JWKS_KEEP_S, JWKS_MAX_AGE_MS, WORKLOAD_SKEW_S } from '@colonnade/contracts';
 import { isPrepublishedLongEnough, keyPollMs, PREPUBLISH_LEAST_S, readKmsConfig } from './config.ts';
 
-test('an empty variable is an unset one; the KEK cannot be printed', () => {
+test('treats an empty variable as unset, and never prints the KEK', () => {
   const env = { KMS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x', PILLARS_KEK_B64: '', PILLARS_KID: '' };
   const config = readKmsConfig(env);
   assert.equal(config.kekBase64, undefined);
@@ -16,7 +16,7 @@ test('an empty variable is an unset one; the KEK cannot be printed', () => {
   );
 });
 
-test('a next key is known to whoever keeps the published ones before it signs, however many have kept them on the way', () => {
+test('a new key reaches every cache of published keys before it signs, even through a chain of caches', () => {
   const env = { KMS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x' };
   const read = (seconds?: number) =>
     readKmsConfig({ ...env, KMS_KEY_PREPUBLISH_S: seconds === undefined ? undefined : `${seconds}` });

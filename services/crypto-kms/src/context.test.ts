@@ -21,7 +21,7 @@ function codeOf(check: () => void): string {
   }
 }
 
-/** Seal, open for the API, merge for web1 of m1. */
+/** The columns say whether the context may be encrypted, decrypted for the API, and merged for web1 on m1. */
 const table: [Row, seal: boolean, open: boolean, merge: boolean][] = [
   [['root', 'root', 'base'], true, true, true],
   [['root', 'root', 'prod'], true, true, true],
@@ -53,7 +53,7 @@ const table: [Row, seal: boolean, open: boolean, merge: boolean][] = [
   [['task_tpl', 't1', 'base'], false, false, false],
 ];
 
-describe('which contexts may be sealed, opened for the API, opened for web1 of m1', () => {
+describe('which contexts may be encrypted, decrypted for the API, and decrypted for web1 on m1', () => {
   for (const [row, seal, open, merge] of table) {
     const context = contextOf(row);
     test(aadOf(context), () => {
@@ -73,8 +73,8 @@ describe('which contexts may be sealed, opened for the API, opened for web1 of m
   }
 });
 
-test('no scope a merge may open has the AAD of a minion it may not', () => {
-  // Whatever the parts, a merge for web1 never reaches what is bound to web2.
+test("no scope that a merge may decrypt has another minion's AAD", () => {
+  // However the parts are combined, a merge for web1 must never reach a value that is bound to web2.
   const foreign = 'minion:web2:minion_id:web2;master:m1:';
   const pieces = [
     'web2',

@@ -19,7 +19,9 @@ import {
   zUserSub,
 } from '@colonnade/contracts';
 
-/** The data AAD of a context of Salt.Box's format. Only for contexts that one of the checks below has let through. */
+/**
+ * Builds a context's data AAD in Salt.Box's format. Use it only on contexts that have passed one of the checks below.
+ */
 export function aadOf(context: OpenContext): string {
   return pillarAad({
     tgtType: context.tgt_type,
@@ -30,8 +32,8 @@ export function aadOf(context: OpenContext): string {
 }
 
 /**
- * Lets through only what pillar-api may seal: the canonical form of each target, by our rules for names, so that no two
- * targets share an AAD.
+ * Checks that pillar-api may encrypt under this context. The target must be in canonical form and follow our naming
+ * rules, so that no two targets share an AAD.
  * @throws ColonnadeError `bad_request`
  */
 export function checkSealContext(context: OpenContext): void {
@@ -39,32 +41,31 @@ export function checkSealContext(context: OpenContext): void {
   if (!name.success)
     throw refuse(name.error.issues[0]?.message ?? 'pillar name is not allowed', 'context.name');
   if (!isCanonical(context)) {
-    throw refuse(`tgt_type ${context.tgt_type}, tgt_id and pillarenv do not belong together`, 'context');
+    throw refuse(`tgt_type ${context.tgt_type}, tgt_id and pillarenv do not match each other`, 'context');
   }
 }
 
 /**
- * Accepts the contexts that a record may have been sealed under. An older record may have another form of tgt_id, but
- * the kind of its pillarenv agrees with its tgt_type.
+ * Accepts any context that a record could have been encrypted under. Older records may use a different form of tgt_id,
+ * but their kind of pillarenv still matches their tgt_type.
  * @throws ColonnadeError `bad_request`
  */
 export function checkOpenContext(context: OpenContext): void {
   if (envKind(context.pillarenv) !== context.tgt_type) {
-    throw refuse(`pillarenv is not one of tgt_type ${context.tgt_type}`, 'context.pillarenv');
+    throw refuse(`pillarenv is not valid for tgt_type ${context.tgt_type}`, 'context.pillarenv');
   }
 }
 
 /**
- * Lets through only scopes that can belong to this minion of this master: plain environments, the
- * minion's own, collections and tasks. Which collections, tasks and environments are this minion's is the merger's to
- * say: this service reads no estate. A task's scope is that of the very task its tgt_id names. Defaults of task templates
- * are never part of a merge.
+ * Accepts only scopes that could belong to this minion: plain environments, its own scope, collections and tasks. This
+ * service doesn't read the estate, so the merger decides which of those actually apply. A task scope must match the
+ * task in tgt_id, and task template defaults are never part of a merge.
  * @throws ColonnadeError `kms_refused`
  */
 export function checkMergeScope(context: Omit<OpenContext, 'name'>, master: string, minionId: string): void {
-  // The parts of an AAD are joined with ":", so a tgt_id that holds one could carry a foreign minion's scope inside.
+  // The parts of an AAD are joined with ":", so a tgt_id that contains a colon could smuggle in another minion's scope.
   if (context.tgt_id.includes(':'))
-    throw new ColonnadeError('kms_refused', 'tgt_id holds ":"', { field: 'context' });
+    throw new ColonnadeError('kms_refused', 'tgt_id contains ":"', { field: 'context' });
   const env = parseEnv(context.pillarenv);
   const allowed =
     (context.tgt_type === 'root' && env.kind === 'plain') ||
@@ -110,7 +111,7 @@ function isCanonical({ tgt_type, tgt_id, pillarenv }: OpenContext): boolean {
   }
 }
 
-/** Which target's pillarenv this is, by its form alone (old ids may hold anything). */
+/** Infers the target type from a pillarenv's shape alone, because old IDs may contain anything. */
 function envKind(pillarenv: string): TgtType | undefined {
   if (/^collection:./u.test(pillarenv)) return 'collection';
   if (/^task:./u.test(pillarenv)) return 'task';

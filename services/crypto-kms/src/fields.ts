@@ -7,19 +7,21 @@ import { aadOf } from './context.ts';
 import type { Generate, Made } from './generate/recipes.ts';
 
 /**
- * The named secret fields of an opened `$enc`.
- * @throws ColonnadeError `value_invalid`: one is missing, or it is a whole secret, whose keys must not be probed
+ * Picks the named secret fields from a decrypted `$enc`.
+ * @throws ColonnadeError `value_invalid` if a field is missing, or if the value is a whole secret, whose keys callers
+ * must not be able to probe
  */
 export function pickFields(plaintext: Value, ids: readonly string[]): ValueObject {
   const isFields = isMapping(plaintext) && Object.keys(plaintext).every((key) => FIELD_ID.test(key));
   if (!isFields || !ids.every((id) => Object.hasOwn(plaintext, id)))
-    throw new ColonnadeError('value_invalid', 'the sealed value does not have these secret fields');
+    throw new ColonnadeError('value_invalid', 'the encrypted value does not have these secret fields');
   return objectOf(ids.map((id) => [id, plaintext[id] as Value]));
 }
 
 /**
- * The plaintext of an outline's `$enc` after a change, and an outline of each value that was generated for it.
- * @throws ColonnadeError as `openValue`, `pickFields` and `generate`
+ * Applies a change to a structured value's secret fields. Returns the new plaintext for its `$enc`, and each generated
+ * value with markers in place of its secrets.
+ * @throws ColonnadeError like `openValue`, `pickFields` and `generate`
  */
 export async function changeFields(
   keys: Keys,

@@ -83,13 +83,13 @@ async function outcome(
   return `${refusal.code}: ${refusal.message}`;
 }
 
-test('a grant is good once', async () => {
+test('a grant can be used only once', async () => {
   const grant = await sign(alice);
   assert.equal(await outcome(grant), 'good for alice');
   assert.match(await outcome(grant), /^unauthorized: .* used already/u);
 });
 
-test('of many tries at once, at two replicas, exactly one is let through', async () => {
+test('only one of many concurrent uses across two replicas succeeds', async () => {
   const other = createGrants(
     await openReaders(folderState(path.join(dir, 'state'))),
     openUsedGrants(path.join(dir, 'state')),
@@ -104,7 +104,7 @@ test('of many tries at once, at two replicas, exactly one is let through', async
   }
 });
 
-test('a refused grant is not used up by the refusal', async () => {
+test('a refusal does not use up the grant', async () => {
   const grant = await sign(alice);
   assert.match(await outcome(grant, 'reveal', `${RES}x`), /another resource/u);
   assert.match(await outcome(grant, 'reader.put'), /another act/u);
@@ -119,11 +119,11 @@ describe('rights', () => {
       assert.equal(await outcome(await sign(admin, { act }), act), 'good for root');
     });
   }
-  test('an admin may not reveal for that', async () =>
+  test('the admin right alone does not allow a reveal', async () =>
     assert.match(await outcome(await sign(admin)), /^forbidden: /u));
 });
 
-test('clocks may differ by five seconds, and no more', async () => {
+test('allows up to five seconds of clock skew', async () => {
   const ages = [
     [-4, 'good for alice'],
     [34, 'good for alice'],
@@ -136,18 +136,18 @@ test('clocks may differ by five seconds, and no more', async () => {
   }
 });
 
-test('a grant whose expiry is one second late is good, but no longer than others', async () => {
+test('accepts a grant whose expiry is one second late, without extending its life', async () => {
   assert.equal(await outcome(await sign(alice, { exp: now + 31 })), 'good for alice');
   assert.match(await outcome(await sign(alice, { iat: now - 36, exp: now - 5 })), /^unauthorized/u);
 });
 
-describe('refused', () => {
+describe('refuses a grant', () => {
   const table: [string, () => Promise<string> | string, RegExp][] = [
     ['for another act', () => sign(alice, { act: 'master.issue' }), /another act/u],
     ['for an act nobody knows', () => sign(alice, { act: 'everything' }), /wrong or missing claim/u],
     ['for another resource', () => sign(alice, { res: `${RES}2` }), /another resource/u],
     ['for a part of the resource', () => sign(alice, { res: RES.slice(0, -1) }), /another resource/u],
-    ["under another user's name", () => sign(alice, { sub: 'root' }), /another user/u],
+    ["under another user's name", () => sign(alice, { sub: 'root' }), /a different user/u],
     ['signed with the key of another reader', () => sign(alice, {}, {}, admin.key), /not a grant/u],
     ['by a reader nobody knows', () => sign({ ...alice, id: 'ffffffff' }), /not signed by a known/u],
     [
@@ -173,9 +173,13 @@ describe('refused', () => {
     ['expired', () => sign(alice, { iat: now - 36, exp: now - 6 }), /expired/u],
     ['without exp', () => sign(alice, { exp: undefined }), /"exp"/u],
     ['without iat', () => sign(alice, { iat: undefined }), /"iat"/u],
-    ['living too long', () => sign(alice, { exp: now + 32 }), /lives longer/u],
+    ['living too long', () => sign(alice, { exp: now + 32 }), /valid for longer/u],
     ['from the future', () => sign(alice, { iat: now + 60, exp: now + 80 }), /"iat"/u],
-    ['old, with a late expiry', () => sign(alice, { iat: now - 60, exp: now + 20 }), /expired|lives longer/u],
+    [
+      'old, with a late expiry',
+      () => sign(alice, { iat: now - 60, exp: now + 20 }),
+      /expired|valid for longer/u,
+    ],
     ['no JWT', () => 'grant', /not a grant/u],
   ];
   for (const [name, make, message] of table) {
@@ -185,12 +189,12 @@ describe('refused', () => {
       assert.match(text, message);
     });
   }
-  test('by a token that has expired', async () => {
+  test('signed by an expired token', async () => {
     assert.equal(await outcome(await sign(temp)), 'good for temp');
     now += 100;
     assert.match(await outcome(await sign(temp)), /has expired/u);
   });
-  test('by a token that was deleted', async () => {
+  test('signed by a deleted token', async () => {
     const gone = await addReader('gone', ['reveal']);
     assert.equal(await outcome(await sign(gone)), 'good for gone');
     await readers.remove(gone.id);
@@ -198,7 +202,7 @@ describe('refused', () => {
   });
 });
 
-test('used grants are forgotten once they have expired anyway', async () => {
+test('forgets used grants once they have expired', async () => {
   const used = path.join(dir, 'state', 'used-grants');
   const before = await readdir(used);
   assert.ok(before.length > 10);
@@ -209,14 +213,14 @@ test('used grants are forgotten once they have expired anyway', async () => {
   assert.equal(await fresh.use('k', 'j'), false);
 });
 
-test('a token with scopes reveals in them only, whatever its grant says, and spends nothing when it is refused', async () => {
+test('a scoped token reveals only within its scopes, and a refusal does not use up its grant', async () => {
   const scoped = await addReader('sam', ['reveal', 'task'], null, [
     { tgt_types: ['root'], name_prefixes: ['db-'] },
     { collections: ['c1'] },
   ]);
   const at = async (place: RevealPlace) => outcome(await sign(scoped), 'reveal', RES, [place]);
   assert.equal(await at({ tgt_type: 'root', name: 'db-password' }), 'good for sam');
-  // Which collections are below which only the estate knows.
+  // The collection tree is only known to the estate.
   assert.equal(await at({ tgt_type: 'collection', name: 'any' }), 'good for sam');
   const refused = /^forbidden: .*for other targets or names/u;
   for (const place of [
@@ -235,7 +239,7 @@ test('a token with scopes reveals in them only, whatever its grant says, and spe
   assert.equal(await outcome(await sign(alice), 'reveal', RES, both), 'good for alice');
 });
 
-test('what opens secrets by another act needs the right to reveal beside that of the act', async () => {
+test('an action that decrypts secrets needs the reveal right in addition to its own', async () => {
   const editor = await addReader('eve', ['task']);
   const claims = { act: 'task.issue' };
   const place = [{ tgt_type: 'task' }] as const;

@@ -23,24 +23,24 @@ import type { Reader } from './api-tokens.ts';
 import { ANONYMOUS, type Trail } from './audit-trail.ts';
 import type { UsedGrants } from './spent-tokens.ts';
 
-/** An API token or a sign-in, as far as its grants depend on it. */
+/** The parts of an API token or sign-in that are needed to check its grants. */
 export type Holder = Omit<Reader, 'format' | 'origin' | 'deleted'> & { isSignIn?: true };
 type Holders = { find(tokenId: string): Promise<Holder | undefined> };
 
 /**
- * The outcome of a grant. Without a refusal, it was valid and is now used up. The holder is known once the signature is
- * verified.
+ * The result of using a grant. If there is no refusal, the grant was valid and is now used up. `holder` is set once the
+ * signature has been verified.
  */
 type GrantUse = {
   holder?: { sub: string; tokenId: string };
-  /** `unauthorized`, `forbidden` (the token lacks the right), or a fault of ours. */
+  /** `unauthorized`, `forbidden` (the token lacks the right), or an error on our side. */
   refusal?: ColonnadeError;
 };
 
 export type Grants = {
   /**
-   * Checks that a grant is good for exactly this act on this resource, and uses it up. Never throws.
-   * @param reveals where secrets are opened by it: the token must be one that may reveal there
+   * Checks that a grant is for exactly this action and resource, and uses it up. Never throws.
+   * @param reveals the places where the action decrypts secrets; the token must be allowed to reveal in all of them
    */
   use(grant: string, act: GrantAct, resource: string, reveals: readonly RevealPlace[]): Promise<GrantUse>;
 };
@@ -48,8 +48,8 @@ export type Grants = {
 type Right = (typeof READER_RIGHTS)[number];
 
 /**
- * Any one of these rights is enough. An act that opens secrets needs `reveal` too. An admin's token that is older than
- * tasks' identities lacks the right of that name.
+ * Any one of the listed rights is enough, although an action that decrypts secrets also needs `reveal`. `task.issue`
+ * accepts `admin` because admin tokens that predate task identities lack the `task` right.
  */
 const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
   reveal: ['reveal'],
@@ -69,7 +69,7 @@ const RIGHTS_FOR: Readonly<Record<GrantAct, readonly [Right, ...Right[]]>> = {
   'sign-in.trade': ['reveal', 'task', 'admin'],
 };
 
-/** Seconds by which clocks of two hosts may differ. */
+/** The allowed clock skew between two hosts. */
 const SKEW_S = 5;
 
 export function createGrants(readers: Holders, used: UsedGrants, nowS: () => number): Grants {
@@ -81,7 +81,7 @@ export function createGrants(readers: Holders, used: UsedGrants, nowS: () => num
         use.holder = { sub: reader.sub, tokenId: reader.token_id };
         checkPurpose(reader, claims, act, resource);
         checkReveals(reader, reveals);
-        // Last: a grant that was refused for another reason is not used up.
+        // Do this last, so that a grant refused for any other reason isn't used up.
         if (!(await used.use(reader.token_id, claims.jti))) throw refuse('was used already');
       } catch (thrown) {
         use.refusal = explainRefusal(thrown, 'the grant', 'is not a grant');
@@ -94,7 +94,7 @@ export function createGrants(readers: Holders, used: UsedGrants, nowS: () => num
 type GrantClaims = z.output<typeof zGrantClaims>;
 
 function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
-  if (claims.sub !== reader.sub) throw refuse("names another user than the API token's");
+  if (claims.sub !== reader.sub) throw refuse("names a different user from the API token's");
   if (claims.act !== act) throw refuse('is for another action');
   if (!equalSecretly(claims.res, resource)) throw refuse('is for another resource');
   if (act === 'reader.delete' && isOwnEnd(reader, resource)) return;
@@ -103,13 +103,14 @@ function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resour
   throw new ColonnadeError('forbidden', `the API token does not have the right "${rights[0]}"`);
 }
 
-/** Signing out needs no right. */
+/** Signing out doesn't require any right. */
 function isOwnEnd({ isSignIn, token_id }: Holder, resource: string): boolean {
   return isSignIn === true && resource === grantResource(kmsDeleteReader, { token_id });
 }
 
 /**
- * pillar-api checks this too. It is repeated here so that pillar-api's credential alone cannot bypass a token's roles.
+ * pillar-api checks this too, but repeating it here means that pillar-api's credential alone can't bypass a token's
+ * roles.
  */
 function checkReveals(reader: Holder, reveals: readonly RevealPlace[]): void {
   if (reveals.length === 0) return;
@@ -140,9 +141,9 @@ async function verifySignature(readers: Holders, grant: string, nowS: number) {
   });
   const claims = zGrantClaims.safeParse(payload);
   if (!claims.success || reader === undefined) throw refuse('has a wrong or missing claim');
-  // An older pillar-api reads the clock twice, so its `exp` can be a second late. `maxTokenAge` still holds.
+  // Older versions of pillar-api read the clock twice, so `exp` can be a second late. `maxTokenAge` still applies.
   if ((payload.exp ?? 0) - (payload.iat ?? 0) > GRANT_LIFETIME_S + 1)
-    throw refuse(`lives longer than ${GRANT_LIFETIME_S} s`);
+    throw refuse(`is valid for longer than ${GRANT_LIFETIME_S} s`);
   return { reader: reader as Holder, claims: claims.data };
 }
 
@@ -155,13 +156,13 @@ function refuse(why: string): ColonnadeError {
   return new ColonnadeError('unauthorized', `the grant ${why}`);
 }
 
-/** The place of a secret that is to be revealed. Without a name: all secrets there. */
+/** The location of a secret to reveal. Without a name, it means every secret of that target type. */
 export type RevealPlace = { tgt_type: TgtType; name?: string };
 
 /**
- * Whether a token with these scopes may reveal at a place. Only the estate knows the tree of collections, so here a
- * scope of collections covers all of them, and pillar-api narrows it.
- * @param scopes undefined: everywhere
+ * Whether a token with these scopes may reveal at a place. This service doesn't know the collection tree, so it treats
+ * a collection scope as covering every collection, and pillar-api narrows that down.
+ * @param scopes undefined if the token is unrestricted
  */
 function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: RevealPlace): boolean {
   if (scopes === undefined) return true;
@@ -172,19 +173,22 @@ function mayReveal(scopes: readonly Scope[] | undefined, { tgt_type, name }: Rev
   });
 }
 
-/** A request that needs a grant of its own, and how it appears in the audit. */
+/** A request that needs its own grant, and how to describe it in the audit log. */
 type Guarded<Req extends z.ZodType> = {
   endpoint: GrantedEndpoint<Req>;
   message: Ungranted<Req> & { grant: string };
   call: Call;
-  /** The verb in the record. Default: the act. */
+  /** The verb for the audit record. Defaults to the grant's action. */
   verb?: string;
-  /** The places whose secrets it opens. Default: none. */
+  /** The places where the request decrypts secrets, if any. */
   reveals?: readonly RevealPlace[];
   objectRef: ObjectRef;
 };
 
-/** Something pillar-api asks on behalf of a user: only with a grant of that user's API token, and on record. */
+/**
+ * Runs a request that pillar-api makes on behalf of a user. It requires a grant signed by that user's API token, and
+ * writes an audit record.
+ */
 export type GrantGuard = <T, Req extends z.ZodType>(
   guarded: Guarded<Req>,
   record: (span: AuditSpan, work: () => Promise<T>) => Promise<T>,
@@ -214,7 +218,7 @@ export function createGrantGuard(grants: Grants, trail: Trail): GrantGuard {
     });
     return record(span, async () => {
       if (refusal !== undefined) throw refusal;
-      if (holder === undefined) throw new ColonnadeError('internal', 'a grant without a holder');
+      if (holder === undefined) throw new ColonnadeError('internal', 'the grant has no holder');
       return work(holder);
     });
   };

@@ -1,4 +1,4 @@
-// Everything that crypto-kms does by itself. packages/service-kit/README.md explains the fields.
+// The background jobs of crypto-kms. See packages/service-kit/README.md for the fields.
 import { toColonnadeError } from '@colonnade/contracts';
 import type { TaskView } from '@colonnade/identity';
 import type { JobTable } from '@colonnade/service-kit/jobs';
@@ -6,7 +6,9 @@ import { type KmsConfig, keyPollMs } from './config.ts';
 import { maintainKey, type RotationOptions } from './keyring/rotation.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** The jobs of every replica. None needs a lease: the state refuses the second of two changes. */
+/**
+ * The jobs that every replica runs. None needs a lease, because the state rejects the second of two competing changes.
+ */
 export function kmsJobs(tasks: Pick<TaskView, 'refresh'>, telemetry: Telemetry) {
   return {
     readTaskStates: {
@@ -24,7 +26,7 @@ export type KeyParts = { name: string; rotation: RotationOptions; publishEvents(
 export function keyJobs(config: KmsConfig, key: KeyParts, telemetry: Telemetry) {
   return {
     maintainKey: {
-      // Well below the time that a new version waits before it encrypts.
+      // Much shorter than the delay before a new version becomes active.
       everyMs: keyPollMs(config),
       waitsFirst: true,
       run: () => maintainKey(key.rotation),

@@ -27,12 +27,12 @@ const typesOf = ({ news }: ReturnType<typeof look>) => news.map(({ type }) => ty
 
 const start = look(undefined, [version(1, { state: 'active' })]);
 
-test('of a key nothing was told of there is no news', () => {
+test('emits no events for a key that has no published state', () => {
   assert.deepEqual(start.ids, []);
   assert.deepEqual(look(start.told, [version(1, { state: 'active' })]).ids, []);
 });
 
-test('what was missed is told in its order, to the present', () => {
+test('emits missed events in order, up to the current state', () => {
   const now = look(start.told, [version(1), version(2), version(3, { state: 'active' })]);
   assert.deepEqual(
     now.news.map(({ type, data }) => `${type.split('.')[2]} ${(data as { version: bigint }).version}`),
@@ -41,7 +41,7 @@ test('what was missed is told in its order, to the present', () => {
   assert.deepEqual(look(now.told, [version(1), version(2), version(3, { state: 'active' })]).ids, []);
 });
 
-test('two that look at once give the same ids; a later destruction of the same version has another', () => {
+test('concurrent replicas produce the same IDs, and destroying a version again gets a new one', () => {
   const active = version(2, { state: 'active' });
   const retired = look(start.told, [version(1), active]);
   const gone = (at: number) => version(1, { state: 'destroyed', destroyed_at_ms: at, erase_after_ms: 5000 });
@@ -59,7 +59,7 @@ test('two that look at once give the same ids; a later destruction of the same v
   assert.deepEqual(look(erased.told, [gone(400), active], 2, 6000).ids, []);
 });
 
-test('the least version, raised, lowered and raised again: three ids', () => {
+test('raising, lowering and raising the minimum version gives three IDs', () => {
   const versions = [version(1), version(2, { state: 'active' })];
   const first = look(undefined, versions);
   const up = look(first.told, versions, 2);
@@ -69,7 +69,7 @@ test('the least version, raised, lowered and raised again: three ids', () => {
   assert.equal(new Set([up, down, upAgain].flatMap(({ ids }) => ids)).size, 3);
 });
 
-test('a clock that is behind unsays nothing', () => {
+test('a slow clock never retracts an event', () => {
   const ahead = look(start.told, [version(1), version(2, { state: 'active' })]);
   const behind = look(ahead.told, [version(1, { state: 'active' }), version(2, { state: 'prepublished' })]);
   assert.deepEqual(behind.ids, []);

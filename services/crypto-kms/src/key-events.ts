@@ -27,10 +27,10 @@ type Options = {
 };
 
 /**
- * Publishes an event for each change of a key, on this replica or another. A change never waits for its event.
- * The state keeps what was published, so an event that NATS did not take is published later, also after a restart.
- * @returns one round of the job, which publishes what is new
- * @throws ColonnadeError `misconfigured` if that state cannot be read
+ * Publishes an event for every change to a key, whichever replica made it. Changes never wait for their events. The
+ * state records what has been published, so an event that NATS didn't accept is retried, even after a restart.
+ * @returns a function that publishes any new events, to run as a job round
+ * @throws ColonnadeError `misconfigured` if the published state cannot be read
  */
 export async function openKeyEvents(
   keyring: Pick<Keyring, 'name' | 'versions' | 'minVersion' | 'refresh'>,
@@ -47,7 +47,7 @@ export async function openKeyEvents(
   }
   return async () => {
     if (newsOf(told, keyring, Date.now()).news.length === 0) return;
-    // Another replica may have published it already, and may know a newer keyring.
+    // Another replica may already have published these events, possibly from a newer keyring.
     await state.refresh();
     told = await read();
     if (await keyring.refresh()) telemetry.keysRead(keyring.versions());
@@ -59,14 +59,14 @@ export async function openKeyEvents(
   };
 }
 
-/** Another replica may have published it, or an earlier acknowledgement was lost. */
+/** Allows duplicates, because another replica may have published the event, or an acknowledgment may have been lost. */
 async function publish(bus: Options['bus'], event: CloudEvent): Promise<void> {
   const payload = encode(zCloudEvent, event);
   const message = { subject: subjectOfEvent(event), msgId: eventMsgId(event), payload };
   await bus.publishDurable({ ...message, allowDuplicate: true }, startCall(BUDGET_MS));
 }
 
-/** What a version goes through, in this order. Only a destroyed one may be retired again. */
+/** A version's phases, in order. The only step back is from destroyed to retired. */
 const PHASES = ['prepublished', 'active', 'retired', 'destroyed', 'erased'] as const;
 type VersionEventType = Exclude<KeyEventType, 'key.barred' | 'key.unbarred'>;
 type Phase = (typeof PHASES)[number];
@@ -79,11 +79,11 @@ const REACHED = {
   erased: 'key.erased',
 } as const satisfies Record<Phase, KeyEventType>;
 
-/** The state of a key as last published. It is one file, shared by all replicas. */
+/** The last published state of a key, kept in one file that all replicas share. */
 const zToldKey = z.strictObject({
   format: z.literal('colonnade-key-told/1'),
   name: zKeyName,
-  /** Counts the publications. It is part of the ids of events that can happen twice. */
+  /** A publication counter, used in the IDs of events that can recur. */
   number: int({ min: 0 }),
   min_version: int({ min: 1 }),
   versions: z.array(
@@ -100,8 +100,8 @@ type ToldVersion = ToldKey['versions'][number];
 type Seen = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
 
 /**
- * The events about a key since the last published state, and the new state. Every replica gives the same event the same
- * id, however often it publishes it. A key without a published state has no events: publishing starts from there.
+ * Returns a key's events since its last published state, along with the new state. An event has the same ID on every
+ * replica and every retry. A key with no published state has no events, and its current state becomes the baseline.
  */
 export function newsOf(
   told: ToldKey | undefined,
@@ -132,7 +132,7 @@ function toldOf({ version, state, destroyed_at_ms, erase_after_ms }: KeyVersion,
   return { version, phase: isGone ? 'erased' : state, destroyed_at_ms };
 }
 
-/** What happened to a version meanwhile, in its order. */
+/** Lists, in order, the events that took a version from `was` to `is`. */
 function stepsOf(was: ToldVersion | undefined, is: ToldVersion): VersionEventType[] {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   const from = isTakenBack ? 'retired' : was?.phase;
@@ -140,7 +140,7 @@ function stepsOf(was: ToldVersion | undefined, is: ToldVersion): VersionEventTyp
   return isTakenBack ? ['key.undestroyed', ...reached] : reached;
 }
 
-/** A replica whose clock is behind must not take back what another has published. */
+/** A replica with a slow clock must not retract what another replica has published. */
 function isBehind(was: ToldVersion | undefined, is: ToldVersion): was is ToldVersion {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   return was !== undefined && !isTakenBack && placeOf(is.phase) < placeOf(was.phase);
@@ -164,11 +164,11 @@ function versionEvent(
     'key.activated': active_from_ms,
     'key.retired': Math.min(nowMs, ...later.map((one) => one.active_from_ms)),
     'key.destroyed': destroyed_at_ms,
-    // Only the keyring's own record has the time. It was before the version was destroyed again.
+    // Only the keyring's change log has the exact time, but it was before the version was destroyed again.
     'key.undestroyed': destroyed_at_ms,
     'key.erased': erase_after_ms,
   };
-  // A version may be destroyed and taken back more than once.
+  // A version can be destroyed and restored more than once.
   const ends = { 'key.destroyed': destroyed_at_ms, 'key.undestroyed': was?.destroyed_at_ms };
   const end = type === 'key.destroyed' || type === 'key.undestroyed' ? `.${ends[type]}` : '';
   return buildOwnEvent({
@@ -200,7 +200,7 @@ function minVersionEvent({ name, versions }: Seen, told: ToldKey, minVersion: nu
   });
 }
 
-/** A keyring made anew begins with the same numbers. */
+/** Tells a recreated keyring from the original, since both start with the same version numbers. */
 function incarnationOf([first]: readonly KeyVersion[]): string {
   return String(first?.created_at_ms ?? 0);
 }

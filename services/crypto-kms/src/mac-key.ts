@@ -7,13 +7,17 @@ const zMacFile = z.strictObject({
   key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
 });
 
-/** HMAC-SHA-256 of a digest under a key that never leaves this service; both as lower-case hex. */
+/**
+ * Computes the HMAC-SHA-256 of a digest, using a key that never leaves this service. Input and output are lowercase
+ * hex.
+ */
 export type Mac = (digestHex: string) => string;
 
 /**
- * Loads `mac-key.json` of the state, and makes it at the first start. It is no derivative of the KEK: a change of
- * the KEK must not change the fingerprints of requests that may still be repeated.
- * @throws ColonnadeError `misconfigured` for a file that is broken or open to others; it is left as it is
+ * Loads `mac-key.json` from the state, creating it on the first start. The key isn't derived from the KEK, because
+ * changing the KEK must not change the fingerprints of requests that may still be retried.
+ * @throws ColonnadeError `misconfigured` if the file is corrupt or other users can access it; the file is left
+ * untouched
  */
 export async function loadMac(state: State): Promise<Mac> {
   const file = 'mac-key.json';

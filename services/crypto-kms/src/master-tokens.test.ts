@@ -21,7 +21,7 @@ import {
 } from './master-tokens.ts';
 import { openRevocations, type Revocations } from './spent-tokens.ts';
 
-/** No identity of a workload is among these. */
+/** None of these tests use a workload identity. */
 const noIdentity = () => assert.fail();
 
 let dir: string;
@@ -59,7 +59,7 @@ function sign(over: { claims?: JWTPayload; header?: object; key?: KeyObject } = 
 const b64 = (data: object | string) =>
   Buffer.from(typeof data === 'string' ? data : JSON.stringify(data)).toString('base64url');
 
-/** For what the library does not want to sign. */
+/** Signs tokens that the library would refuse to. */
 function signByHand(header: object): string {
   const head = `${b64({ alg: 'EdDSA', typ: MASTER_TOKEN_TYP, kid: keys.active.kid, ...header })}.${b64(claims())}`;
   return `${head}.${signBytes(null, Buffer.from(head), keys.active.privateKey).toString('base64url')}`;
@@ -76,7 +76,7 @@ async function outcome(token: string, master = 'm1'): Promise<string> {
   }
 }
 
-test('one of ours is good, each time and for its master alone', async () => {
+test('accepts an issued token repeatedly, and only for its own master', async () => {
   const { token } = await tokens.issue('m1', 60);
   assert.equal(await outcome(token), 'good');
   assert.equal(await outcome(token), 'good');
@@ -85,7 +85,7 @@ test('one of ours is good, each time and for its master alone', async () => {
   assert.equal(await outcome(token, 'M1'), "is another master's");
 });
 
-describe('a forged or wrong one is refused', () => {
+describe('refuses a forged or invalid token', () => {
   const hmac = (secret: string | Buffer) => {
     const head = `${b64({ alg: 'HS256', typ: MASTER_TOKEN_TYP, kid: keys.active.kid })}.${b64(claims())}`;
     return `${head}.${createHmac('sha256', secret).update(head).digest('base64url')}`;
@@ -156,7 +156,7 @@ describe('a forged or wrong one is refused', () => {
   }
 });
 
-test('one that was good is refused once it has expired or is revoked', async () => {
+test('refuses a previously accepted token once it expires or is revoked', async () => {
   const first = await tokens.issue('m1', 60);
   const second = await tokens.issue('m1', 600);
   assert.equal(await outcome(first.token), 'good');
@@ -176,17 +176,17 @@ test('one that was good is refused once it has expired or is revoked', async () 
   await assert.rejects(again.verify(second.token, 'm1'), /is revoked/u);
 });
 
-test('revocations are forgotten when no token can need them any more', async () => {
+test('forgets a revocation once its token must have expired', async () => {
   const jti = 'deadbeef-0000-4000-8000-000000000000';
   await revocations.revoke(jti, now + 10);
   assert.equal(await revocations.isRevoked(jti), true);
   now += 11;
   await revocations.revoke('deadbeef-0000-4000-8000-000000000001', now + 10);
   assert.equal(await revocations.isRevoked(jti), false);
-  await assert.rejects(revocations.revoke('../../etc/passwd-long-enough', now), /jti is not one/u);
+  await assert.rejects(revocations.revoke('../../etc/passwd-long-enough', now), /jti was not issued/u);
 });
 
-test('a state folder that is gone does not read as "nothing is revoked"', async () => {
+test('does not mistake a missing state folder for "nothing is revoked"', async () => {
   const lost = path.join(dir, 'lost');
   const gone = await openRevocations(folderState(lost), () => now);
   assert.equal(await gone.isRevoked('deadbeef-0000-4000-8000-000000000000'), false);

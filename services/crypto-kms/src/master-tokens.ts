@@ -19,11 +19,14 @@ import { calculateJwkThumbprint, SignJWT } from 'jose';
 import { z } from 'zod';
 import type { Revocations } from './spent-tokens.ts';
 
-/** The keys identities are signed with: one signs, all verify. They are never the KEK. */
+/**
+ * The keys that sign master tokens, which are separate from the KEK. Only the active key signs, but any of them can
+ * verify.
+ */
 export type IdentityKeys = {
   active: { kid: string; privateKey: KeyObject };
   find(kid: string | undefined): Promise<VerifyKey | undefined>;
-  /** RFC 7517, without anything private. */
+  /** The public keys, as an RFC 7517 key set. */
   jwks: { keys: PublicJwk[] };
 };
 
@@ -42,9 +45,10 @@ const zKeyFile = z.strictObject({
 });
 
 /**
- * Loads `identity-key.json` of the state, and makes it at the first start. Processes that start at once end with
- * the same key.
- * @throws ColonnadeError `misconfigured` for a file that is broken or open to others; it is left as it is
+ * Loads `identity-key.json` from the state, creating it on the first start. Processes that start together all get the
+ * same key.
+ * @throws ColonnadeError `misconfigured` if the file is corrupt or other users can access it; the file is left
+ * untouched
  */
 export async function loadIdentityKeys(state: State): Promise<IdentityKeys> {
   const file = 'identity-key.json';
@@ -64,7 +68,7 @@ async function toIdentityKeys(file: string, content: z.output<typeof zKeyFile>):
     const publicKey = createPublicKey(privateKey);
     const { x } = publicKey.export({ format: 'jwk' });
     if (x !== jwk.x || (await thumbprint(jwk.x)) !== jwk.kid)
-      throw new ColonnadeError('misconfigured', `${file}: the parts of a key do not fit each other`);
+      throw new ColonnadeError('misconfigured', `${file}: the parts of a key do not match`);
     publicKeys.set(jwk.kid, { alg: 'EdDSA', publicKey });
     keys.push({ kty: 'OKP', crv: 'Ed25519', x: jwk.x, kid: jwk.kid, use: 'sig', alg: 'EdDSA' });
     if (jwk.kid === content.active) active = privateKey;
@@ -82,15 +86,15 @@ function toPrivateKey(file: string, jwk: z.output<typeof zPrivateJwk>): KeyObjec
   try {
     return createPrivateKey({ format: 'jwk', key: { kty: jwk.kty, crv: jwk.crv, x: jwk.x, d: jwk.d } });
   } catch {
-    // Without the cause: it might quote the key.
-    throw new ColonnadeError('misconfigured', `${file}: the parts of a key do not fit each other`);
+    // Omit the cause, which might quote the key.
+    throw new ColonnadeError('misconfigured', `${file}: the parts of a key do not match`);
   }
 }
 
 async function makePrivateJwk(): Promise<z.output<typeof zPrivateJwk>> {
   const { x, d } = generateKeyPairSync('ed25519').privateKey.export({ format: 'jwk' });
   if (x === undefined || d === undefined)
-    throw new ColonnadeError('internal', 'the runtime made no Ed25519 key');
+    throw new ColonnadeError('internal', 'the runtime did not generate an Ed25519 key');
   return { kty: 'OKP', crv: 'Ed25519', x, d, kid: await thumbprint(x) };
 }
 
@@ -100,14 +104,17 @@ function thumbprint(x: string): Promise<string> {
 
 export type MasterTokens = {
   issue(master: string, lifetimeS: number): Promise<{ token: string; jti: string; expiresAtMs: number }>;
-  /** Checks that a token is this master's. @throws ColonnadeError `unauthorized` */
+  /**
+   * Checks that a token belongs to this master.
+   * @throws ColonnadeError `unauthorized`
+   */
   verify(token: string, master: string): Promise<{ jti: string }>;
 };
 
 /**
- * Masters' tokens: EdDSA JWTs for the bridge. The identity that a master enrolled for is accepted too, with the same
- * rights.
- * @param verifyWorkload checks such an identity
+ * Issues and verifies master tokens, the EdDSA JWTs used on the bridge. An enrolled master's identity is accepted too,
+ * with the same rights.
+ * @param verifyWorkload verifies an enrolled identity
  */
 export function createMasterTokens(
   keys: IdentityKeys,

@@ -32,7 +32,7 @@ export type MergerOpenDeps = {
   telemetry: Telemetry;
 };
 
-/** Opens what one merge needs, under the token of the master that asked for it. */
+/** Decrypts the secrets for one merge, authorized by the token of the requesting master. */
 export function createMergerOpenHandler(deps: MergerOpenDeps) {
   const { keys, tokens, limit, trail, telemetry } = deps;
   const begin = (user: { username: string; groups: readonly string[] }, request: Request, call: Call) =>
@@ -76,7 +76,10 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
   };
 }
 
-/** Counts secrets against the rate of a master. @throws ColonnadeError `rate_limited` */
+/**
+ * Counts secrets against a master's rate limit.
+ * @throws ColonnadeError `rate_limited`
+ */
 export function checkRate(limit: RateLimiter, master: string, secrets: number): void {
   if (!limit.take(master, secrets).allowed) {
     throw new ColonnadeError(
@@ -86,7 +89,7 @@ export function checkRate(limit: RateLimiter, master: string, secrets: number): 
   }
 }
 
-/** The first few scopes that were refused, so that the record says what was tried. */
+/** Lists the first few refused scopes, so that the audit record shows what was attempted. */
 function refusedScopes(request: Request, items: readonly ItemResult<Value>[]): Record<string, string> {
   const scopes = request.items.flatMap(({ context }, at) => {
     const item = items[at];
@@ -99,7 +102,7 @@ function refusedScopes(request: Request, items: readonly ItemResult<Value>[]): R
   );
 }
 
-/** Reveal and verify: one sealed value, with a grant for exactly it in exactly this place. */
+/** Routes that reveal or verify one encrypted value. Each needs a grant for that exact value and context. */
 export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
   const open = async ({ context, enc }: { context: OpenContext; enc: Value }) => {
     checkOpenContext(context);

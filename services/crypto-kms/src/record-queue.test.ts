@@ -20,7 +20,7 @@ function watch(): QueueWatcher & { pending: number; lost: number; unstorable: st
   return seen;
 }
 
-/** A stream that stores nothing until its gate is open. */
+/** A fake stream that stores nothing until its gate is opened. */
 function gatedStream() {
   const gate = Promise.withResolvers<void>();
   const stored: number[] = [];
@@ -31,11 +31,11 @@ function gatedStream() {
   return { publish, stored, open: gate.resolve };
 }
 
-test('takes records without waiting for the stream, up to its limit', async () => {
+test('accepts records without waiting for the stream, up to its limit', async () => {
   const seen = watch();
   const queue = createRecordQueue(5, seen);
   const stream = gatedStream();
-  // 32 are being published, 5 wait.
+  // 32 records are being published, and 5 are waiting.
   for (let id = 0; id < 37; id += 1) await queue.add(stream.publish(id), startCall(1000));
   assert.equal(seen.pending, 37);
   await assert.rejects(queue.add(stream.publish(99), startCall(30)), { code: 'overloaded' });
@@ -50,7 +50,7 @@ test('takes records without waiting for the stream, up to its limit', async () =
   assert.deepEqual([seen.pending, seen.lost], [0, 0]);
 });
 
-test('one that gave up waiting takes nobody else’s place', async () => {
+test("a caller that timed out does not take another caller's slot", async () => {
   const queue = createRecordQueue(1, watch());
   const stream = gatedStream();
   for (let id = 0; id < 33; id += 1) await queue.add(stream.publish(id), startCall(1000));
@@ -67,7 +67,7 @@ test('one that gave up waiting takes nobody else’s place', async () => {
   assert.equal(stream.stored.length, 34);
 });
 
-test('says how many it has to give up', async (t) => {
+test('reports how many records it had to drop', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const seen = watch();
   const queue = createRecordQueue(100, seen);
@@ -82,7 +82,7 @@ test('says how many it has to give up', async (t) => {
   assert.equal(stream.stored.length, 32, 'no record is begun after the stop');
 });
 
-test('the stop ends with the last record, also one that still waited for room', async (t) => {
+test('shutdown finishes after the last record, including one that was still waiting for room', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const seen = watch();
   const queue = createRecordQueue(1, seen);
@@ -94,7 +94,7 @@ test('the stop ends with the last record, also one that still waited for room', 
   assert.deepEqual([stream.stored.length, seen.pending, seen.lost], [40, 0, 0]);
 });
 
-test('a record that no try will store is told, and holds up no other', async () => {
+test('reports a record that can never be stored, without blocking the others', async () => {
   const seen = watch();
   const queue = createRecordQueue(5, seen);
   const stream = gatedStream();

@@ -4,39 +4,42 @@ import fastq from 'fastq';
 
 type Publish = () => Promise<void>;
 
-/** Audit records of answers that do not wait for their record. */
+/** Queues the audit records of replies that don't wait for their record to be stored. */
 export type RecordQueue = AsyncDisposable & {
   /**
-   * Takes a record over. With the buffer full it waits for room as long as the caller waits for its answer.
-   * @param publish tries until the stream has the record; its throw says that no try will store it
-   * @throws ColonnadeError `overloaded`: the record is not taken, so no result may be given
+   * Queues a record. If the buffer is full, this waits for room until the caller's deadline.
+   * @param publish retries until the stream has the record, and throws only if it can never be stored
+   * @throws ColonnadeError `overloaded` if the record wasn't queued, in which case the result must be withheld
    */
   add(publish: Publish, call: Call): Promise<void>;
 };
 
 export type QueueWatcher = {
-  /** Records taken and not yet acknowledged. */
+  /** Reports the number of records that are queued but not yet acknowledged. */
   recordsPending(count: number): void;
-  /** Records given up because the process has to end. */
+  /** Reports the number of records dropped at shutdown. */
   recordsLost(count: number): void;
-  /** A record that no further try will store: it cannot be encoded, or is none of ours. */
+  /** Reports a record that retries can't help, because it can't be encoded or isn't one of ours. */
   recordUnstorable(error: ColonnadeError): void;
 };
 
 const PUBLISHERS = 32;
-/** Disposing waits so long for what is left. A stopping process has ten seconds, and its other parts need the rest. */
+/**
+ * How long disposal waits for the remaining records. A process has ten seconds to stop, and its other parts need the
+ * rest.
+ */
 const FLUSH_MS = 4000;
 const TOO_SLOW = 'crypto-kms cannot store its audit records fast enough: try again later';
 
 /**
- * A bounded buffer with a few publishers, each of which waits until the stream has acknowledged its record. While the
- * bus is away the buffer fills, and then requests fail instead of going unrecorded. packages/audit does the retries.
- * @param limit records that may wait for a publisher
+ * Creates a bounded buffer, drained by publishers that each wait for the stream to acknowledge a record. If the bus is
+ * down, the buffer fills up, and then requests fail rather than go unrecorded. packages/audit handles the retries.
+ * @param limit how many records may wait for a publisher
  */
 export function createRecordQueue(limit: number, watcher: QueueWatcher): RecordQueue {
-  /** The callers that wait for room, oldest first. Calling one takes its record. */
+  /** The callers waiting for room, oldest first. Calling an entry queues its record. */
   const waiting = new Set<() => void>();
-  // Counted here, because fastq walks its whole list to tell its length.
+  // Keep our own count, because fastq walks its whole list to get its length.
   let pending = 0;
 
   const publishers = fastq((publish: Publish, done) => {

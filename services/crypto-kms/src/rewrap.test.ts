@@ -26,7 +26,7 @@ const { $enc } = sealValue(keysOf(0), AAD, PLAIN);
 const { kid, dek_wrap_nonce_b64, dek_wrapped_b64 } = $enc;
 const wrapping = { kid, dek_wrap_nonce_b64, dek_wrapped_b64 };
 
-test('a value opens under the new key alone, and only its wrapping has changed', () => {
+test('changes only the wrapping, after which the new key alone can decrypt the value', () => {
   const rewrapped = { $enc: { ...$enc, ...rewrapDek(keysOf(1), AAD, wrapping) } };
   assert.equal(rewrapped.$enc.kid, 'k2');
   assert.equal(rewrapped.$enc.ct_b64, $enc.ct_b64);
@@ -39,11 +39,11 @@ test('a value opens under the new key alone, and only its wrapping has changed',
   assert.notEqual(again.dek_wrap_nonce_b64, rewrapped.$enc.dek_wrap_nonce_b64);
 });
 
-test('what is under the key that seals stays as it is', () => {
+test('leaves a value alone if it already uses the active key', () => {
   assert.deepEqual(rewrapDek(keysOf(0), AAD, wrapping), wrapping);
 });
 
-test('a wrapping of another place, of no key of ours, or that was changed is refused', () => {
+test('refuses a wrapping that has the wrong context, uses an unknown key or was modified', () => {
   const flip = (text: string) => (text.startsWith('A') ? 'B' : 'A') + text.slice(1);
   for (const [code, changed, aad] of [
     ['decrypt_failed', {}, 'root:root:base:other'],

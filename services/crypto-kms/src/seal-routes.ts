@@ -26,17 +26,20 @@ import type { Generate } from './generate/recipes.ts';
 import type { GrantGuard } from './grants.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** Bytes of a sealed item in an answer beside its ciphertext: field names, nonces, the wrapped DEK, the longest kid. */
+/**
+ * The size of an encrypted item in a reply, excluding its ciphertext: field names, nonces, the wrapped DEK and the
+ * longest kid.
+ */
 const ITEM_OVERHEAD = 512;
 
-/** The routes with which pillar-api maintains its stored values, without a user. */
+/** Routes that pillar-api uses to maintain its stored values. They don't act on behalf of a user. */
 export function upkeepRoutes(
   keys: Keys,
   trail: Trail,
   telemetry: Telemetry,
   startGenerating: () => Generate,
 ): Route[] {
-  /** One record of the whole batch; an item that fails has its own error. */
+  /** Writes one audit record for the whole batch. Each failed item carries its own error. */
   const answer = async <R>(
     verb: string,
     endpoint: Endpoint,
@@ -70,7 +73,7 @@ export function upkeepRoutes(
         });
       }),
     ),
-    // Says whether stored values still open at their places. Their plaintext stays here.
+    // Checks that stored values still decrypt in their contexts, without returning the plaintext.
     route(kmsCheck, ({ items }, call) =>
       answer('check', kmsCheck, call, async () => {
         checkBatchBytes(items);
@@ -91,7 +94,7 @@ export function upkeepRoutes(
         });
       }),
     ),
-    // Brings stored values under the key that seals now. Only their wrapping changes.
+    // Moves stored values to the active key. Only their wrapping changes.
     route(kmsRewrap, ({ items }, call) =>
       answer('rewrap', kmsRewrap, call, async () => {
         await keys.prepare(items.length);
@@ -117,7 +120,10 @@ async function sealBatch(
     return enc;
   });
   if (answerBytes <= LIMITS.kmsBatchBytes) return sealed;
-  throw new ColonnadeError('too_large', `the sealed batch is over ${LIMITS.kmsBatchBytes} bytes; split it`);
+  throw new ColonnadeError(
+    'too_large',
+    `the encrypted batch is over ${LIMITS.kmsBatchBytes} bytes; split it`,
+  );
 }
 
 function sealOne(keys: Keys, context: OpenContext, value: Value): Enc {
@@ -130,10 +136,10 @@ function sealOne(keys: Keys, context: OpenContext, value: Value): Enc {
   return enc;
 }
 
-/** What is sealed already is not sealed again, and a `$enc` deeper down has no meaning. */
+/** Rejects a value that is already encrypted, and any nested `$enc`, which would be meaningless. */
 function checkPlain(value: Value): void {
   if (hasEncMarker(value) || hasNestedEncMarker(value)) {
-    throw new ColonnadeError('value_invalid', 'the value holds the key "$enc"', { field: 'value' });
+    throw new ColonnadeError('value_invalid', 'the value contains the key "$enc"', { field: 'value' });
   }
   try {
     checkValue(value, { maxDepth: LIMITS.valueDepth });
@@ -143,12 +149,12 @@ function checkPlain(value: Value): void {
   }
 }
 
-/** Places of a batch that are named in its record. */
+/** How many of a batch's moves are listed in its audit record. */
 const RECORDED_PLACES = 5;
 
 /**
- * Moves sealed values to other places. That chooses who reads a secret, so it needs what a reveal needs: a single-use
- * grant for exactly these places, from a user who may read secrets.
+ * Re-encrypts values for new contexts. That changes who can read a secret, so it has the same requirement as a reveal:
+ * a single-use grant for exactly these contexts, from a user who may read secrets.
  */
 export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry): Route {
   return route(kmsReseal, async (message, call) => {

@@ -8,7 +8,7 @@ import type { SignIns } from './sign-ins.ts';
 
 type Parts = { check: SignInCheck; signIns: SignIns; readers: Readers; guard: GrantGuard; trail: Trail };
 
-/** The two ways to a sign-in: an issuer's token, or the grant of an API token. */
+/** Routes for the two ways to sign in: with an issuer's token, or with a grant from an API token. */
 export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): Route[] {
   return [
     route(kmsSignIn, async ({ proof, rule, token_id, grant_key_hex }, call) => {
@@ -18,7 +18,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
       const signedIn = await verifyOnRecord(begin, async () => {
         const checked = await check(proof, rule, Date.now()).catch(blameThisService);
         if (checked.tokenId === undefined || checked.tokenId === token_id) return checked;
-        throw new ColonnadeError('unauthorized', 'token_id is not that of the ID token');
+        throw new ColonnadeError('unauthorized', 'token_id does not match the ID token');
       });
       const { sub, identity, expiresAtMs: expires_at_ms } = signedIn;
       const rights = { rights: readerRights(signedIn), ...revealScopes(signedIn) };
@@ -34,7 +34,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
       const { token_id, grant_key_hex } = message;
       const objectRef = { resource: 'sign-ins', name: token_id };
       return guard({ endpoint: kmsTradeToken, message, call, objectRef }, changeOnRecord, async (holder) => {
-        // Else a sign-in could prolong itself for ever.
+        // Otherwise a sign-in could extend itself forever.
         if ((await readers.find(holder.tokenId)) === undefined)
           throw new ColonnadeError('forbidden', 'only an API token can be traded for a sign-in');
         const nowMs = Date.now();
@@ -47,7 +47,10 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
   ];
 }
 
-/** pillar-api has passed the same check, so its caller must hear that this service's network or file is at fault. */
+/**
+ * pillar-api has already passed the same check, so tell the caller that the problem is this service's network or
+ * settings file.
+ */
 function blameThisService(cause: unknown): never {
   if (!(cause instanceof ColonnadeError) || !['unavailable', 'conflict'].includes(cause.code)) throw cause;
   const code = cause.code === 'unavailable' ? 'kms_unavailable' : 'conflict';

@@ -26,7 +26,7 @@ const signInOf = (sub: string, expires_at_ms: number) => ({
   expires_at_ms,
 });
 
-test('sign-ins are limited for each name and, but for the root key, in all, and expired ones make room', async () => {
+test('limits sign-ins per name and in total, exempts the root key from the total, and frees expired ones', async () => {
   const entries = new Map<string, unknown>();
   const signIns = openSignIns(stateInMemory(entries), { find: async () => undefined });
   for (let count = 0; count < LIMITS.signInsPerName; count += 1) await signIns.add(signInOf('ci/a', 10), 0);
@@ -42,7 +42,7 @@ test('sign-ins are limited for each name and, but for the root key, in all, and 
   assert.equal(entries.size, 1);
 });
 
-test('one person who signs in and out cannot take the room of all others', async () => {
+test('one person cannot crowd out everyone else by signing in and out', async () => {
   const ended = Array.from({ length: LIMITS.signInsKeptPerName }, (_, i) => {
     return [`sign-ins/${i}`, { ...signInOf('ann', 10), ended: true }] as const;
   });

@@ -12,11 +12,11 @@ const zSignIn = z.strictObject({
   format: z.literal('colonnade-sign-in/1'),
   token_id: z.string().regex(ID),
   sub: z.string().min(1).max(128),
-  /** `traded`: made from the API token `parent_id`, whose rights it has. */
+  /** A `traded` sign-in was created from the API token `parent_id`, and has that token's rights. */
   kind: z.enum(['person', 'ci', 'traded']),
   parent_id: z.string().optional(),
   rights: z.array(z.enum(READER_RIGHTS)),
-  /** Where it may reveal; absent: everywhere. */
+  /** The scopes in which the sign-in may reveal secrets. If absent, it may reveal anywhere. */
   reveal_scopes: z.array(zScope).min(1).optional(),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
   expires_at_ms: int({ min: 0 }),
@@ -24,13 +24,19 @@ const zSignIn = z.strictObject({
 });
 type SignIn = z.output<typeof zSignIn>;
 
-/** `sign-ins/<token id>.json`. They are apart from `readers/`, where an older crypto-kms refuses unknown fields. */
+/**
+ * Sign-ins are stored as `sign-ins/<token id>.json` rather than in `readers/`, where an older crypto-kms would reject
+ * their extra fields.
+ */
 export type SignIns = {
-  /** The holder of a sign-in that has not ended. */
+  /** Returns the holder of a sign-in, unless it has been ended. */
   find(tokenId: string): Promise<Holder | undefined>;
-  /** Also removes the expired ones. @throws ColonnadeError `unauthorized` (the id was used), `rate_limited` */
+  /**
+   * Adds a sign-in and removes expired ones.
+   * @throws ColonnadeError `unauthorized` if the ID was already used, or `rate_limited`
+   */
   add(signIn: Omit<SignIn, 'format' | 'ended'>, nowMs: number): Promise<void>;
-  /** @returns false when there was none */
+  /** @returns false if there was no such sign-in */
   end(tokenId: string): Promise<boolean>;
 };
 
@@ -69,14 +75,17 @@ export function openSignIns(state: State, readers: Pick<Readers, 'find'>): SignI
       const signIn = await readLive(tokenId);
       if (signIn === undefined) return false;
       if (signIn.kind !== 'person' && signIn.sub !== ROOT_KEY_SUB) return await state.remove(fileOf(tokenId));
-      // The entry stays until it expires, or its proof would work again.
+      // Keep the entry until it expires, or its proof could be used again.
       await state.replace(fileOf(tokenId), zSignIn, { ...signIn, ended: true });
       return true;
     },
   };
 }
 
-/** The whole state must fit one message. @throws ColonnadeError `rate_limited` */
+/**
+ * Removes expired sign-ins and enforces the limits, because the whole state must fit in one message.
+ * @throws ColonnadeError `rate_limited`
+ */
 async function makeRoom(state: State, sub: string, nowMs: number): Promise<void> {
   await state.refresh();
   const kept: SignIn[] = [];
@@ -92,12 +101,12 @@ async function makeRoom(state: State, sub: string, nowMs: number): Promise<void>
       `${why}: end one with "colonnade logout", or wait until one expires`,
     );
   }
-  // Otherwise one person could fill the state by signing in and out, and keep everybody out.
+  // Otherwise one person could fill the state by signing in and out, and lock everyone else out.
   if (kept.filter((one) => one.sub === sub).length >= LIMITS.signInsKeptPerName) {
     const why = `this name has signed in ${LIMITS.signInsKeptPerName} times`;
     throw new ColonnadeError('rate_limited', `${why}: wait until one of these sign-ins expires`);
   }
-  // The sign-ins of others must not close the way back in.
+  // The root key is exempt, so that other sign-ins can never block recovery.
   if (kept.length >= LIMITS.signIns && sub !== ROOT_KEY_SUB) {
     const why = `crypto-kms holds ${LIMITS.signIns} sign-ins`;
     throw new ColonnadeError('rate_limited', `${why}: wait until some expire, and lower life_s`);

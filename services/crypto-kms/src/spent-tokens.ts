@@ -6,11 +6,11 @@ import { ColonnadeError, int, KMS_USED_KEEP_MS, KMS_USED_PREFIX } from '@colonna
 import { listStateDir, openStateDir, removeExpired, type State, stateFault } from '@colonnade/keyring';
 import { z } from 'zod';
 
-/** Which tokens are no longer good. */
+/** The list of revoked tokens. */
 export type Revocations = {
-  /** Durable, and seen by every process, when this returns. Again is no error. */
+  /** Once this returns, the revocation is durable and visible to every process. Revoking twice is not an error. */
   revoke(jti: string, untilS: number): Promise<void>;
-  /** @throws ColonnadeError `unavailable` when that cannot be known */
+  /** @throws ColonnadeError `unavailable` if the state can't be read */
   isRevoked(jti: string): Promise<boolean>;
 };
 
@@ -18,8 +18,8 @@ const JTI = /^[A-Za-z0-9_-]{16,64}$/u;
 const zRevocation = z.strictObject({ until_s: int({ min: 0 }) });
 
 /**
- * One file per revoked token, `revoked/<jti>`: no list to rewrite, so two processes cannot undo each other, and nothing
- * to read again to stay in step. Files are removed once no token with that jti can still be in its time.
+ * Stores one file per revoked token, `revoked/<jti>`. With no shared list to rewrite or reload, processes can't undo
+ * each other's changes or fall out of sync. A file is removed once its token must have expired.
  */
 export async function openRevocations(state: State, nowS: () => number): Promise<Revocations> {
   const dir = 'revoked';
@@ -29,7 +29,7 @@ export async function openRevocations(state: State, nowS: () => number): Promise
   return {
     async revoke(jti, untilS) {
       if (!JTI.test(jti))
-        throw new ColonnadeError('bad_request', 'jti is not one of this service', { field: 'jti' });
+        throw new ColonnadeError('bad_request', 'jti was not issued by this service', { field: 'jti' });
       await state.create(path.join(dir, jti), zRevocation, { until_s: untilS });
       await Promise.all([prune(), state.settle()]);
     },
@@ -37,16 +37,19 @@ export async function openRevocations(state: State, nowS: () => number): Promise
   };
 }
 
-/** Grants that were used; a grant is good once, whichever process it is shown to. */
+/** Tracks used grants, so that each works only once across all processes. */
 export type UsedGrants = {
-  /** @returns false when it was used before. @throws ColonnadeError `overloaded`, `unavailable` */
+  /**
+   * @returns false if the grant was already used
+   * @throws ColonnadeError `overloaded`, `unavailable`
+   */
   use(kid: string, jti: string): Promise<boolean>;
 };
 
 const PRUNE_EVERY_MS = 30_000;
 const MAX_LIVE = 50_000;
 
-/** One empty file per used grant, made with O_EXCL: the file system decides who was first. */
+/** Stores one empty file per used grant. Files are created with O_EXCL, so the file system settles races. */
 export function openUsedGrants(stateDir: string): UsedGrants {
   const dir = path.join(stateDir, 'used-grants');
   openStateDir(dir);
@@ -73,7 +76,10 @@ export function openUsedGrants(stateDir: string): UsedGrants {
   };
 }
 
-/** One empty message per used grant: NATS refuses a second one of its subject, and forgets the first by itself. */
+/**
+ * Stores one empty message per used grant. NATS rejects a second message on the same subject, and expires the first
+ * automatically.
+ */
 export function usedGrantsInStream(bus: Pick<Bus, 'putEntry'>): UsedGrants {
   return {
     use: (kid, jti) =>
@@ -85,7 +91,10 @@ function nameOf(kid: string, jti: string): string {
   return createHash('sha256').update(`${kid}\n${jti}`).digest('hex');
 }
 
-/** Removes what no grant can match any more. @returns how many are left */
+/**
+ * Removes the files of expired grants.
+ * @returns how many are left
+ */
 async function prune(dir: string): Promise<number> {
   let live = 0;
   for (const name of listStateDir(dir)) {

@@ -4,7 +4,7 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 import { countOutcomes, type ItemResult } from './batch.ts';
 import { PREPUBLISH_LEAST_S } from './config.ts';
 
-/** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
+/** One function for each event that an operator may want to see, which writes its log line and updates its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
 export function createTelemetry(logger: Logger, metrics: Metrics) {
@@ -13,14 +13,14 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'code',
   ]);
   const durations = metrics.histogram('kms_request_seconds', 'Time to answer a request.', ['endpoint']);
-  const items = metrics.counter('kms_items_total', 'Items of batches, by endpoint and code.', [
+  const items = metrics.counter('kms_items_total', 'Batch items, by endpoint and code.', [
     'endpoint',
     'code',
   ]);
   const lost = metrics.counter('kms_audit_lost_total', 'Audit records dropped at shutdown.', []);
   const unstorable = metrics.counter(
     'kms_audit_unstorable_total',
-    'Audit records that cannot be stored, however often they are tried.',
+    'Audit records that cannot be stored, even with retries.',
     [],
   );
   const keyringFaults = metrics.counter(
@@ -35,16 +35,20 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
   );
   const encryptionsOf = metrics.gauge(
     'kms_key_encryptions',
-    'Upper bound of the encryptions with a key, over all replicas. Rotate well before 2^32',
+    'Upper bound on the number of encryptions with a key, across all replicas. Rotate well before 2^32',
     ['kid'],
   );
   const warned = new Set<string>();
   const taskFaults = metrics.counter(
     'kms_task_states_faults_total',
-    'Failed attempts to read the states of tasks',
+    'Failed attempts to read task states',
     [],
   );
-  const pending = metrics.gauge('kms_audit_pending', 'Audit records taken and not yet acknowledged.', []);
+  const pending = metrics.gauge(
+    'kms_audit_pending',
+    'Audit records that are queued but not yet acknowledged.',
+    [],
+  );
   return {
     handled({ endpoint, code, durationMs }: { endpoint: string; code: string; durationMs: number }) {
       requests.inc({ endpoint, code });
@@ -62,7 +66,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     keyRotated: ({ kid, active_from_ms }: KeyVersion) =>
       logger.info({ kid, activeFrom: new Date(active_from_ms).toISOString() }, 'key rotated'),
     minVersionSet: ({ name, version }: { name: string; version: number }) =>
-      logger.info({ key: name, version }, 'minimum version of a key set: older versions are barred'),
+      logger.info({ key: name, version }, 'minimum key version set: older versions are barred'),
     keyDestroyed: ({ kid, erase_after_ms }: KeyVersion) =>
       logger.warn({ kid, eraseAfter: new Date(erase_after_ms ?? 0).toISOString() }, 'key destroyed'),
     keyUndestroyed: ({ kid }: KeyVersion) => logger.info({ kid }, 'destroyed key restored'),
@@ -74,7 +78,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
         warned.add(kid);
         logger.warn(
           { kid, encryptions, limit: USES_LIMIT },
-          'the key nears its limit of encryptions: rotate it',
+          'the key is approaching its encryption limit: rotate it',
         );
       }
     },
@@ -83,10 +87,10 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     countKeyringFault: () => keyringFaults.inc(),
     keyringFault: (error: Error) => logger.error({ err: error }, 'the keyring cannot be read or rotated'),
     keyEventPublished: (type: string, subject: string) =>
-      logger.debug({ type, subject }, 'event of a key published'),
+      logger.debug({ type, subject }, 'key event published'),
     countKeyEventFault: () => keyEventFaults.inc(),
     keyEventFault: (key: string, thrown: unknown) =>
-      logger.warn({ key, err: thrown }, 'an event of a key cannot be published; trying again'),
+      logger.warn({ key, err: thrown }, 'a key event cannot be published; trying again'),
     countTaskStatesFault: () => taskFaults.inc(),
     taskStatesFault: (thrown: unknown) =>
       logger.warn({ err: thrown }, 'the list of active tasks cannot be read'),
@@ -95,7 +99,8 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
         { seconds, least: PREPUBLISH_LEAST_S },
         'KMS_KEY_PREPUBLISH_S is short: a new key may sign before all verifiers know it',
       ),
-    keyMissing: () => logger.warn({}, 'no key encryption key is configured: nothing can be sealed or opened'),
+    keyMissing: () =>
+      logger.warn({}, 'no key encryption key is configured: nothing can be encrypted or decrypted'),
     identityLoaded: (kid: string) => logger.info({ kid }, 'identity key loaded'),
     bootstrapRead({ tokenId, registered }: { tokenId: string; registered: boolean }) {
       if (registered) logger.info({ tokenId }, 'bootstrap API token registered');

@@ -21,7 +21,7 @@ import { waitFor } from '../../../test/support/wait-for.ts';
 import { call as callWithin, makeApiToken, type PreparedKms, prepareKms, rejects } from './support.ts';
 
 const BUFFER = 3;
-/** Without a stream, the service tries a record for seconds before it refuses. */
+/** With no stream, the service retries a record for several seconds before it refuses. */
 const call = (budgetMs = 20_000) => callWithin(budgetMs);
 
 let kms: PreparedKms;
@@ -82,7 +82,7 @@ async function pending(): Promise<number> {
   return Number(/^colonnade_kms_audit_pending\S* (\d+)$/mu.exec(metrics)?.[1]);
 }
 
-test('without a place for records, nothing that needs one happens', async () => {
+test('does nothing that needs an audit record while records cannot be stored', async () => {
   await removeStream();
   await rejects(reveal(), 'bus_unavailable');
   await rejects(
@@ -106,7 +106,7 @@ test('without a place for records, nothing that needs one happens', async () => 
     'bus_unavailable',
   );
   assert.deepEqual(await readdir(path.join(kms.stateDir, 'revoked')), []);
-  // A refusal is no exception.
+  // Even a refusal needs a record.
   await rejects(
     merger.request(
       kmsOpenForMerger,
@@ -119,15 +119,15 @@ test('without a place for records, nothing that needs one happens', async () => 
   assert.equal((await reveal()).value, 'v');
 });
 
-test('merges go on while their records fit into the buffer, and every one is stored in the end', async () => {
+test('merges continue while their records fit in the buffer, and every record is eventually stored', async () => {
   await removeStream();
   let answered = 0;
   let refused = 0;
   const refusals = () => kms.logLines.filter((line) => line.includes('request refused')).length;
   const refusalsBefore = refusals();
-  // The publishers hold a few on top of the buffer.
+  // The publishers hold a few records in addition to the buffer.
   for (let i = 0; i < 60 && refused < 3; i += 1) {
-    // After the first refusal the buffer is full, and a short wait cannot be mistaken for that.
+    // After the first refusal the buffer is known to be full, so a short timeout is safe.
     await merge(refused === 0 ? 5000 : 300).then(
       () => (answered += 1),
       (error: { code: string }) => {
@@ -145,7 +145,7 @@ test('merges go on while their records fit into the buffer, and every one is sto
   await merge(5000);
 });
 
-test('a stopping service hands over the records it has taken', async () => {
+test('flushes its queued records on shutdown', async () => {
   const service = await kms.start();
   await waitFor('no record under way', async () => (await pending()) === 0);
   const before = await merges();

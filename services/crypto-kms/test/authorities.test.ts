@@ -12,7 +12,7 @@ const context = { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', 
 const recipe = { type: 'certificate' as const, ca: 'internal', names: ['a.example'] };
 
 for (const KMS_STATE of ['folder', 'stream'])
-  test(`a CA in a ${KMS_STATE} takes each step once, and signs after a change of the root key`, async () => {
+  test(`a CA in a ${KMS_STATE} takes each rotation step once, and still signs after the root key changes`, async () => {
     await using kms = await prepareKms({ kmsState: KMS_STATE === 'stream' });
     const api = await kms.bus.as('pillar-api');
     const [oldRoot, newRoot] = [randomBytes(32), randomBytes(32)];

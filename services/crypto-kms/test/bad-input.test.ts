@@ -32,10 +32,10 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-/** Answers that hold a secret are sealed to the caller. This test never opens them. */
+/** Replies that contain a secret are encrypted to the caller's key. This test never decrypts them. */
 const replyKey = generateKeyPairSync('x25519').publicKey.export({ format: 'jwk' }).x ?? '';
 
-/** The code in the micro error header; `ok` when there is none. */
+/** Sends a request and returns the code from the micro error header, or `ok` if there is none. */
 async function ask(
   connection: NatsConnection,
   subject: string,
@@ -54,7 +54,7 @@ const context = '{"name":"x","pillarenv":"base","tgt_id":"root","tgt_type":"root
 const sealOf = (item: string) => `{"items":[${item}]}`;
 const good = `{"context":${context},"value":1}`;
 
-describe('a request that is not one is refused whole, with the reason', () => {
+describe('rejects a malformed request entirely, and says why', () => {
   const table: [string, string | Uint8Array, string, RegExp][] = [
     ['empty', '', 'bad_request', /not valid JSON/u],
     ['no JSON', '{"items":', 'bad_request', /line 1/u],
@@ -118,7 +118,7 @@ describe('a request that is not one is refused whole, with the reason', () => {
       assert.match(answer.text, reason);
     });
   }
-  test('and none of it is on record as sealed', async () => {
+  test('and records none of them as encrypted', async () => {
     assert.equal((await kms.records()).filter((record) => record.verb === 'seal').length, 0);
     assert.equal((await ask(api, kmsSeal.subject, sealOf(good))).code, 'ok');
   });
@@ -190,14 +190,14 @@ describe('other endpoints', () => {
   }
 });
 
-test('nobody works on past the time budget', async () => {
+test('does no work after the time budget runs out', async () => {
   const value = '"'.padEnd(100_000, 'x');
   const items = Array(25).fill(`{"context":${context},"value":${value}"}`).join();
   // The bus drops it before the batch begins.
   assert.equal((await ask(api, kmsSeal.subject, sealOf(items), '1')).code, 'unavailable');
 });
 
-test('a master that asks for too much is told so, on record; others are not touched', async () => {
+test('rate-limits and audits a master that asks for too much, without affecting others', async () => {
   const bus = await kms.bus.as('pillar-merger');
   const item = {
     context: { tgt_type: 'root' as const, tgt_id: 'root', pillarenv: 'base', name: 'x' },
@@ -220,7 +220,7 @@ test('a master that asks for too much is told so, on record; others are not touc
   assert.equal(records[0]?.user.username, 'master:m1');
 });
 
-test('a caller asks only what is its own', async () => {
+test('a caller can reach only its own endpoints', async () => {
   const bus = await kms.bus.as('pillar-merger');
   await rejects(bus.request(kmsMac, { sha256_hex: 'ab'.repeat(32) }, call()), 'bus_unavailable');
 });

@@ -61,7 +61,7 @@ const release = (who: typeof m1, bundle: BundleLabel, minion_id = 'db') =>
 const codesOf = ({ merges }: Awaited<ReturnType<typeof release>>) =>
   merges.map((one) => (one.ok ? 'ok' : one.error.code));
 
-test('a key opens its bundle, and the merge is on record when the key comes', async () => {
+test('a key decrypts its bundle, and the merge is audited before the key is returned', async () => {
   assert.equal(open((await release(m2, label)).keys[0]), '["a of minion","b of minion"]');
   const records = (await kms.records()).filter(({ objectRef }) => objectRef?.name === 'db');
   assert.deepEqual(
@@ -75,7 +75,7 @@ test('a key opens its bundle, and the merge is on record when the key comes', as
   );
 });
 
-test('a merger that is taken over gets no key for a kept bundle without the token of its master', async () => {
+test("a compromised merger gets no key for a cached bundle without the master's token", async () => {
   const refusals = async () =>
     (await kms.records()).filter(({ responseStatus }) => responseStatus?.status === 'Failure').length;
   const before = await refusals();
@@ -92,7 +92,7 @@ test('a merger that is taken over gets no key for a kept bundle without the toke
   assert.equal(await refusals(), before + 8);
 });
 
-test('a false label gets a key that opens nothing', async () => {
+test('a forged label gets a key that decrypts nothing', async () => {
   const { name: _, ...root } = ofRoot.context;
   for (const [who, lie] of [
     [m1, root],
@@ -105,14 +105,14 @@ test('a false label gets a key that opens nothing', async () => {
   }
 });
 
-test('a secret of a minion cannot travel in a bundle of everybody', async () => {
+test("a minion's secret cannot be put in a bundle for all minions", async () => {
   await assert.rejects(
     merger.request(kmsBundle, { ...m2, minion_id: 'db', items: [ofRoot, ...items] }, call()),
     { code: 'bad_request' },
   );
 });
 
-test('a refused merge spoils no other of its group, and gains nothing from it', async () => {
+test('a refused merge neither affects the others in its group nor benefits from them', async () => {
   const shared = await merger.request(kmsBundle, { ...m1, minion_id: 'db', items: [ofRoot] }, call());
   const merges = [merge, { ...merge, bundles: [0, 1] }, { ...merge, bundles: [9] }];
   const answer = await merger.request(
@@ -127,7 +127,7 @@ test('a refused merge spoils no other of its group, and gains nothing from it', 
   );
 });
 
-test('the key of a bundle depends on the key version alone, and ends with it', () => {
+test("a bundle's key depends only on the key version, and is lost with it", () => {
   const keysWith = (bytes?: Buffer) =>
     ({ find: (kid) => bytes && { kid, key: createSecretKey(bytes) } }) as Keys;
   const bytes = randomBytes(32);

@@ -8,7 +8,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 
 const run = promisify(execFile);
 
-test('processes that start at once on an empty folder end with one key', async () => {
+test('processes that start together on an empty folder agree on one key', async () => {
   await using root = await tempDir('first-start');
   const stateDir = path.join(root.path, 'state');
   const [identity, mac, state] = ['../src/master-tokens.ts', '../src/mac-key.ts', '@colonnade/keyring'].map(

@@ -23,7 +23,7 @@ const OTHER = 'minion:web2:minion_id:web2;master:m1:db.password';
 const SECRET = 'correct horse battery staple';
 
 const seal = (keys: Keys, aad: string, value: string): Value => encodeTree(zEnc, sealValue(keys, aad, value));
-/** Those that open here, and what is in them; one more was sealed for another place. */
+/** The values that decrypt here, with their plaintext. One other value was encrypted for a different context. */
 const good = [
   { sealed: seal(KEYS, AAD, SECRET), plain: SECRET },
   { sealed: seal(KEYS, AAD, 'another'), plain: 'another' },
@@ -39,7 +39,7 @@ const refusal = {
   ],
 };
 
-/** Undefined: no message holds that, which is a refusal too. */
+/** Returns undefined if no message could carry this text, which also counts as a refusal. */
 function parse(text: string): Value | undefined {
   try {
     return parseValue(Buffer.from(text));
@@ -49,7 +49,7 @@ function parse(text: string): Value | undefined {
   }
 }
 
-test('of sealed values that were changed anywhere only those open that are what was sealed here', async () => {
+test('a mutated value decrypts only if it is equivalent to one that was encrypted here', async () => {
   const runs = fuzzRuns(4000);
   let opened = 0;
   let read = 0;
@@ -71,11 +71,11 @@ test('of sealed values that were changed anywhere only those open that are what 
     }),
     runs,
   );
-  // Else the mutants would be too coarse to find anything.
+  // Make sure that the mutations aren't too coarse to find anything.
   assert.ok(read > runs.numRuns / 8 && opened > runs.numRuns / 800, `${read} read, ${opened} genuine`);
 });
 
-test('of wrappings that were changed only those are renewed that wrap what was sealed here', async () => {
+test('a mutated wrapping is rewrapped only if it is equivalent to one that was created here', async () => {
   type Wrapping = Pick<Enc['$enc'], 'kid' | 'dek_wrap_nonce_b64' | 'dek_wrapped_b64'>;
   const names = ['kid', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'] as const;
   const pick = (fields: Record<string, unknown>) =>
@@ -104,7 +104,7 @@ test('of wrappings that were changed only those are renewed that wrap what was s
   );
 });
 
-test('a place that differs in anything opens nothing', async () => {
+test('nothing decrypts in a context that differs in any way', async () => {
   await fc.assert(
     fc.asyncProperty(mutantsOf([AAD, OTHER]), fc.constantFrom(...good), async (aad, { sealed }) => {
       if (Buffer.from(aad).equals(Buffer.from(AAD))) return;

@@ -29,11 +29,11 @@ const SECRET = 'correct horse battery staple';
 const BATCH = 100;
 const target = minionTarget('web1', 'm1');
 const context = { tgt_type: target.tgtType, tgt_id: target.tgtId, pillarenv: target.pillarenv, name: 'x' };
-/** Answers that hold a secret are sealed to the caller. This test never opens them. */
+/** Replies that contain a secret are encrypted to the caller's key. This test never decrypts them. */
 const replyKey = generateKeyPairSync('x25519').publicKey.export({ format: 'jwk' }).x ?? '';
 
-/** A smaller sample of what the other tests of this kind do, through a nats-server and everything that stands before the functions. */
-describe('a running KMS, asked with mutants', () => {
+/** A smaller sample of the other fuzz tests, run through a real nats-server and the full request path. */
+describe('fuzzing a running KMS', () => {
   let kms: PreparedKms;
   let api: Bus;
   let merger: Bus;
@@ -57,7 +57,7 @@ describe('a running KMS, asked with mutants', () => {
   });
   after(() => kms[Symbol.asyncDispose]());
 
-  /** The code and text of the answer to any bytes. */
+  /** Sends a raw request and returns the reply's code and text. */
   async function ask(connection: NatsConnection, subject: string, body: string) {
     const head = headers();
     head.set(HEADER_BUDGET_MS, '5000');
@@ -66,7 +66,7 @@ describe('a running KMS, asked with mutants', () => {
     return { code: answer.headers?.get('Nats-Service-Error') || 'ok', text: answer.string() };
   }
 
-  /** Asked with mutants of tokens in place of one. */
+  /** Asserts that an endpoint refuses mutated tokens. */
   async function refuses(
     connection: NatsConnection,
     subject: string,
@@ -82,7 +82,7 @@ describe('a running KMS, asked with mutants', () => {
     await fc.assert(property, fuzzRuns(250));
   }
 
-  test('tokens of masters, identities, grants and one-time tokens: each is refused, and the genuine are good after it', async () => {
+  test('refuses mutated master tokens, identities, grants and one-time tokens, and still accepts the originals', async () => {
     const open = (token: string) => ({
       token,
       master: 'm1',
@@ -117,7 +117,7 @@ describe('a running KMS, asked with mutants', () => {
     assert.match((await api.request(kmsRenewWorkload, { token: service }, call())).token, /^eyJ/u);
   });
 
-  test('sealed values in batches: each has its own answer, and only the genuine open', async () => {
+  test('answers each item in a batch separately, and decrypts only the genuine ones', async () => {
     const genuine = sealed.map((value) => (toPlain(value) as { $enc: EncFields }).$enc);
     const contextText = JSON.stringify(context);
     const open = async (values: readonly Value[]) => {
@@ -155,7 +155,7 @@ describe('a running KMS, asked with mutants', () => {
     );
   });
 
-  test('messages that were changed anywhere: a documented answer, and nothing of a secret in it', async () => {
+  test('gives a documented reply that leaks no secret, however a message is mutated', async () => {
     const genuine = sealed.map((value) => (toPlain(value) as { $enc: EncFields }).$enc);
     const enc = encText(genuine[0] as EncFields);
     const item = `{"context":${JSON.stringify(context)},"enc":${enc}}`;
@@ -179,7 +179,7 @@ describe('a running KMS, asked with mutants', () => {
   });
 });
 
-/** Whether a message can hold it; one that cannot is refused whole. */
+/** Whether the text is valid as a message. If it isn't, the whole request is refused. */
 function isMessage(text: string): boolean {
   try {
     parseValue(text, { maxDepth: 40 });

@@ -40,7 +40,7 @@ const signByHand = (header: object, payload: string, sign: (data: Buffer) => Uin
   return `${head}.${Buffer.from(sign(Buffer.from(head))).toString('base64url')}`;
 };
 
-/** Claims of which one was changed, or stands there twice, as JSON text, and what they say. */
+/** Generates claims in which one is changed or duplicated, both as JSON text and in parsed form. */
 function changedClaims(claims: Readonly<Record<string, unknown>>) {
   const name = fc.constantFrom(...Object.keys(claims), 'extra', '__proto__', 'constructor');
   const near = fc.constantFrom<unknown>(
@@ -60,8 +60,8 @@ function changedClaims(claims: Readonly<Record<string, unknown>>) {
   });
 }
 
-describe('tokens of masters', () => {
-  test('mutants are refused', async () => {
+describe('master tokens', () => {
+  test('refuses mutated tokens', async () => {
     const tokens = createMasterTokens(identity, revocations, nowS, () => assert.fail());
     const genuine = await Promise.all(['m1', 'm1', 'm2'].map(async (m) => (await tokens.issue(m, 60)).token));
     for (const token of genuine.slice(0, 2)) await tokens.verify(token, 'm1');
@@ -69,7 +69,7 @@ describe('tokens of masters', () => {
     await assert.rejects(tokens.verify(genuine[2] as string, 'm1'), { code: 'unauthorized' });
   });
 
-  test('whatever a signed one says, it is good only for whom it names, or refused', async () => {
+  test('accepts a signed token with arbitrary claims only for the master it names', async () => {
     const times = { iat: nowS(), nbf: nowS(), exp: nowS() + 60 };
     const claims = {
       iss: IDENTITY_ISSUER,
@@ -98,7 +98,7 @@ describe('tokens of masters', () => {
   });
 });
 
-describe('grants of every act', () => {
+describe('grants for every action', () => {
   const RES = 'root:root:base:db';
   const api = makeApiToken();
   const key = deriveGrantKey(api.token);
@@ -129,7 +129,7 @@ describe('grants of every act', () => {
   };
 
   for (const act of GRANT_ACTS)
-    test(`mutants of one for ${act} are refused, and use it up as little as other acts do`, async () => {
+    test(`mutated grants for ${act} are refused, and neither they nor other actions use up the original`, async () => {
       const own = sign(JSON.stringify(claimsOf(act)));
       const others = GRANT_ACTS.filter((one) => one !== act);
       const genuine = [own, ...others.slice(0, 2).map((one) => sign(JSON.stringify(claimsOf(one))))];
@@ -139,11 +139,11 @@ describe('grants of every act', () => {
       await assert.rejects(use(own, act), { code: 'unauthorized' });
     });
 
-  test('whatever a signed one says, it is good only for what it names, or refused', async () => {
+  test('accepts a signed grant with arbitrary claims only for what it names', async () => {
     const { act, sub, aud } = claimsOf('reveal');
     await fc.assert(
       fc.asyncProperty(changedClaims(claimsOf('reveal')), fc.uuid(), async ({ text, says }, jti) => {
-        // Each with an id of its own, unless it is the id that was changed.
+        // Give each grant a unique ID, unless the ID is the claim that was changed.
         const isUuid = typeof says.jti === 'string' && says.jti.length === jti.length;
         const payload = isUuid ? text.replaceAll(String(says.jti), jti) : text;
         const { refusal } = await grants.use(sign(payload), 'reveal', RES, []);
@@ -156,8 +156,8 @@ describe('grants of every act', () => {
   });
 });
 
-describe('identities of workloads', () => {
-  test('mutants are refused, of each kind and in both algorithms', async () => {
+describe('workload identities', () => {
+  test('refuses mutated tokens of every kind and both algorithms', async () => {
     const root = toRootKey(createSecretKey(randomBytes(32)));
     const keyring = await openKeyring({
       state: folderState(dir.path),
@@ -189,7 +189,7 @@ describe('identities of workloads', () => {
 });
 
 describe('one-time tokens', () => {
-  test('mutants are refused and use nothing up; the genuine one is good once', async () => {
+  test('refuses mutated tokens without using up the original, which works once', async () => {
     const enrolments = await openEnrolments(folderState(dir.path), Date.now);
     const workloads: Workload[] = [
       { kind: 'master', master: 'm1' },

@@ -43,7 +43,7 @@ const reader = {
 const version = { name: 'pillars', version: 1 };
 const versionChanges = [{ name: 'identity' }, { version: 2 }];
 
-/** A request for each endpoint, and other values that an attacker might try with its grant. Every field is covered. */
+/** A request for each endpoint, plus other values that an attacker might try with its grant. Every field is covered. */
 const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, readonly object[]])[] = [
   [kmsOpenForApi, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
   [kmsVerifyForApi, { context, enc: 'a' }, [{ context: other }, { enc: 'b' }]],
@@ -100,7 +100,7 @@ const REQUESTS: readonly (readonly [GrantedEndpoint, Record<string, unknown>, re
   ],
 ];
 
-/** An intercepted grant is good for nothing else, even with the nkey of pillar-api. */
+/** An intercepted grant can't be used for any other request, even with pillar-api's nkey. */
 describe('a grant', () => {
   let kms: PreparedKms;
   let thief: Bus;
@@ -111,7 +111,7 @@ describe('a grant', () => {
   });
   after(() => kms[Symbol.asyncDispose]());
 
-  test('is asked for by every endpoint of the table, and the table has them all', () => {
+  test('is required by exactly the endpoints in the table', () => {
     const all = ENDPOINTS.filter((one) => one.grant !== undefined).map(({ subject }) => subject);
     assert.deepEqual(REQUESTS.map(([{ subject }]) => subject).sort(), all.sort());
     for (const [{ subject }, message, changes] of REQUESTS) {
@@ -121,7 +121,7 @@ describe('a grant', () => {
   });
 
   for (const [endpoint, message, changes] of REQUESTS)
-    test(`for ${endpoint.subject} is good for exactly that request`, async () => {
+    test(`for ${endpoint.subject} is valid only for that exact request`, async () => {
       const { grant } = (await kms.granted(endpoint, message)) as { grant: string };
       for (const change of changes)
         await rejects(thief.request(endpoint, { ...message, ...change, grant }, call()), 'unauthorized');
@@ -130,7 +130,7 @@ describe('a grant', () => {
           await rejects(thief.request(another, { ...asked, grant }, call()), 'unauthorized');
     });
 
-  test('that was refused has changed nothing', async () => {
+  test('changes nothing when it is refused', async () => {
     for (const [folder, count] of [
       ['readers', 1],
       ['revoked', 0],

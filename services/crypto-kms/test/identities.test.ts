@@ -41,7 +41,7 @@ const issue = async (master: string) =>
 const revoke = async (jti: string) =>
   api.request(kmsRevokeIdentity, await kms.granted(kmsRevokeIdentity, { jti }), call());
 
-/** The code with which a merge under this token is answered; an item that does not open counts as let in. */
+/** Returns the result code of a merge with this token. An item that fails to decrypt still counts as `let in`. */
 async function openWith(token: string, master = 'm1'): Promise<string> {
   const context = {
     tgt_type: rootTarget.tgtType,
@@ -71,7 +71,7 @@ async function putReader(rights: ('reveal' | 'admin')[], sub: string, expiresAtM
   return { ...reader, sub, message };
 }
 
-describe('tokens of masters', () => {
+describe('master tokens', () => {
   test('carry what the bridge needs and verify with the published keys alone', async () => {
     const { token, jti, expires_at_ms } = await issue('m1');
     const overBus = await merger.request(kmsJwks, {}, call());
@@ -90,7 +90,7 @@ describe('tokens of masters', () => {
     assert.equal(protectedHeader.kid, overBus.keys[0]?.kid);
   });
 
-  test('open merges of their master until they are revoked, at every replica', async () => {
+  test("authorize their master's merges on every replica until they are revoked", async () => {
     const { token, jti } = await issue('m1');
     for (let i = 0; i < 10; i += 1) assert.equal(await openWith(token), 'let in');
     assert.equal(await openWith(token, 'm2'), 'unauthorized');
@@ -98,12 +98,12 @@ describe('tokens of masters', () => {
     for (let i = 0; i < 10; i += 1) assert.equal(await openWith(token), 'unauthorized');
     await revoke(jti);
     assert.equal(await openWith((await issue('m1')).token), 'let in');
-    // A third one that starts later knows as well.
+    // A third replica that starts later also knows about the revocation.
     await using _third = await kms.start();
     for (let i = 0; i < 15; i += 1) assert.equal(await openWith(token), 'unauthorized');
   });
 
-  test('are issued and revoked only with an admin grant for exactly that', async () => {
+  test('can be issued or revoked only with an admin grant for that exact request', async () => {
     const asked = { master: 'm1', lifetime_s: 600 };
     const request = async ({ grant }: { grant: string }) =>
       api.request(kmsIssueMaster, { grant, ...asked }, call());
@@ -129,7 +129,7 @@ describe('tokens of masters', () => {
     );
   });
 
-  test('a change is on record before it is made', async () => {
+  test('a change is audited before it is made', async () => {
     const { jti } = await issue('m7');
     await revoke(jti);
     const stages = (await kms.records()).filter((r) => r.objectRef?.name === jti).map((r) => r.stage);
@@ -138,7 +138,7 @@ describe('tokens of masters', () => {
 });
 
 describe('readers', () => {
-  test('a put reader may use its rights, a deleted one nothing', async () => {
+  test('a registered reader can use its rights, and a deleted one cannot', async () => {
     const bob = await putReader(['admin'], 'bob');
     const asked = { master: 'm3', lifetime_s: 60 };
     const use = async () => api.request(kmsIssueMaster, await withGrant(bob, kmsIssueMaster, asked), call());
@@ -150,7 +150,7 @@ describe('readers', () => {
     for (let i = 0; i < 4; i += 1) await rejects(use(), 'unauthorized');
   });
 
-  test('cannot be put by someone who is no admin, nor taken over with another key', async () => {
+  test('cannot be registered by a non-admin or taken over with another key', async () => {
     const carol = await putReader(['reveal'], 'carol');
     await api.request(kmsPutReader, await kms.granted(kmsPutReader, carol.message), call());
     const stolen = { ...carol.message, grant_key_hex: randomBytes(32).toString('hex') };
@@ -159,7 +159,7 @@ describe('readers', () => {
     await rejects(api.request(kmsPutReader, await withGrant(carol, kmsPutReader, own), call()), 'forbidden');
   });
 
-  test('are kept from other users of the machine', async () => {
+  test('are not accessible to other users of the machine', async () => {
     const files = await readdir(kms.stateDir, { recursive: true, withFileTypes: true });
     assert.ok(files.length >= 6);
     for (const file of files) {
@@ -169,7 +169,7 @@ describe('readers', () => {
   });
 });
 
-test('a deleted bootstrap token stays deleted over a restart; a new one is taken up', async () => {
+test('a deleted bootstrap token stays deleted after a restart, but a new one is registered', async () => {
   const second = makeApiToken();
   const file = path.join(kms.dir, 'second-token');
   await writeFile(file, second.token, { mode: 0o600 });
@@ -188,7 +188,7 @@ test('a deleted bootstrap token stays deleted over a restart; a new one is taken
   await rejects(use(), 'unauthorized');
 });
 
-test('the bootstrap token comes back when nobody could administer any more', async () => {
+test('the bootstrap token is restored when no other admin is left', async () => {
   await using own = await prepareKms();
   const first = await own.start();
   const ownApi = await own.bus.as('pillar-api');
@@ -207,7 +207,7 @@ test('the bootstrap token comes back when nobody could administer any more', asy
   await use();
 });
 
-test('the fingerprint is the same at every replica and needs the key', async () => {
+test('the fingerprint is the same on every replica and depends on the key', async () => {
   const ask = async (hex: string) => (await api.request(kmsMac, { sha256_hex: hex }, call())).mac_hex;
   const macs = new Set(await Promise.all(Array.from({ length: 10 }, () => ask('ab'.repeat(32)))));
   assert.equal(macs.size, 1);
@@ -216,7 +216,7 @@ test('the fingerprint is the same at every replica and needs the key', async () 
   assert.ok(!file.includes([...macs][0] as string));
 });
 
-test('a token says when it ends, and nothing secret', async () => {
+test('a token includes its expiry and nothing secret', async () => {
   assert.deepEqual(Object.keys(decodeJwt((await issue('m1')).token)).sort(), [
     'aud',
     'exp',

@@ -58,11 +58,11 @@ const short = ({ type, data }: CloudEvent) => {
 const told = async () => (await stored()).map(({ event }) => short(event));
 const untilTold = (what: string) => waitFor(what, async () => (await told()).includes(what), LIMIT);
 
-/** A replica logs an event after it has stored that it was told. */
+/** A replica logs an event only after it has recorded it as published. */
 const untilKept = (type: string) =>
-  waitFor(type, () => kms.logLines.some((l) => l.includes('event of a key published') && l.includes(type)));
+  waitFor(type, () => kms.logLines.some((l) => l.includes('key event published') && l.includes(type)));
 
-test('what becomes of a version is told, each once, by two replicas', async () => {
+test("two replicas publish each event in a version's lifecycle exactly once", async () => {
   await using _one = await kms.start(ROOT);
   await using _two = await kms.start(ROOT);
   const { version } = await rotate();
@@ -102,17 +102,17 @@ test('what becomes of a version is told, each once, by two replicas', async () =
   );
 });
 
-test('nothing is told twice after a restart; a rotation by age is told', async () => {
+test('publishes nothing twice after a restart, and publishes automatic rotations', async () => {
   const before = await told();
   await using _service = await kms.start({ ...ROOT, KMS_KEY_MAX_AGE_S: '1' });
   await untilTold('rotated 4');
   assert.deepEqual((await told()).slice(0, before.length + 1), [...before, 'rotated 4']);
 });
 
-test('what the stream does not take is told when it does, also after a restart; the change does not wait', async () => {
+test('retries a rejected event, even after a restart, without delaying the change', async () => {
   const next = await (async () => {
     await using _service = await kms.start(ROOT);
-    // What the test before has rotated has to become active first.
+    // Wait for the version from the previous test to become active.
     const { keys } = await api.request(kmsListKeys, {}, call());
     await untilTold(`activated ${keys.find(({ name }) => name === 'pillars')?.versions.at(-1)?.version}`);
     const witness = await kms.bus.witness();
@@ -134,7 +134,7 @@ test('what the stream does not take is told when it does, also after a restart; 
   assert.deepEqual(await told(), [`rotated ${next}`, `retired ${next - 1}`, `activated ${next}`]);
 });
 
-test('a file of what was told that cannot be read keeps it from starting, and is left as it is', async () => {
+test('refuses to start if the file of published events is corrupt, and leaves it untouched', async () => {
   const file = path.join(kms.stateDir, 'keys-told', 'pillars.json');
   await writeFile(file, '{');
   await assert.rejects(kms.start(ROOT), { code: 'misconfigured', message: /keys-told.pillars\.json/u });

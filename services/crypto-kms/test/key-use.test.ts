@@ -8,11 +8,13 @@ import { call, prepareKms } from './support.ts';
 
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
-/** More than the first block that a replica claims, so that the first seal is no reason to warn, and the second block is. */
+/**
+ * Just over the first block that a replica claims, so the first block doesn't trigger the warning and the second does.
+ */
 const WARN_AT = USES_PER_BYTE + 1;
 const BATCH = 100;
 
-test('a key that has encrypted often is warned of long before its limit, and the count is a metric', async () => {
+test('warns about a heavily used key well before its limit, and exposes the count as a metric', async () => {
   await using kms = await prepareKms();
   const { url } = await kms.start({
     KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
@@ -29,7 +31,7 @@ test('a key that has encrypted often is warned of long before its limit, and the
   const warnings = () =>
     kms.logLines
       .map((line) => JSON.parse(line) as { level: string; msg: string; kid: string; limit: number })
-      .filter(({ msg }) => msg.includes('nears its limit of encryptions'));
+      .filter(({ msg }) => msg.includes('approaching its encryption limit'));
 
   await seal();
   await waitFor('the first block in the metric', async () => (await gauge()) === USES_PER_BYTE);
@@ -41,7 +43,7 @@ test('a key that has encrypted often is warned of long before its limit, and the
     [warning?.level, warning?.kid, warning?.limit, USES_LIMIT],
     ['warn', 'core-kek-v1', 2 ** 32, 2 ** 32],
   );
-  // The operator's list says the same.
+  // The key list reports the same count.
   const { keys } = await api.request(kmsListKeys, {}, call());
   const pillars = keys.find(({ name }) => name === 'pillars');
   assert.equal(pillars?.versions[0]?.encryptions, 2 * USES_PER_BYTE);

@@ -2,7 +2,7 @@ import { type Keyring, type KeyringOptions, openKeyring } from '@colonnade/keyri
 
 export const UNDO_MS = 60_000;
 
-/** What becomes of a key, as the routes and turns of the KMS have it done; each leaves something on disk. */
+/** The actions that the KMS's routes and jobs perform on a key. Each one writes to disk. */
 export const ACTS = {
   rotate: async (ring) => void (await ring.rotate()),
   claim: (ring) => ring.prepare(1),
@@ -15,10 +15,10 @@ export const ACTS = {
 
 export type ActName = keyof typeof ACTS;
 
-/** Acts on opening: the first version, and another root key. */
+/** Actions that happen while a keyring is opened: creating the first version, and changing the root key. */
 export const OPENINGS = ['first', 'root-key'] as const;
 
-/** Does one; `begin` is called when all that comes before it is done. */
+/** Performs one action, calling `begin` once its setup is complete. */
 export async function act(
   name: ActName | (typeof OPENINGS)[number],
   options: KeyringOptions,

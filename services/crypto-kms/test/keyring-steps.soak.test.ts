@@ -16,17 +16,17 @@ const [ROOT, NEXT_ROOT] = [randomBytes(32).toString('hex'), randomBytes(32).toSt
 const rootKey = (hex: string) => toRootKey(createSecretKey(Buffer.from(hex, 'hex')));
 const AAD = 'root:root:base:db';
 const START_MS = 1_700_000_000_000;
-/** An act that leaves less than this many changes was not looked at closely enough. */
+/** If an action makes fewer changes than this, the test isn't observing all of its steps. */
 const FEWEST = 3;
 
 type Name = ActName | (typeof OPENINGS)[number];
 type Case = {
   name: Name;
-  /** What has happened before it, in turn. */
+  /** The actions to perform first, in order. */
   given: readonly ActName[];
-  /** From the last of that to this one, milliseconds. */
+  /** The time between the last of those actions and this one. */
   laterMs?: number;
-  /** Versions, their states, and the least one, once it is done. */
+  /** The expected versions, their states and the minimum version after the action. */
   ends: string;
 };
 
@@ -48,7 +48,7 @@ const viewOf = (ring: Keyring) =>
     .map(({ version, state }) => `${version} ${state}`)
     .join(', ')}; ${ring.minVersion()}`;
 
-describe('a replica killed with -9 at every change it makes to the keyring, beside another one', () => {
+describe('killing one of two replicas with -9 at every change it makes to the keyring', () => {
   let dir: TempDir;
   let runs = 0;
   before(async () => {
@@ -56,7 +56,10 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
   });
   after(() => dir[Symbol.asyncDispose]());
 
-  /** A folder with version 1 retired and version 2 active, and a value under each; for `first` none. */
+  /**
+   * Creates a folder with version 1 retired, version 2 active and a value encrypted with each. For `first`, it creates
+   * nothing.
+   */
   async function prepare({ name, given, laterMs = 0 }: Case) {
     const stateDir = path.join(dir.path, `given-${name}`);
     const clock = { ms: START_MS };
@@ -93,7 +96,9 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
     oldRoot: world.oldRoot === '' ? undefined : rootKey(world.oldRoot),
   });
 
-  /** Every version that may open does, at each replica, and what seals is the one that is active. */
+  /**
+   * Checks that on each replica every usable version decrypts, and that the active version is the one that encrypts.
+   */
   async function checkReplicas(rings: readonly Keyring[], { sealed }: World, what: string): Promise<void> {
     for (const ring of rings) {
       await ring.prepare(1);
@@ -114,13 +119,16 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
     assert.equal(one, other ?? one, what);
   }
 
-  /** One kill. @returns whether the act came to its end before it */
+  /**
+   * Runs the action and kills it at one step.
+   * @returns whether the action finished first
+   */
   async function dieAt(one: Case, world: World, step: number, when: DeathOrder['when']): Promise<boolean> {
     runs += 1;
     const what = `${one.name}, killed ${when} change ${step}`;
     const stateDir = path.join(dir.path, `run-${runs}`);
     if (one.name !== 'first') await cp(world.stateDir, stateDir, { recursive: true });
-    // The replica beside it, of before; on another root key it goes on with the keys it has.
+    // The other replica, which was already running. If the root key changes, it keeps using the keys it has.
     const beside =
       one.name === 'first'
         ? undefined
@@ -134,17 +142,17 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
     const next = await openKeyring(optionsOf(world, stateDir));
     await beside?.refresh();
     await checkReplicas(beside === undefined ? [next] : [next, beside], world, what);
-    // What was copied in that moment is a backup like any other.
+    // A copy taken at that moment must work as a backup.
     await checkReplicas([await openKeyring(optionsOf(world, copy))], world, `${what}, the backup`);
 
     await act(one.name, optionsOf(world, stateDir)).catch((thrown: ColonnadeError) => {
-      // It is done already, and says so.
+      // The action had already completed, so repeating it is a conflict.
       assert.ok(thrown instanceof ColonnadeError && thrown.code === 'conflict', `${what}: ${String(thrown)}`);
     });
     await Promise.all([next.refresh(), beside?.refresh()]);
     const rings = beside === undefined ? [next] : [next, beside];
     await checkReplicas(rings, world, `${what}, done again`);
-    // Also where the root key before is not there any more.
+    // The keyring must also open without the old root key.
     rings.push(await openKeyring(optionsOf({ ...world, oldRoot: '' }, stateDir)));
     assert.deepEqual(
       rings.map(viewOf),
@@ -155,7 +163,7 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
   }
 
   for (const one of CASES)
-    test(`${one.name}: the keyring opens, nothing is lost, and it can be done again`, async () => {
+    test(`${one.name}: the keyring opens, nothing is lost, and the action can be repeated`, async () => {
       const isMove = one.name === 'root-key';
       const world = { ...(await prepare(one)), root: isMove ? NEXT_ROOT : ROOT, oldRoot: isMove ? ROOT : '' };
       const changes = await killAtEachStep((step, when) => dieAt(one, world, step, when));
@@ -163,7 +171,7 @@ describe('a replica killed with -9 at every change it makes to the keyring, besi
     });
 });
 
-/** Killed before it had made anything at all. */
+/** The process may have been killed before it created anything. */
 function ignoreMissing(thrown: NodeJS.ErrnoException): void {
   if (thrown.code !== 'ENOENT') throw thrown;
 }

@@ -53,25 +53,28 @@ const rotate = async (name = 'pillars') =>
 const versions = async (key = 'pillars') =>
   (await api.request(kmsListKeys, {}, call())).keys.find(({ name }) => name === key)?.versions ?? [];
 
-/** Stops the wall clock, so that a next version stays prepublished. @returns a function that lets the clock go on */
+/**
+ * Freezes the wall clock so that a new version stays prepublished.
+ * @returns a function that resumes the clock
+ */
 function holdClock(t: TestContext): () => void {
   const { now } = Date;
   const heldMs = now();
   let behindMs: number | undefined;
   t.mock.method(Date, 'now', () => (behindMs === undefined ? heldMs : now() - behindMs));
-  // It goes on from where it stood. A jump would skip the time in which replicas learn of the version.
+  // Resume from the frozen time, because a jump would skip the period in which replicas load the version.
   return () => {
     behindMs = now() - heldMs;
   };
 }
 
-test('without a root key there is no keyring, and that is said', async () => {
+test('reports that there is no keyring without a root key', async () => {
   await using _service = await kms.start();
   assert.deepEqual((await api.request(kmsListKeys, {}, call())).keys, []);
   await rejects(rotate(), 'conflict');
 });
 
-test('the configured KEK goes on as version one, and what it sealed opens after a rotation, on both replicas', async (t) => {
+test('adopts the configured KEK as version 1, and both replicas decrypt its values after a rotation', async (t) => {
   const releaseClock = holdClock(t);
   const before = await (async () => {
     await using _service = await kms.start();
@@ -84,7 +87,7 @@ test('the configured KEK goes on as version one, and what it sealed opens after 
   assert.equal(made.version.state, 'prepublished');
   await rejects(rotate(), 'conflict');
   releaseClock();
-  // Both replicas answer in turns: whichever seals with the new one, the other opens it.
+  // The replicas take turns answering, so whichever one encrypts with the new key, the other must decrypt.
   const sealed = await waitFor('the new key to seal', async () => {
     const enc = await seal();
     return enc.$enc.kid === 'pillars-v2' ? enc : undefined;
@@ -98,7 +101,7 @@ test('the configured KEK goes on as version one, and what it sealed opens after 
   assert.equal(record?.objectRef?.name, 'pillars');
 });
 
-test('the KEK may be taken out of the configuration once it is in the keyring; another root key is refused', async () => {
+test('the KEK can be unset once it is in the keyring, but a different root key is refused', async () => {
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   assert.equal(await open(await seal()), 'kept');
   await assert.rejects(kms.start({ ...ROOT, KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') }), {
@@ -107,7 +110,7 @@ test('the KEK may be taken out of the configuration once it is in the keyring; a
   });
 });
 
-test('only an admin rotates, and only a key there is', async () => {
+test('only an admin can rotate a key, and only one that exists', async () => {
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   const count = (await versions()).length;
   await rejects(api.request(kmsRotateKey, { grant: 'x', name: 'pillars' }, call()), 'unauthorized');
@@ -117,7 +120,7 @@ test('only an admin rotates, and only a key there is', async () => {
   assert.equal((await versions()).length, count);
 });
 
-test('the timer rotates by age and erases what was destroyed, on record as its own', async () => {
+test('rotates old keys and erases destroyed ones automatically, and audits both under its own name', async () => {
   await using _service = await kms.start({
     ...ROOT,
     PILLARS_KEK_B64: undefined,
@@ -145,7 +148,7 @@ test('the timer rotates by age and erases what was destroyed, on record as its o
     assert.ok(records.filter((one) => one === `key.rotate pillars ${stage}`).length >= 2, String(records));
 });
 
-test('a time before the first use that is too short for published keys is said at the start', async () => {
+test('warns at startup if the prepublish delay is too short', async () => {
   const said = () => kms.logLines.filter((line) => line.includes('KMS_KEY_PREPUBLISH_S is short')).length;
   const before = said();
   {
@@ -156,7 +159,7 @@ test('a time before the first use that is too short for published keys is said a
   assert.equal(said(), before + 1);
 });
 
-test('the key of identities is listed and rotated by hand, and published before it signs', async (t) => {
+test('the identity key is listed, can be rotated manually, and is published before it signs', async (t) => {
   const releaseClock = holdClock(t);
   await using _service = await kms.start({ ...ROOT, PILLARS_KEK_B64: undefined });
   const published = async () => (await api.request(kmsJwks, {}, call())).keys.length;

@@ -16,7 +16,7 @@ before(async () => {
 });
 after(() => kms[Symbol.asyncDispose]());
 
-/** The service as its own process, with nothing of this one's environment. */
+/** Starts the service as a separate process that doesn't inherit this one's environment. */
 function startProcess(changes: Record<string, string> = {}) {
   const child: ChildProcess = spawn(process.execPath, [MAIN], {
     env: { ...kms.env, ...changes },
@@ -30,7 +30,7 @@ function startProcess(changes: Record<string, string> = {}) {
 
 const readyUrl = (output: string) => /"url":"(http:[^"]+)".*"msg":"ready"/u.exec(output)?.[1];
 
-test('says when it is ready, works, and leaves in order when asked', async () => {
+test('reports readiness, serves requests and shuts down cleanly', async () => {
   const { child, seen, exited } = startProcess();
   const url = await waitFor('the ready line', () => readyUrl(seen.output));
   assert.equal((await fetch(`${url}/readyz`)).status, 200);
@@ -46,7 +46,7 @@ test('says when it is ready, works, and leaves in order when asked', async () =>
     assert.ok(!seen.output.includes(secret));
 });
 
-test('a wrong setting ends it with 78 and the reason, without the setting', async () => {
+test('exits 78 on a bad setting, giving the reason but not the value', async () => {
   const wrong = Buffer.alloc(31, 7).toString('base64');
   const { seen, exited } = startProcess({ PILLARS_KEK_B64: wrong });
   assert.equal(await exited, 78);
@@ -54,7 +54,7 @@ test('a wrong setting ends it with 78 and the reason, without the setting', asyn
   assert.ok(!seen.output.includes(wrong));
 });
 
-test('killed at any moment of its first start, it starts again with one whole key', async () => {
+test('restarts with one intact key after being killed at any point in its first start', async () => {
   const stateDir = path.join(kms.dir, 'killed-state');
   for (const ms of [150, 250, 350]) {
     const { child, exited } = startProcess({ KMS_STATE_DIR: stateDir });

@@ -77,7 +77,7 @@ async function reseal(items: Move[], over: { grantFor?: Move[]; token?: string; 
 const recordsOf = async (verb: string, failed = false) =>
   (await kms.records()).filter((r) => r.verb === verb && (r.responseStatus?.status === 'Failure') === failed);
 
-test('a value is sealed for its new place, with another DEK, and opens there only', async () => {
+test('re-encrypts a value with a new DEK so that it decrypts only in its new context', async () => {
   const enc = await seal(own, SECRET);
   const [item] = await reseal([{ from: own, to: base, enc }]);
   assert.ok(item?.ok, JSON.stringify(item));
@@ -95,7 +95,7 @@ test('a value is sealed for its new place, with another DEK, and opens there onl
   );
 });
 
-test('a stolen credential of pillar-api moves nothing without a grant, nor with one for something else', async () => {
+test('a stolen pillar-api credential moves nothing without a grant for that exact request', async () => {
   const enc = await seal(own, SECRET);
   const move = { from: own, to: base, enc };
   await rejects(api.request(kmsReseal, { grant: 'x.y.z', items: [move] }, call()), 'unauthorized');
@@ -116,7 +116,7 @@ test('a stolen credential of pillar-api moves nothing without a grant, nor with 
   assert.ok((await recordsOf('reseal', true)).length >= 7);
 });
 
-test('a user who may not read secrets moves none, also one who may administer', async () => {
+test('a user who may not read secrets cannot move them, even as an admin', async () => {
   const { token, id } = makeApiToken();
   const grant_key_hex = deriveGrantKey(token).toString('hex');
   const reader = { token_id: id, sub: 'ann', rights: ['admin' as const], grant_key_hex, expires_at_ms: null };
@@ -125,7 +125,7 @@ test('a user who may not read secrets moves none, also one who may administer', 
   await rejects(reseal([move], { token, sub: 'ann' }), 'forbidden');
 });
 
-test('in a batch each bad item has its own error, and one that is too large is refused whole', async () => {
+test('each bad item in a batch gets its own error, and an oversized batch is refused entirely', async () => {
   const enc = await seal(own, SECRET);
   const done = await reseal([
     { from: own, to: base, enc },
@@ -145,7 +145,7 @@ test('in a batch each bad item has its own error, and one that is too large is r
   await rejects(reseal(items), 'too_large');
 });
 
-test('a check says of each kept value whether it opens in its place, and gives nothing away', async () => {
+test('a check reports whether each stored value decrypts in its context, without revealing it', async () => {
   const enc = (await seal(own, SECRET)) as { $enc: { [key: string]: Value } };
   const old = { $enc: { ...enc.$enc, kid: 'old' } };
   const items = [
@@ -161,7 +161,7 @@ test('a check says of each kept value whether it opens in its place, and gives n
   );
 });
 
-test('neither log nor record holds the plaintext', async () => {
+test('the plaintext appears in neither logs nor audit records', async () => {
   assert.ok(!kms.logLines.join('').includes('hunter2'));
   const records = (await kms.records()).map((record) => encodeText(zAuditEvent, record)).join('');
   assert.ok(!records.includes('hunter2'));

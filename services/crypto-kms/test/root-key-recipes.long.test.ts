@@ -1,4 +1,4 @@
-// The recipes of infra/root-key, each with its real protector.
+// Tests each recipe in infra/root-key against the real tool that protects the key.
 import assert from 'node:assert/strict';
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -30,7 +30,7 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
     await using _started = await kms.start({ KMS_ROOT_KEY_COMMAND: `cd ${kms.dir}; ${command}` });
   }
 
-  // The keyring is made with the plain key, so a later start proves that a command gives that key.
+  // Create the keyring with the plain key, so that a later start proves that the command returns the same key.
   beforeEach(async () => {
     kms = await prepareKms();
     await (await kms.start({ KMS_ROOT_KEY_B64: KEY }))[Symbol.asyncDispose]();
@@ -45,7 +45,9 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
     assert.ok(!kms.logLines.join().includes(KEY));
   }
 
-  test('a TPM starts crypto-kms, and age does after its loss', { skip: skipWithoutTpm }, async () => {
+  test('crypto-kms starts from a TPM, and from age once the TPM is lost', {
+    skip: skipWithoutTpm,
+  }, async () => {
     const through = (tpm: string) =>
       `export SYSTEMD_CREDENTIAL_SECRET=${kms.dir}/host-secret ${tpmVariable(path.join(kms.dir, tpm))};`;
     const decrypt = 'systemd-creds decrypt credential -';
@@ -58,7 +60,7 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
     await assertRecoversWithoutPlainCopy();
   });
 
-  test('an HSM starts crypto-kms, gets a wrong PIN only once, and age does after its loss', {
+  test('crypto-kms starts from an HSM, tries a wrong PIN only once, and starts from age once the HSM is lost', {
     skip: skipWithoutPrograms('softhsm2-util', 'pkcs11-tool'),
   }, async () => {
     const env = exportsOf({ ...(await makeSoftHsm(kms.dir)), KMS_STATE_DIR: kms.stateDir });
@@ -75,7 +77,7 @@ describe('a protected root key', { skip: skipWithoutPrograms('age') }, () => {
     await assertRecoversWithoutPlainCopy();
   });
 
-  test("OpenBao starts crypto-kms with a token or a pod's token, and age does after its loss", async () => {
+  test("crypto-kms starts from OpenBao with a token or a pod's token, and from age once OpenBao is lost", async () => {
     await using bao = await startOpenBao();
     const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
     await bao.call('sys/policies/acl/unwrap', {

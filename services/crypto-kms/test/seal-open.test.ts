@@ -69,7 +69,7 @@ async function open(
   );
 }
 
-/** Records of this verb, or of failures of it. */
+/** Returns the successful audit records for this verb, or the failed ones. */
 const recordsOf = async (verb: string, failed = false) =>
   (await kms.records()).filter((r) => r.verb === verb && (r.responseStatus?.status === 'Failure') === failed);
 
@@ -78,7 +78,7 @@ const own = contextOf(minionTarget('web1', 'm1'), 'db');
 const base = contextOf(rootTarget, 'db');
 const shared = contextOf(collectionTarget('c1', 'alice'), 'db');
 
-test('what was sealed opens for the merge of its master and minion', async () => {
+test('decrypts a value for a merge of its own master and minion', async () => {
   const items = [];
   for (const context of [own, base, shared]) items.push({ context, enc: await seal(context, SECRET) });
   const opened = await open(items);
@@ -86,7 +86,7 @@ test('what was sealed opens for the merge of its master and minion', async () =>
   for (const value of opened) assert.ok(valuesEqual(value, SECRET));
 });
 
-test('in a batch, each bad item has its own error and the good ones open', async () => {
+test('each bad item in a batch gets its own error, and the good ones decrypt', async () => {
   const enc = (await seal(own, SECRET)) as { $enc: { [key: string]: Value } };
   const change = (fields: { [key: string]: Value }) => ({ $enc: { ...enc.$enc, ...fields } });
   const template: OpenContext = {
@@ -120,7 +120,7 @@ test('in a batch, each bad item has its own error and the good ones open', async
   for (const at of [0, -1]) assert.ok(valuesEqual(opened.at(at) ?? null, SECRET));
 });
 
-test('a refused scope is on record before the answer, with what was tried', async () => {
+test('audits a refused scope before replying, including what was attempted', async () => {
   const enc = await seal(own, SECRET);
   await open([{ context: contextOf(minionTarget('web2', 'm1'), 'db'), enc }]);
   const record = (await recordsOf('open', true)).at(-1);
@@ -129,7 +129,7 @@ test('a refused scope is on record before the answer, with what was tried', asyn
   assert.equal(record?.user.username, 'master:m1');
 });
 
-test("the master's token decides, not what the request says", async () => {
+test("trusts the master's token rather than what the request claims", async () => {
   const enc = await seal(own, SECRET);
   const before = (await recordsOf('open', true)).length;
   await rejects(open([{ context: own, enc }], { token: 'x.y.z' }), 'unauthorized');
@@ -142,7 +142,7 @@ test("the master's token decides, not what the request says", async () => {
   );
 });
 
-describe('sealing refuses one by one', () => {
+describe('encryption rejects bad items individually', () => {
   const deep = Array.from({ length: 40 }).reduce<Value>((inner) => [inner], null);
   const table: [string, OpenContext, Value, string][] = [
     ['a root pillar outside a plain environment', { ...base, pillarenv: 'task:prod' }, 1n, 'bad_request'],
@@ -177,13 +177,13 @@ describe('sealing refuses one by one', () => {
       );
     });
   }
-  test('the largest value there may be is sealed and opened', async () => {
+  test('encrypts and decrypts a value of the maximum size', async () => {
     const value = 'x'.repeat(256 * 1024 - 2);
     assert.deepEqual(await open([{ context: base, enc: await seal(base, value) }]), [value]);
   });
 });
 
-test('a batch beyond the limits is refused whole', async () => {
+test('refuses an entire batch that exceeds the limits', async () => {
   const value = 'x'.repeat(250 * 1024);
   const items = Array.from({ length: 10 }, () => ({ context: base, value }));
   await rejects(api.request(kmsSeal, { items }, call()), 'too_large');
@@ -192,7 +192,7 @@ test('a batch beyond the limits is refused whole', async () => {
 });
 
 describe('reveal', () => {
-  test('needs a grant for exactly this pillar, and is on record', async () => {
+  test('needs a grant for exactly this pillar, and is audited', async () => {
     const enc = await seal(own, SECRET);
     const before = (await recordsOf('reveal')).length;
     const asked = await kms.granted(kmsOpenForApi, { context: own, enc });
@@ -223,7 +223,7 @@ describe('reveal', () => {
     assert.ok((await recordsOf('reveal', true)).length >= 5);
   });
 
-  test('verify says whether it opens and gives nothing away', async () => {
+  test('verify reports whether a value decrypts, without revealing it', async () => {
     const enc = await seal(own, SECRET);
     const verify = async (context: OpenContext, value: Value) =>
       api.request(kmsVerifyForApi, await kms.granted(kmsVerifyForApi, { context, enc: value }), call());
@@ -235,7 +235,7 @@ describe('reveal', () => {
     assert.equal((await recordsOf('verify', true)).length, 3);
   });
 
-  test('opens a record from before our rules, with another form of tgt_id', async () => {
+  test('decrypts a legacy record with a different form of tgt_id', async () => {
     const old: OpenContext = { ...own, tgt_id: '65f0c0ffee', name: ' name:with:anything ' };
     const kek = { kid: 'core-kek-v1', key: createSecretKey(KEK_B64, 'base64') };
     const enc = encodeTree(zEnc, sealValue({ active: () => kek }, aadOf(old), SECRET));
@@ -246,7 +246,7 @@ describe('reveal', () => {
   });
 });
 
-test('neither log nor record ever holds the plaintext', async () => {
+test('the plaintext never appears in logs or audit records', async () => {
   assert.ok(kms.logLines.length > 0);
   assert.ok(!kms.logLines.join('').includes('hunter2'));
   const records = (await kms.records()).map((record) => encodeText(zAuditEvent, record)).join('');

@@ -29,7 +29,7 @@ const context = {
 };
 
 describe('without a KEK the service runs', () => {
-  test('and answers every seal and open key_not_configured', async () => {
+  test('and fails every encryption and decryption with key_not_configured', async () => {
     await using service = await kms.start({ PILLARS_KEK_B64: undefined });
     assert.equal((await fetch(`${service.url}/readyz`)).status, 200);
     const api = await kms.bus.as('pillar-api');
@@ -62,7 +62,7 @@ describe('refuses to start', () => {
     [
       'a KEK of 31 bytes',
       { PILLARS_KEK_B64: randomBytes(31).toString('base64') },
-      /31 bytes, the KEK is exactly 32; make one with: python -c/u,
+      /31 bytes, but the KEK must be exactly 32; make one with: python -c/u,
     ],
     ['a KEK that is no base64', { PILLARS_KEK_B64: 'ä' }, /not standard base64/u],
     [
@@ -89,10 +89,11 @@ describe('refuses to start', () => {
   }
   test('an nkey the bus does not know', () =>
     rejects(kms.start({ NATS_NKEY_SEED: createUserNkey().seed }), 'bus_unavailable'));
-  test('a text that is no nkey', () => rejects(kms.start({ NATS_NKEY_SEED: 'wrong' }), 'misconfigured'));
+  test('a string that is not an nkey', () =>
+    rejects(kms.start({ NATS_NKEY_SEED: 'wrong' }), 'misconfigured'));
 });
 
-describe('a broken state file is named, and left as it is', () => {
+describe('names a corrupt state file and leaves it untouched', () => {
   const table: [string, string][] = [
     ['identity-key.json', ''],
     ['identity-key.json', '{"format":"colonnade-identity-key/1"'],
@@ -116,7 +117,7 @@ describe('a broken state file is named, and left as it is', () => {
     });
   }
 
-  test('keys whose parts do not fit each other', async () => {
+  test('keys whose parts do not match', async () => {
     await using _service = await kms.start();
     const good = JSON.parse(await readFile(path.join(kms.stateDir, 'identity-key.json'), 'utf8'));
     const d = randomBytes(32).toString('base64url');
@@ -127,7 +128,7 @@ describe('a broken state file is named, and left as it is', () => {
       await writeFile(path.join(stateDir, 'identity-key.json'), content, { mode: 0o600 });
       await assert.rejects(kms.start({ KMS_STATE_DIR: stateDir }), (error: Error) => {
         assert.ok(!error.message.includes(d));
-        return error.message.includes('do not fit');
+        return error.message.includes('do not match');
       });
     }
   });
@@ -145,16 +146,16 @@ describe('a broken state file is named, and left as it is', () => {
     await assert.rejects(kms.start({ KMS_STATE_DIR: stateDir }), /is open to other users: chmod 700/u);
   });
 
-  test('a bootstrap token that is none, or that others may read', async () => {
+  test('a bootstrap token that is malformed or readable by others', async () => {
     const file = path.join(kms.dir, 'token');
     await writeFile(file, 'col_short', { mode: 0o600 });
-    await assert.rejects(kms.start({ BOOTSTRAP_TOKEN_FILE: file }), /holds no API token/u);
+    await assert.rejects(kms.start({ BOOTSTRAP_TOKEN_FILE: file }), /does not contain an API token/u);
     await chmod(file, 0o644);
     await assert.rejects(kms.start({ BOOTSTRAP_TOKEN_FILE: file }), /others may read it/u);
   });
 });
 
-test('readiness follows the bus, liveness does not; work goes on when it is back', async () => {
+test('readiness depends on the bus but liveness does not, and work resumes when the bus is back', async () => {
   await using service = await kms.start();
   const status = async (door: string) => (await fetch(`${service.url}${door}`)).status;
   assert.equal(await status('/readyz'), 200);

@@ -46,15 +46,18 @@ import {
   withGrant,
 } from './support.ts';
 
-/** What a thief of pillar-api's NATS nkey can reach here, beside honest services. See docs/security/security.md. */
-describe('a stolen nkey of pillar-api', () => {
+/**
+ * What an attacker with pillar-api's NATS nkey can do here, assuming that the other services are honest. See
+ * docs/security/security.md.
+ */
+describe('a stolen pillar-api nkey', () => {
   let kms: PreparedKms;
   let thief: Bus;
   let beats: NodeJS.Timeout;
   before(async () => {
     kms = await prepareKms();
     thief = await kms.bus.as('pillar-api');
-    // As pillar-api does, or the thief for it.
+    // Send heartbeats as pillar-api would, which the attacker can do too.
     const beat = encode(zTaskBeat, { v: 1, count: 1 });
     beats = setInterval(() => void thief.putEntry(TASK_BEAT_SUBJECT, beat).catch(() => false), 200);
     await kms.start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') });
@@ -85,7 +88,7 @@ describe('a stolen nkey of pillar-api', () => {
     const { items } = await thief.request(kmsOpenForWorkload, { token, items: [sealed] }, call());
     return items[0]?.ok ? items[0].result : items[0]?.error.code;
   };
-  /** An API token as somebody has it, registered by the admin. */
+  /** Creates a user's API token and has the admin register it. */
   async function tokenOf(sub: string, rights: ('reveal' | 'task')[], reveal_scopes?: Scope[]) {
     const { token, id: token_id } = makeApiToken();
     const message = {
@@ -100,7 +103,7 @@ describe('a stolen nkey of pillar-api', () => {
     return token;
   }
 
-  test('without a grant has nothing revealed, moved, made, registered or changed', async () => {
+  test('cannot reveal, move, create, register or change anything without a grant', async () => {
     const { context, enc } = await seal(rootTarget);
     const forged = await signGrant(makeApiToken().token, { sub: BOOTSTRAP_SUB, act: 'reveal', res: 'x' });
     const version = { name: 'pillars', version: 1 };
@@ -130,7 +133,7 @@ describe('a stolen nkey of pillar-api', () => {
     }
   });
 
-  test('without the token of a task opens nothing of it, whatever it says of which tasks live', async () => {
+  test("cannot decrypt a task's secrets without its token, whichever tasks it marks as live", async () => {
     await say('t1', true);
     const sealed = await seal(taskTarget('t1'));
     for (const token of ['x', 'a.b.c']) {
@@ -139,7 +142,7 @@ describe('a stolen nkey of pillar-api', () => {
     }
   });
 
-  test('with the token of a task that has ended opens that task’s secrets, and no other’s, by saying that it lives', async () => {
+  test("with an ended task's token, can decrypt only that task's secrets, by marking it as live", async () => {
     await say('ended', true);
     const token = await issueWith(kms.admin.token, BOOTSTRAP_SUB, 'ended');
     const [own, other] = [await seal(taskTarget('ended')), await seal(taskTarget('t1'))];
@@ -157,18 +160,18 @@ describe('a stolen nkey of pillar-api', () => {
     await rejects(thief.request(kmsRenewWorkload, { token: next }, call()), 'unauthorized');
   });
 
-  test('with the token of a scoped secret-reader opens what its scopes hold, as far as they need no estate', async () => {
+  test("with a scoped secret-reader's token, can decrypt whatever its scopes allow without checking the estate", async () => {
     const scopes = [{ tgt_types: ['root' as const], name_prefixes: ['db-'] }, { collections: ['c1'] }];
     const token = await tokenOf('sam', ['reveal'], scopes);
     assert.equal(await revealWith(token, 'sam', await seal(rootTarget, 'db-a')), 'of db-a');
     await rejects(revealWith(token, 'sam', await seal(rootTarget, 'other')), 'forbidden');
     await rejects(revealWith(token, 'sam', await seal(taskTarget('t1'), 'db-a')), 'forbidden');
-    // Only the estate knows which collections lie below c1, so a scope of collections covers all of them here.
+    // crypto-kms doesn't know which collections are under c1, so here a collection scope covers all of them.
     for (const id of ['c1', 'c2'])
       assert.equal(await revealWith(token, 'sam', await seal(collectionTarget(id, 'ann'))), 'of s');
   });
 
-  test('with a user’s token, as pillar-api has while it is used, reveals all in its scopes until that token goes', async () => {
+  test("with a user's token, which pillar-api sees in use, can reveal everything in its scopes until it is deleted", async () => {
     const token = await tokenOf('rita', ['reveal']);
     const secrets = [
       await seal(rootTarget),
@@ -179,12 +182,12 @@ describe('a stolen nkey of pillar-api', () => {
     const id = token.split('_')[1] ?? '';
     await thief.request(kmsDeleteReader, await kms.granted(kmsDeleteReader, { token_id: id }), call());
     for (const sealed of secrets) await rejects(revealWith(token, 'rita', sealed), 'unauthorized');
-    // With an admin's it has a reader of its own, which is there when that admin has gone.
+    // With an admin's token, the attacker can register a reader that outlives that admin.
     const own = await tokenOf('mallory', ['reveal']);
     for (const sealed of secrets) assert.equal(await revealWith(own, 'mallory', sealed), 'of s');
   });
 
-  test('with an editor’s token makes no identity of a task, and with one that may not reveal tasks neither', async () => {
+  test("cannot issue a task identity with an editor's token, or with one that may not reveal tasks", async () => {
     await rejects(issueWith(await tokenOf('eve', ['task']), 'eve', 't1'), 'forbidden');
     const scoped = await tokenOf('sue', ['reveal', 'task'], [{ tgt_types: ['root'] }]);
     await rejects(issueWith(scoped, 'sue', 't1'), 'forbidden');

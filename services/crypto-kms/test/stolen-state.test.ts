@@ -26,7 +26,7 @@ const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
 const PLAIN = 'correct horse';
 
-/** What a copy of the state folder gives away without the key that seals it. See docs/security/security.md. */
+/** What a copy of the state folder exposes without the key that encrypts it. See docs/security/security.md. */
 describe('a stolen state folder without the root key and the KEK', () => {
   let kms: PreparedKms;
   let copy: string;
@@ -38,7 +38,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     const { items } = await api.request(kmsSeal, { items: [{ context, value: PLAIN }] }, call());
     assert.ok(items[0]?.ok);
     enc = encodeTree(zEnc, items[0].result);
-    // The keyring and the keys of identities are in use as well.
+    // Exercise the keyring and the identity keys too.
     const asked = { task: 't1', template: 'deploy' };
     await api.request(kmsIssueTask, await kms.granted(kmsIssueTask, asked), call());
     copy = path.join(kms.dir, 'stolen');
@@ -48,7 +48,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
 
   const read = async (...parts: string[]) => JSON.parse(await readFile(path.join(copy, ...parts), 'utf8'));
 
-  test('signs tokens of masters that the KMS takes', async () => {
+  test('can sign master tokens that the KMS accepts', async () => {
     const { active, keys } = (await read('identity-key.json')) as {
       active: string;
       keys: (JWK & { kid: string })[];
@@ -70,7 +70,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     assert.deepEqual(items[0]?.ok && items[0].result, PLAIN);
   });
 
-  test('with the nkey of pillar-api and the store reveals every secret, by grants of any user', async () => {
+  test("can reveal every secret by forging any user's grants, given pillar-api's nkey and the store", async () => {
     const [file = ''] = await readdir(path.join(copy, 'readers'));
     const reader = (await read('readers', file)) as { token_id: string; sub: string; grant_key_hex: string };
     const grant = await new SignJWT({
@@ -88,7 +88,7 @@ describe('a stolen state folder without the root key and the KEK', () => {
     assert.equal((await thief.request(kmsOpenForApi, { grant, context, enc }, call())).value, PLAIN);
   });
 
-  test('holds neither the KEK nor a key of the keyring in the clear, nor the tokens of users', async () => {
+  test("contains no KEK, keyring key or user's token in the clear", async () => {
     const files = (await readdir(copy, { recursive: true, withFileTypes: true })).filter((one) =>
       one.isFile(),
     );
@@ -99,19 +99,19 @@ describe('a stolen state folder without the root key and the KEK', () => {
       const text = await readFile(path.join(parentPath, name), 'latin1');
       for (const secret of secrets) assert.ok(!text.includes(secret), name);
     }
-    // Identities of workloads are signed from a key that lies sealed, unlike those of masters.
+    // Unlike master tokens, workload identities are signed with a key that is stored encrypted.
     const version = (await read('keyring', 'identity', 'v000001.json')) as { sealed: { ct_b64: string } };
     assert.equal(Buffer.from(version.sealed.ct_b64, 'base64').length, 32 + 16);
   });
 
-  test('opens nothing by itself: no KMS starts on it without the root key that sealed it', async () => {
+  test('decrypts nothing by itself, because the KMS needs the root key that encrypted it', async () => {
     const start = (changes: Record<string, string | undefined>) =>
       kms.start({ KMS_STATE_DIR: copy, PILLARS_KEK_B64: undefined, ...changes });
     await assert.rejects(start({ KMS_ROOT_KEY_B64: randomBytes(32).toString('base64') }), {
       code: 'misconfigured',
       message: /root key/u,
     });
-    // Without any it starts as one that has no key; the grant is good, and opens nothing.
+    // With no root key at all, the KMS starts without keys. The grant is valid, but decrypts nothing.
     await using alone = await prepareKms();
     await alone.start({
       KMS_STATE_DIR: copy,

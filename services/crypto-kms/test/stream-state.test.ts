@@ -84,8 +84,8 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   const [old, jwks] = [await seal(), await api.request(kmsJwks, {}, call())];
   await first[Symbol.asyncDispose]();
   await assert.rejects(start('a', 'stream'), /is empty: fill it/u);
-  await assert.rejects(moveToStream(host('a', { root: otherRoot })), /sealed by the root key/u);
-  await assert.rejects(moveToStream(host('a'), { isNew: true }), /holds a state already/u);
+  await assert.rejects(moveToStream(host('a', { root: otherRoot })), /encrypted with the root key/u);
+  await assert.rejects(moveToStream(host('a'), { isNew: true }), /already holds state/u);
   await assert.rejects(moveToStream(host('b')), /holds no state/u);
   assert.equal(await moveToStream(host('a')), await moveToStream(host('a')));
   await assert.rejects(moveToStream(host('b'), { isNew: true }), /holds another state/u);
@@ -98,7 +98,7 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   for (let i = 0; i < 6; i++) for (const enc of [old, fresh]) await assertOpensOnce(enc);
   for (const one of both) await one[Symbol.asyncDispose]();
 
-  await assert.rejects(moveToFolder(host('b'), host('a').dir), /name a new folder/u);
+  await assert.rejects(moveToFolder(host('b'), host('a').dir), /choose a new folder/u);
   await moveToFolder(host('b'), path.join(kms.dir, 'c'));
   await assert.rejects(start('b', 'stream'), /was moved to a folder/u);
   await using _last = await start('c', 'folder');
@@ -106,7 +106,7 @@ test('keys move from a folder to the stream, rotate on two hosts, and move back'
   assert.deepEqual(await api.request(kmsJwks, {}, call()), jwks);
 });
 
-test('of changes on two hosts at once, one creates, one removes, and all count', async () => {
+test('concurrent changes on two hosts create once, remove once and count every addition', async () => {
   const [a, b] = await twoHosts();
   const all = [a, b, a, b];
   const made = await Promise.all(all.map((one, at) => one.create('x', zText, String(at))));
@@ -119,7 +119,7 @@ test('of changes on two hosts at once, one creates, one removes, and all count',
   assert.equal((await snapshots()).length, 1);
 });
 
-test('a revocation and a one-time token hold on the other host at once', async () => {
+test('a revocation and a one-time token take effect on the other host immediately', async () => {
   const [a, b] = await twoHosts();
   const id = 'a1'.repeat(16);
   const [here, there] = [await openRevocations(a, () => 0), await openRevocations(b, () => 0)];
@@ -132,22 +132,22 @@ test('a revocation and a one-time token hold on the other host at once', async (
   await rejects(maker.use(token), 'unauthorized');
 });
 
-test('a stream that went back is refused, and restored from the copy of a host', async () => {
+test("a rolled-back stream is refused, and can be restored from a host's copy", async () => {
   const [a] = await twoHosts();
   const [early] = await snapshots();
   assert.ok(early);
   await a.create('x', zText, 'kept');
   await bus.appendEntry(KMS_SNAPSHOT_SUBJECT, early.payload);
-  await assert.rejects(a.refresh(), /was set back/u);
+  await assert.rejects(a.refresh(), /was rolled back/u);
   const unaware = await openStreamState(host('new'));
   for (const name of ['y', 'z']) await unaware.create(name, zText, '');
-  await assert.rejects(openStreamState(host('a')), /was set back/u);
+  await assert.rejects(openStreamState(host('a')), /was rolled back/u);
   await assert.rejects(moveToStream(host('a')), /--replace/u);
   await moveToStream(host('a'), { replace: true });
   assert.equal(await (await openStreamState(host('b'))).read('x', zText), 'kept');
 });
 
-test('the root key changes while a host with the old one goes on', async () => {
+test('the root key can change while a host with the old one keeps running', async () => {
   const [, b] = await twoHosts();
   await openStreamState(host('away'));
   await rejects(openStreamState(host('a', { root: otherRoot })), 'misconfigured');
@@ -157,14 +157,14 @@ test('the root key changes while a host with the old one goes on', async () => {
   await rejects(openStreamState(host('b')), 'misconfigured');
 });
 
-/** The old root key opens the key inside any snapshot of its time. */
+/** The old root key can decrypt the key inside any snapshot from before the change. */
 async function stealKey(): Promise<() => Promise<Snapshot>> {
   const newest = async () => snapshotIn((await snapshots()).at(-1));
   const stolen = keysOf(openSnapshot(await newest(), { root }));
   return async () => openSnapshot(await newest(), { root }, stolen);
 }
 
-test('after a change of the root key, the old one opens no later snapshot', async () => {
+test('after the root key changes, the old one cannot decrypt later snapshots', async () => {
   await twoHosts();
   const readAsThief = await stealKey();
   const both = { root: otherRoot, oldRoot: root };
@@ -174,13 +174,13 @@ test('after a change of the root key, the old one opens no later snapshot', asyn
   await readAsThief();
   const a = await openStreamState(host('a', { root: otherRoot }));
   await b.create('x', zText, 'later');
-  await assert.rejects(readAsThief(), /sealed by the root key/u);
+  await assert.rejects(readAsThief(), /encrypted with the root key/u);
   await a.refresh();
   for (const state of [a, await openStreamState(host('away', { root: otherRoot }))])
     assert.equal(await state.read('x', zText), 'later');
 });
 
-test('a new key of snapshots by hand keeps the state, and the copies of other hosts', async () => {
+test("replacing the snapshot key manually preserves the state and other hosts' copies", async () => {
   const [a] = await twoHosts();
   await a.create('x', zText, 'kept');
   const keyNow = async () => openSnapshot(snapshotIn((await snapshots()).at(-1)), { root }).key;
@@ -190,7 +190,7 @@ test('a new key of snapshots by hand keeps the state, and the copies of other ho
   assert.equal(await (await openStreamState(host('b'))).read('x', zText), 'kept');
 });
 
-test('a state can be nearly as large as its limit, and not larger', async () => {
+test('the state can approach its size limit but not exceed it', async () => {
   const [a] = await twoHosts();
   const noise = (share: number) => randomBytes(Math.floor(share * LIMITS.kmsStateBytes)).toString('base64');
   await a.create('large', zText, noise(0.9));

@@ -26,7 +26,7 @@ import { createKms, readKmsConfig } from '../src/index.ts';
 export const KEK_B64 = randomBytes(32).toString('base64');
 export const call = (budgetMs = 5000) => startCall(budgetMs);
 
-/** Asserts that a request is answered with this error code. */
+/** Asserts that a request fails with this error code. */
 export async function rejects(work: Promise<unknown>, code: string): Promise<void> {
   await assert.rejects(work, (thrown: unknown) => {
     assert.ok(thrown instanceof ColonnadeError, String(thrown));
@@ -35,7 +35,7 @@ export async function rejects(work: Promise<unknown>, code: string): Promise<voi
   });
 }
 
-/** An API token as pillar-api makes them. */
+/** Creates an API token in pillar-api's format. */
 export function makeApiToken(): { token: string; id: string } {
   const id = randomBytes(8).toString('hex');
   return { token: `col_${id}_${randomBytes(32).toString('base64url')}`, id };
@@ -51,7 +51,7 @@ export type GrantClaims = {
   aud?: string;
 };
 
-/** A request with a grant for exactly that request, from the user of this API token. */
+/** Adds a grant for exactly this request, signed with the holder's API token. */
 export async function withGrant<Req extends z.ZodType>(
   holder: { token: string; sub: string },
   endpoint: GrantedEndpoint<Req>,
@@ -61,7 +61,7 @@ export async function withGrant<Req extends z.ZodType>(
   return { ...message, grant: await signGrant(holder.token, claims) } as z.output<Req>;
 }
 
-/** A grant as pillar-api makes them while it has the user's token in hand. */
+/** Signs a grant the way pillar-api does while it has the user's token. */
 export async function signGrant(apiToken: string, claims: GrantClaims): Promise<string> {
   const iat = claims.iat ?? Math.floor(Date.now() / 1000);
   const body = { jti: randomUUID(), aud: GRANT_AUDIENCE, ...claims, iat, exp: claims.exp ?? iat + 30 };
@@ -70,7 +70,7 @@ export async function signGrant(apiToken: string, claims: GrantClaims): Promise<
     .sign(deriveGrantKey(apiToken));
 }
 
-/** A real bus, a state folder and the token file of a first admin; `start` runs a KMS on them. */
+/** Sets up a real bus, a state folder and a bootstrap token file. `start` runs a KMS on them. */
 export async function prepareKms(options: RealBusOptions = {}) {
   const stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('kms'));
@@ -95,14 +95,14 @@ export async function prepareKms(options: RealBusOptions = {}) {
   return {
     bus,
     admin,
-    /** A request with a grant of the first admin's. */
+    /** Adds a grant from the bootstrap admin to a request. */
     granted: <Req extends z.ZodType>(endpoint: GrantedEndpoint<Req>, message: Ungranted<Req>) =>
       withGrant({ token: admin.token, sub: BOOTSTRAP_SUB }, endpoint, message),
     env,
     dir: dir.path,
     stateDir: env.KMS_STATE_DIR,
     logLines,
-    /** Every record that is stored now; those of seal and open may still be under way when their answer is here. */
+    /** Returns all audit records stored so far. Records for `seal` and `open` may arrive after their replies. */
     async records(): Promise<AuditEvent[]> {
       const witness = await bus.witness();
       const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);

@@ -57,7 +57,7 @@ after(async () => {
   await kms[Symbol.asyncDispose]();
 });
 
-/** What pillar-api writes each second. */
+/** Sends the heartbeat that pillar-api writes every second. */
 function startBeats(): void {
   const beat = () =>
     api.putEntry(TASK_BEAT_SUBJECT, encode(zTaskBeat, { v: 1, count: 1 })).catch(() => false);
@@ -100,7 +100,7 @@ async function enrolment(workload: Workload, sid: string = randomUUID()) {
 }
 
 describe('a task', () => {
-  test('opens its own secrets and what its owner saved of its template, and nobody else’s', async () => {
+  test("decrypts its own secrets and its owner's template defaults, and nobody else's", async () => {
     await say('t1', true);
     const token = await issue('t1');
     const own = await seal(taskTarget('t1'), 'own');
@@ -113,7 +113,7 @@ describe('a task', () => {
       await seal(taskTarget('t2'), 'of another task'),
       await seal(minionTarget('web-1', 'm1'), 'of a minion'),
       await seal(rootTarget, 'of everybody'),
-      // A context that is not its own, whatever else it says.
+      // Contexts that don't belong to the task, even though their other fields match.
       { ...own, context: { ...own.context, tgt_id: 't2' } },
       { ...own, context: { ...own.context, tgt_type: 'root' as const } },
     ];
@@ -125,7 +125,7 @@ describe('a task', () => {
     );
   });
 
-  test('has its token delivered only by a master, as its creator permitted, while it lives', async () => {
+  test('has its token delivered only by a master, as its creator permitted, and only while it is active', async () => {
     const named = { task: 'delivered', template: 'deploy' };
     for (const task of ['undelivered', named.task]) await say(task, true);
     const ofTask = await issue(named.task);
@@ -151,7 +151,7 @@ describe('a task', () => {
     await waitFor('its end', async () => (await deliver().catch((thrown) => thrown)) instanceof Error);
   });
 
-  test('that has ended, or is not known, opens nothing and gets no next token', async () => {
+  test('that has ended or is unknown cannot decrypt or renew its token', async () => {
     await say('t3', true);
     const token = await issue('t3');
     const own = await seal(taskTarget('t3'), 'own');
@@ -168,7 +168,7 @@ describe('a task', () => {
     );
   });
 
-  test('opens nothing while it is not known which tasks live, and goes on when it is', async () => {
+  test('decrypts nothing while task states are unavailable, and resumes when they are back', async () => {
     await say('t4', true);
     const token = await issue('t4');
     const own = await seal(taskTarget('t4'), 'own');
@@ -183,7 +183,7 @@ describe('a task', () => {
     await waitKnown(token, own);
   });
 
-  test('gets an identity only with a grant for it, of somebody who may', async () => {
+  test('gets an identity only with a matching grant from an authorized user', async () => {
     await rejects(
       api.request(kmsIssueTask, { grant: 'x', task: 't1', template: 'deploy' }, call()),
       'unauthorized',
@@ -196,7 +196,7 @@ describe('a task', () => {
 });
 
 describe('a master', () => {
-  test('enrols once, opens what its token opens, and no more when it was taken back', async () => {
+  test('enrols once, decrypts what a master token can, and loses access when revoked', async () => {
     const sid = randomUUID();
     const { token: once } = await enrolment({ kind: 'master', master: 'm1' }, sid);
     const { token, workload } = await api.request(kmsEnrol, { token: once }, call());
@@ -227,7 +227,7 @@ describe('a master', () => {
     await rejects(api.request(kmsRenewWorkload, { token }, call()), 'unauthorized');
   });
 
-  test('a merge takes no identity but a master’s, and no one-time token is made for a task', async () => {
+  test("a merge accepts only a master's identity, and a task cannot get a one-time token", async () => {
     const token = await issue('t1');
     const item = await seal(minionTarget('web-1', 'm1'), 'mine');
     await rejects(
@@ -239,7 +239,7 @@ describe('a master', () => {
   });
 });
 
-test('without a root key there are no identities, and it says why', async () => {
+test('explains that identities are unavailable without a root key', async () => {
   await using own = await prepareKms();
   await own.start();
   const bus = await own.bus.as('pillar-api');
@@ -247,7 +247,7 @@ test('without a root key there are no identities, and it says why', async () => 
   await rejects(bus.request(kmsIssueTask, asked, call()), 'key_not_configured');
 });
 
-test('the key changes by age, is published before it signs, and what the one before signed goes on', async () => {
+test('rotates the key by age, publishes it before it signs, and keeps accepting older tokens', async () => {
   await using own = await prepareKms();
   const { url } = await own.start({
     KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'),
@@ -273,7 +273,7 @@ test('the key changes by age, is published before it signs, and what the one bef
     const lookedAtMs = performance.now();
     for (const one of await published()) seen.add(one);
     const kid = kidOf(await renew());
-    // A key is published seconds before it signs. A look that took long says nothing about that.
+    // A key is published only seconds before it signs, so a slow check proves nothing.
     if (!seen.has(kid ?? '') && performance.now() - lookedAtMs < 500) unseen.push(kid);
     return kid !== kidOf(first);
   });
@@ -282,7 +282,7 @@ test('the key changes by age, is published before it signs, and what the one bef
   assert.ok(await renew());
 });
 
-test('whoever forged with a key that is barred is out, also with what a newer key signed for him', async () => {
+test('barring a key locks out its forged tokens, even after a newer key has renewed them', async () => {
   await using own = await prepareKms();
   const env = { KMS_ROOT_KEY_B64: randomBytes(32).toString('base64'), KMS_KEY_PREPUBLISH_S: '1' };
   await own.start(env);
@@ -306,7 +306,7 @@ test('whoever forged with a key that is barred is out, also with what a newer ke
   });
   const minion = await renewed(next, 'web-1');
   const after = await enrolled();
-  // A second replica, which is told of nothing.
+  // Start a second replica that isn't notified of the change.
   await own.start(env);
   const barring = await own.granted(kmsSetMinVersion, { name: 'identity', version: 2 });
   await bus.request(kmsSetMinVersion, barring, call());
@@ -327,7 +327,7 @@ test('whoever forged with a key that is barred is out, also with what a newer ke
   assert.equal(kidOf(await renewed(after)), kidOf(next));
 });
 
-test('what it does for workloads is on record, with no token', async () => {
+test('audits workload requests without recording any token', async () => {
   const text = JSON.stringify(await kms.records(), (_, value) =>
     typeof value === 'bigint' ? String(value) : value,
   );

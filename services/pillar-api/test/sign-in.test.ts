@@ -117,7 +117,7 @@ describe('a person', () => {
       [{ nonce: 'another' }, /nonce/u],
       [{ aud: 'another' }, /aud/u],
       [{ aud: ['colonnade', 'another'], azp: 'colonnade' }, /other audiences/u],
-      [{ iat: Math.floor(Date.now() / 1000) - 700 }, /longer ago than 10 minutes/u],
+      [{ iat: Math.floor(Date.now() / 1000) - 700 }, /older than 10 minutes/u],
       [{ email_verified: false }, /not verified/u],
       [{ email: 'token/ann' }, /reserved/u],
       [{ email: 'ci/gitlab' }, /reserved/u],

@@ -31,7 +31,7 @@ async function freshDir(name: string): Promise<string> {
   return dir;
 }
 
-test('folders are 0700, files 0600, and nothing is left over', async () => {
+test('creates folders as 0700 and files as 0600, and leaves no temporary files', async () => {
   const dir = await freshDir('modes');
   const file = path.join(dir, 'a');
   assert.equal(await createStateFile(file, zNote, { note: 'one' }), true);
@@ -46,7 +46,7 @@ test('folders are 0700, files 0600, and nothing is left over', async () => {
   assert.equal(await readStateFile(file, zNote), undefined);
 });
 
-test('a file is made once, whoever is first', async () => {
+test('only one of several concurrent writers creates a file', async () => {
   const dir = await freshDir('once');
   const file = path.join(dir, 'a');
   const made = await Promise.all(
@@ -57,7 +57,7 @@ test('a file is made once, whoever is first', async () => {
   assert.deepEqual(await readdir(dir), ['a']);
 });
 
-test('a reader never sees a part of a file', async () => {
+test('a reader never sees a partial file', async () => {
   const dir = await freshDir('whole');
   const file = path.join(dir, 'a');
   const notes = ['a'.repeat(100_000), 'b'.repeat(50)];
@@ -73,11 +73,11 @@ test('a reader never sees a part of a file', async () => {
   assert.ok([...seen].every((note) => notes.includes(note)));
 });
 
-test('what is broken, open to others, a link or a folder is refused and stays', async () => {
+test('rejects a corrupt file, one that others can read, a link or a folder, and leaves it in place', async () => {
   const dir = await freshDir('broken');
   const file = path.join(dir, 'a');
   await writeFile(file, '{"note":1}', { mode: 0o600 });
-  await assert.rejects(readStateFile(file, zNote), /not a file of this service: note/u);
+  await assert.rejects(readStateFile(file, zNote), /not a valid state file: note/u);
   await writeFile(file, '{"note":"hush', { mode: 0o600 });
   await assert.rejects(readStateFile(file, zNote), (error: Error) => !error.message.includes('hush'));
   assert.equal(await readFile(file, 'utf8'), '{"note":"hush');
@@ -90,7 +90,7 @@ test('what is broken, open to others, a link or a folder is refused and stays', 
   assert.throws(() => openStateDir(file), { code: 'misconfigured' });
 });
 
-test('old temporary files go at the next start, young ones may be another replica’s', async () => {
+test('removes old temporary files at startup, but keeps recent ones that may belong to another replica', async () => {
   const dir = await freshDir('temps');
   for (const name of ['.tmp-old', '.tmp-young', 'kept'])
     await writeFile(path.join(dir, name), 'x', { mode: 0o600 });

@@ -6,14 +6,14 @@ import { ColonnadeError, decode, encode } from '@colonnade/contracts';
 import { replaceFile, syncFolder } from '@colonnade/service-kit/replace-file';
 import type { z } from 'zod';
 
-/** Far above what any of our files needs; a larger one is not ours. */
+/** Far more than any state file needs, so a larger file can't be ours. */
 const MAX_FILE_BYTES = 1024 * 1024;
 const TEMP_PREFIX = '.tmp-';
 const TEMP_KEEP_MS = 60 * 60 * 1000;
 
 /**
- * Makes a folder of ours (0700) with its parents, or checks the one that is there. Temporary files that a killed
- * process left behind are removed when they are old: a younger one may be another replica's.
+ * Creates a state folder (mode 0700) and its parents, or checks the existing one. Also removes old temporary files left
+ * by killed processes; a recent one may belong to another replica.
  * @throws ColonnadeError `misconfigured`
  */
 export function openStateDir(dir: string): void {
@@ -34,7 +34,10 @@ export function openStateDir(dir: string): void {
   }
 }
 
-/** Names of the entries of a state folder, without temporary files. @throws ColonnadeError `unavailable` */
+/**
+ * Lists a state folder, skipping temporary files.
+ * @throws ColonnadeError `unavailable`
+ */
 export function listStateDir(dir: string): string[] {
   try {
     return readdirSync(dir).filter((name) => !name.startsWith('.'));
@@ -44,9 +47,10 @@ export function listStateDir(dir: string): string[] {
 }
 
 /**
- * Reads a JSON file of ours.
- * @returns undefined when there is none
- * @throws ColonnadeError `misconfigured` when it is open to others or not what the schema says; nothing is changed
+ * Reads a JSON state file.
+ * @returns undefined if the file doesn't exist
+ * @throws ColonnadeError `misconfigured` if other users can access the file or it doesn't match the schema; the file is
+ * left untouched
  */
 export async function readStateFile<S extends z.ZodType>(
   file: string,
@@ -62,16 +66,19 @@ export async function readStateFile<S extends z.ZodType>(
   }
 }
 
-/** Decodes the content of an entry. @throws ColonnadeError `misconfigured` that names `file` */
+/**
+ * Decodes an entry.
+ * @throws ColonnadeError `misconfigured`, naming `file`
+ */
 export function decodeEntry<S extends z.ZodType>(file: string, schema: S, bytes: Uint8Array): z.output<S> {
   try {
     return decode(schema, bytes);
   } catch (thrown) {
-    // The fault names fields and places, never content.
+    // Decoding errors name fields and positions but never content, so they are safe to include.
     const why = thrown instanceof ColonnadeError ? thrown.message : 'unreadable';
     throw new ColonnadeError(
       'misconfigured',
-      `${file} is not a file of this service: ${why}. Restore it from a backup, or move it away`,
+      `${file} is not a valid state file: ${why}. Restore it from a backup, or move it aside`,
     );
   }
 }
@@ -114,7 +121,7 @@ export async function replaceStateFile<S extends z.ZodType>(
   }
 }
 
-/** @returns false when there was none */
+/** @returns false if the file didn't exist */
 export async function removeStateFile(file: string): Promise<boolean> {
   try {
     // When several processes try at once, `unlink` succeeds for exactly one. `rm` would succeed for all.
@@ -127,7 +134,7 @@ export async function removeStateFile(file: string): Promise<boolean> {
   return true;
 }
 
-/** What the file system says, as an error of ours. */
+/** Wraps a file system error in a ColonnadeError. */
 export function stateFault(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   return new ColonnadeError('unavailable', 'the state folder of crypto-kms cannot be read or written', {
@@ -142,7 +149,7 @@ async function readPrivate(file: string, maxBytes: number): Promise<Buffer | und
     if ((stat.mode & 0o077) !== 0)
       throw new ColonnadeError('misconfigured', `${file} is open to other users: chmod 600`);
     if (stat.size > maxBytes)
-      throw new ColonnadeError('misconfigured', `${file} is too large to be a file of this service`);
+      throw new ColonnadeError('misconfigured', `${file} is too large to be a state file`);
     return await handle.readFile();
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return undefined;

@@ -12,7 +12,7 @@ import {
 } from './files.ts';
 import type { State } from './state.ts';
 
-/** The state as files below `dir`, one for each entry. The file system decides which process was first. */
+/** Stores the state under `dir`, one file per entry. The file system settles races between processes. */
 export function folderState(dir: string): State {
   const place = (name: string) => path.join(dir, name);
   const stat = (name: string) => statSync(place(name), { throwIfNoEntry: false });
@@ -30,7 +30,7 @@ export function folderState(dir: string): State {
     async has(name) {
       try {
         if (stat(name) !== undefined) return true;
-        // A folder that is gone must not read as "nothing is revoked".
+        // A missing folder must not be mistaken for "nothing is revoked".
         statSync(path.dirname(place(name)));
         return false;
       } catch (thrown) {

@@ -20,11 +20,11 @@ import {
 import { openSnapshotStream, type SnapshotStream, snapshotIn } from './snapshot-stream.ts';
 
 /**
- * Puts the state of the folder into the stream: its copy of the stream if it has one, else its files.
- * @param how `isNew`: the folder must be empty. `replace`: a state that is in the stream is given up.
- * `newKey`: the state gets a new key
+ * Moves a folder's state into the stream, using the folder's copy of the stream if it has one and its files otherwise.
+ * @param how `isNew` requires an empty folder, `replace` discards any state already in the stream, and `newKey` gives
+ * the state a new key
  * @returns the number of entries
- * @throws ColonnadeError `conflict` when keys would be lost, `misconfigured`, `bus_unavailable`
+ * @throws ColonnadeError `conflict` if keys would be lost, `misconfigured`, `bus_unavailable`
  */
 export async function moveToStream(
   options: ReplicaOptions,
@@ -34,7 +34,7 @@ export async function moveToStream(
   openStateDir(dir);
   const snapshot = await snapshotOfFolder(options);
   const { size } = snapshot.entries;
-  if (how.isNew && size > 0) throw refuse(`${dir} holds a state already: use \`to-stream\``);
+  if (how.isNew && size > 0) throw refuse(`${dir} already holds state: use \`to-stream\``);
   if (!how.isNew && size === 0) throw refuse(`${dir} holds no state: check KMS_STATE_DIR, or use \`new\``);
   const stream = openSnapshotStream(options.bus);
   const message = await stream.read();
@@ -45,19 +45,19 @@ export async function moveToStream(
       `the stream ${KMS_STATE_STREAM} holds another state; \`to-stream --replace\` discards its keys`,
     );
   }
-  // Reads it back, and leaves the copy that keeps crypto-kms from using the folder's files.
+  // Reading the state back also writes the copy that stops crypto-kms from using the folder's files.
   const replica = await openReplica(options);
   if (how.newKey) await replica.update((newest) => withNewKey(options.root, newest));
   return replica.snapshot().entries.size;
 }
 
 /**
- * Writes the state of the stream into a new folder. From then on, crypto-kms refuses the stream. It can be run again.
+ * Writes the stream's state to a new folder, after which crypto-kms refuses to use the stream. It is safe to run again.
  * @returns the number of entries
- * @throws ColonnadeError `conflict` when `target` exists, `misconfigured`, `bus_unavailable`
+ * @throws ColonnadeError `conflict` if `target` exists, `misconfigured`, `bus_unavailable`
  */
 export async function moveToFolder(options: ReplicaOptions, target: string): Promise<number> {
-  if (existsSync(target)) throw refuse(`${target} exists: name a new folder`);
+  if (existsSync(target)) throw refuse(`${target} already exists: choose a new folder`);
   const stream = openSnapshotStream(options.bus);
   const snapshot = openSnapshot(snapshotIn(await stream.read()), options);
   const draft = await mkdtemp(`${target}.partial-`);
@@ -76,7 +76,7 @@ async function snapshotOfFolder(options: ReplicaOptions): Promise<Snapshot> {
   const { dir, root } = options;
   const copy = await readCopy(dir);
   if (copy !== undefined) return openSnapshot(copy, options);
-  // A wrong root key shows here, before it encrypts anything.
+  // Detect a wrong root key before anything is encrypted with it.
   await openVersionFiles({
     ...options,
     state: folderState(dir),
@@ -95,7 +95,9 @@ async function snapshotOfFolder(options: ReplicaOptions): Promise<Snapshot> {
 
 async function swap(stream: SnapshotStream, snapshot: Snapshot): Promise<void> {
   if (await stream.swap(sealSnapshot(snapshot))) return;
-  throw refuse(`the stream ${KMS_STATE_STREAM} changed meanwhile: stop every crypto-kms, and run this again`);
+  throw refuse(
+    `the stream ${KMS_STATE_STREAM} changed during the move: stop every crypto-kms, then run this again`,
+  );
 }
 
 function refuse(why: string): ColonnadeError {

@@ -14,7 +14,7 @@ import {
 } from './snapshot.ts';
 import { openSnapshotStream, type StateBus, snapshotIn } from './snapshot-stream.ts';
 
-/** The newest snapshot that a process has seen. It is the backup, and it shows when the stream was set back. */
+/** Holds the newest snapshot that a process has seen. It serves as a backup, and reveals a rollback of the stream. */
 export const COPY_FILE = 'stream-copy.json';
 const CHANGE_LIMIT_MS = 10_000;
 
@@ -24,24 +24,29 @@ export type ReplicaOptions = RootKeys & { bus: StateBus; dir: string };
 export type Replica = {
   snapshot(): Snapshot;
   /**
-   * Reads the newest snapshot, and stores the changes that `decide` returns for it. `decide` runs again when another
-   * process was first. Calls must not overlap. After an error, the changes may have been stored.
+   * Reads the newest snapshot and stores the changes that `decide` returns for it. If another process writes first,
+   * `decide` runs again. Calls must not overlap. The changes may have been stored even if this throws.
    */
   update(decide: (newest: Snapshot) => Partial<Snapshot> | undefined): Promise<void>;
 };
 
-/** Reads the copy in a folder. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads a folder's local copy of the stream.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readCopy(dir: string) {
   return readStateFile(path.join(dir, COPY_FILE), zSealedSnapshot, LIMITS.natsPayloadBytes);
 }
 
-/** @throws ColonnadeError `misconfigured`: an empty stream, another root key, or a stream that is older than the copy */
+/**
+ * @throws ColonnadeError `misconfigured` if the stream is empty or older than the local copy, or the root key is wrong
+ */
 export async function openReplica(options: ReplicaOptions): Promise<Replica> {
   const stream = openSnapshotStream(options.bus);
   const file = path.join(options.dir, COPY_FILE);
   const copy = await readCopy(options.dir);
   let snapshot = openSnapshot(snapshotIn(await stream.read()), options);
-  // The copy may still be under the root key before this one.
+  // The copy may still be encrypted with the previous root key.
   if (copy !== undefined) snapshot = openSnapshot(copy, options, keysOf(snapshot));
   let accepted: BucketEntry | undefined;
   const refresh = async (): Promise<void> => {
@@ -83,7 +88,7 @@ function checkFollows(newest: Snapshot, known: Snapshot, file: string): void {
     throw refuse('was moved to a folder: set KMS_STATE=folder, and KMS_STATE_DIR to that folder');
   if (descends(newest, known) !== false) return;
   throw refuse(
-    `was set back or replaced: its snapshot ${newest.number} does not follow snapshot ${known.number} in ${file}. ` +
-      'Restore the stream with `node scripts/kms-state.ts to-stream --replace`. If the stream is right, move that file away',
+    `was rolled back or replaced: its snapshot ${newest.number} does not follow snapshot ${known.number} in ${file}. ` +
+      'Restore the stream with `node scripts/kms-state.ts to-stream --replace`. If the stream is correct, move that file aside',
   );
 }

@@ -15,29 +15,38 @@ export type StateBus = Pick<Bus, 'readEntries' | 'appendEntry'>;
 const READ_LIMIT_MS = 5000;
 const READ_AGAIN_MS = 10;
 
-/** The one snapshot that the stream KMS_STATE keeps. Calls must not overlap. */
+/** Reads and replaces the single snapshot in the KMS_STATE stream. Calls must not overlap. */
 export type SnapshotStream = {
-  /** The newest message: the same object while it has not changed. @throws ColonnadeError `bus_unavailable`, `unavailable` */
+  /**
+   * Returns the newest message, which is the same object until it changes.
+   * @throws ColonnadeError `bus_unavailable`, `unavailable`
+   */
   read(): Promise<BucketEntry | undefined>;
-  /** Replaces what `read` gave last, unless another process was first. After false or an error, only `read` tells what happened. */
+  /**
+   * Replaces the message that `read` last returned, unless another process wrote first. If this returns false or
+   * throws, call `read` to find out what happened.
+   */
   swap(sealed: SealedSnapshot): Promise<boolean>;
 };
 
-/** Reading alone is not enough: a NATS server that is cut off answers from what it has. Only a majority takes a write. */
+/**
+ * Each read starts by writing a barrier. A NATS server that is cut off still answers reads from stale data, but a write
+ * needs a majority.
+ */
 export function openSnapshotStream(bus: StateBus): SnapshotStream {
   let seenSeq = 0;
   let newest: BucketEntry | undefined;
   return {
     async read() {
       const barrierSeq = (await bus.appendEntry(KMS_BARRIER_SUBJECT, new Uint8Array())) ?? 0;
-      // The stream was made again.
+      // The stream was recreated.
       if (barrierSeq <= seenSeq) [seenSeq, newest] = [0, undefined];
       for (
         const untilMs = performance.now() + READ_LIMIT_MS;
         performance.now() < untilMs;
         await sleep(READ_AGAIN_MS)
       ) {
-        // The server that answers may be behind, and after an election none answers for a moment.
+        // The server that answers may be lagging, and just after an election no server answers at all.
         for (const entry of await bus.readEntries(KMS_STATE_STREAM, seenSeq).catch(() => [])) {
           seenSeq = entry.seq;
           if (entry.subject === KMS_SNAPSHOT_SUBJECT) newest = entry;
@@ -53,7 +62,10 @@ export function openSnapshotStream(bus: StateBus): SnapshotStream {
   };
 }
 
-/** The snapshot in a message. @throws ColonnadeError `misconfigured` when there is none */
+/**
+ * Decodes the snapshot in a message.
+ * @throws ColonnadeError `misconfigured` if there is no message
+ */
 export function snapshotIn(message: BucketEntry | undefined): SealedSnapshot {
   if (message !== undefined)
     return decodeEntry(`the message in ${KMS_STATE_STREAM}`, zSealedSnapshot, message.payload);

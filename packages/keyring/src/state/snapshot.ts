@@ -19,44 +19,47 @@ export const zSealedSnapshot = z.strictObject({
 export type SealedSnapshot = z.output<typeof zSealedSnapshot>;
 
 export type RootKeys = { root: RootKey; oldRoot?: RootKey | undefined };
-/** The text of each entry, by its name. */
+/** Maps each entry's name to its content. */
 export type Entries = Map<string, string>;
 
 /** The whole state of crypto-kms at one moment. */
 export type Snapshot = {
-  /** It stays from one snapshot to the next, until `withNewKey`. */
+  /** Carries over from one snapshot to the next, until `withNewKey` replaces it. */
   key: KeyObject;
-  /** The keys before it, as base64. They open the copy of a host that was away. */
+  /** Previous keys in base64, kept to decrypt the local copy of a host that has been offline. */
   formerKeys?: readonly string[];
-  /** A root key that was replaced has encrypted `key`, so it still opens this snapshot through an earlier one. */
+  /**
+   * `key` was once encrypted with a root key that has since been replaced. That root key can still get `key` from an
+   * earlier snapshot, and so decrypt this one.
+   */
   isKeyExposed?: boolean;
   sealedKey: SealedSnapshot['key'];
   number: number;
-  /** The random id of this snapshot, then those of the last ones before it. */
+  /** The random IDs of this snapshot and its recent predecessors, newest first. */
   lineage: readonly string[];
-  /** The state lives in a folder now. */
+  /** Whether the state has been moved to a folder. */
   isMovedOut: boolean;
   entries: ReadonlyMap<string, string>;
 };
 
-/** A snapshot that follows no other, with a new key. */
+/** Creates an initial snapshot with a new key. */
 export function firstSnapshot(root: RootKey, entries: Snapshot['entries']): Snapshot {
   return nextSnapshot({ ...makeKey(root), number: 0, lineage: [], isMovedOut: false, entries }, {});
 }
 
-/** The snapshot after `last`, with these changes. */
+/** Creates the successor of `last` by applying these changes. */
 export function nextSnapshot(last: Snapshot, changes: Partial<Snapshot>): Snapshot {
   const lineage = [randomBytes(9).toString('base64'), ...last.lineage].slice(0, LINEAGE_LENGTH);
   return { ...last, ...changes, number: last.number + 1, lineage };
 }
 
-/** The changes that give the next snapshot a key which only `root` has ever encrypted. */
+/** Returns the changes that give the next snapshot a fresh key, which only `root` has ever encrypted. */
 export function withNewKey(root: RootKey, last: Snapshot): Partial<Snapshot> {
   const formerKeys = keysOf(last).map((key) => key.export().toString('base64'));
   return { ...makeKey(root), formerKeys, isKeyExposed: false };
 }
 
-/** The key of a snapshot, then the keys before it. */
+/** Returns a snapshot's current key, followed by its previous ones. */
 export function keysOf({ key, formerKeys = [] }: Snapshot): KeyObject[] {
   return [key, ...formerKeys.map((text) => createSecretKey(text, 'base64'))];
 }
@@ -66,14 +69,14 @@ function makeKey(root: RootKey): Pick<Snapshot, 'key' | 'sealedKey'> {
   return { key, sealedKey: sealStateKey(root, key) };
 }
 
-/** Whether `later` is `earlier` or was made from it. Undefined: they are too far apart to tell. */
+/** Whether `later` is `earlier` or descends from it. Returns undefined if they are too far apart to tell. */
 export function descends(later: Snapshot, earlier: Snapshot): boolean | undefined {
   if (!keysOf(later).some((key) => key.equals(earlier.key))) return false;
   const distance = later.number - earlier.number;
   return distance >= LINEAGE_LENGTH ? undefined : later.lineage[distance] === earlier.lineage[0];
 }
 
-/** Encrypts the key of snapshots with a root key. */
+/** Encrypts the snapshot key with a root key. */
 export function sealStateKey(root: RootKey, key: KeyObject): Snapshot['sealedKey'] {
   return sealKey(root, KEY_CONTEXT, key.export());
 }
@@ -92,8 +95,8 @@ export function sealSnapshot({ key, sealedKey, entries, ...rest }: Snapshot): Se
 
 /**
  * Decrypts a snapshot.
- * @param knownKeys let a running process go on after another one has changed the root key
- * @throws ColonnadeError `misconfigured` for another root key, or a snapshot that was altered
+ * @param knownKeys lets a process keep running after another process has changed the root key
+ * @throws ColonnadeError `misconfigured` if the root key is wrong or the snapshot was modified
  */
 export function openSnapshot(
   sealed: SealedSnapshot,
@@ -109,11 +112,11 @@ export function openSnapshot(
   if (snapshot !== undefined) return snapshot;
   throw new ColonnadeError(
     'misconfigured',
-    'the state of crypto-kms does not decrypt: restore it as docs/security/keys.md says',
+    'the state of crypto-kms cannot be decrypted: restore it as described in docs/security/keys.md',
   );
 }
 
-/** Undefined: another key has encrypted the snapshot, or it was altered. */
+/** Returns undefined if the key is wrong or the snapshot was modified. */
 function decryptWith(key: KeyObject, sealed: SealedSnapshot): Snapshot | undefined {
   try {
     const nonce = Buffer.from(sealed.nonce_b64, 'base64');

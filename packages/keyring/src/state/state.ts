@@ -2,18 +2,22 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { z } from 'zod';
 
 /**
- * What all processes of crypto-kms share: small JSON entries with names such as `readers/1a2b.json`, in a folder or in a
- * stream. Everything here throws a ColonnadeError: `misconfigured` for a broken entry, else one that is worth a retry.
+ * The state that all crypto-kms processes share: small JSON entries with names such as `readers/1a2b.json`, stored in a
+ * folder or a stream. Every method can throw a ColonnadeError. `misconfigured` means that an entry is corrupt, and any
+ * other code is worth retrying.
  */
 export type State = {
   /** Prepares a group of entries, such as `readers`. */
   open(group: string): void;
-  /** After this, reads show every change that any process had finished before. */
+  /** Makes every change that any process has already completed visible to later reads. */
   refresh(): Promise<void>;
-  /** The last parts of the names in a group. */
+  /** Returns the base names of a group's entries. */
   list(group: string): string[];
   read<S extends z.ZodType>(name: string, schema: S): Promise<z.output<S> | undefined>;
-  /** Cheap enough for each request, and needs no `refresh`. It may miss a change until `settle` has returned. */
+  /**
+   * Cheap enough to call on every request, and needs no `refresh`. It may miss a change until the writer's `settle` has
+   * returned.
+   */
   has(name: string): Promise<boolean>;
   /** Waits until `has` shows this process's changes in every process. */
   settle(): Promise<void>;
@@ -22,14 +26,14 @@ export type State = {
   replace<S extends z.ZodType>(name: string, schema: S, content: z.output<S>): Promise<void>;
   /** When several processes try at once, one succeeds. @returns false when there is no such entry */
   remove(name: string): Promise<boolean>;
-  /** Adds to a counter. It is kept as that many bytes, so amounts must be small. */
+  /** Adds to a counter. Each unit is stored as one byte, so amounts must be small. */
   add(name: string, amount: number): Promise<void>;
   total(name: string): number;
-  /** Where an entry is, for messages. */
+  /** Describes an entry's location for error messages. */
   place(name: string): string;
 };
 
-/** Reads an entry, and creates it where there is none. Processes that start at once end with the same one. */
+/** Reads an entry, creating it if needed. Processes that race to create it all get the same content. */
 export async function readOrCreate<S extends z.ZodType>(
   state: State,
   name: string,
@@ -44,10 +48,9 @@ export async function readOrCreate<S extends z.ZodType>(
   throw new ColonnadeError('misconfigured', `${state.place(name)} vanished while the service started`);
 }
 
-/** Entries that are removed together: a stream writes one snapshot for them. */
+/** Entries are removed in batches, because a stream writes only one snapshot per batch. */
 const REMOVED_AT_ONCE = 200;
 
-/** Removes the entries of a group that have expired. */
 export async function removeExpired<S extends z.ZodType>(
   state: State,
   group: string,

@@ -10,12 +10,12 @@ import type { State } from './state.ts';
 /** `has` answers from a view that is at most this old, and `settle` waits a little longer. */
 const LEASE_MS = 500;
 
-/** Changes the entries, and says whether it did. */
+/** Modifies the entries, and returns whether anything changed. */
 type Edit = (entries: Entries) => boolean;
 
 /**
- * The state in the stream KMS_STATE. Opening it takes the next step in a change of the root key.
- * @throws ColonnadeError as `openReplica`
+ * Stores the state in the KMS_STATE stream. Opening it also advances any root key change that is in progress.
+ * @throws ColonnadeError like `openReplica`
  */
 export async function openStreamState(options: ReplicaOptions): Promise<State> {
   const replica = await openReplica(options);
@@ -50,8 +50,9 @@ export async function openStreamState(options: ReplicaOptions): Promise<State> {
 }
 
 /**
- * While the old root key is set, processes that have no other may still run, and they need the key of snapshots to stay.
- * So that key is replaced by the first process that starts without the old root key.
+ * While the old root key is configured, processes that have only that key may still be running, and they need the
+ * snapshot key to stay the same. The snapshot key is therefore replaced by the first process that starts without the
+ * old root key.
  */
 function followRootKey(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<Snapshot> | undefined {
   if (oldRoot === undefined || oldRoot.id === root.id)
@@ -61,7 +62,8 @@ function followRootKey(newest: Snapshot, { root, oldRoot }: RootKeys): Partial<S
 }
 
 /**
- * Talks to the stream in rounds. All callers during one round share the next: one read, and one write for all edits.
+ * Batches access to the stream into rounds. All callers that arrive during one round share the next, which does one
+ * read and one write for all their edits.
  */
 function createRounds(replica: Replica) {
   let freshAtMs = Number.NEGATIVE_INFINITY;

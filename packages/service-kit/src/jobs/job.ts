@@ -3,48 +3,50 @@ import { type Backoff, backoffMs } from '../backoff.ts';
 import { createRateLimiter } from '../rate-limiter.ts';
 import { holdLease, type LeaseTerms } from './lease.ts';
 
-/** Work that a service does by itself, one round after the other. All times are milliseconds. */
+/** Background work that a service runs in rounds. All times are in milliseconds. */
 export type Job = {
   /** The pause after a round. Without it, the job waits until it is woken. */
   everyMs?: number | undefined;
-  /** The job begins with a pause instead of a round. */
+  /** Start with a pause instead of a round. */
   waitsFirst?: boolean;
-  /** Asked before each round, and before the lease is taken. False skips the round. */
+  /** Checked before each round and before taking the lease. Returning false skips the round. */
   when?(): boolean | Promise<boolean>;
   /** Held during each round. While another process has it, the round is skipped. */
   lease?: LeaseTerms;
-  /** Does one round. */
   run(round: Round): NextRound | Promise<NextRound>;
-  /** The pause after a round that threw: `everyMs` unless set, or else one second. */
+  /** The pause after a failed round. Defaults to `everyMs`, or to one second if that isn't set. */
   backoff?: Backoff;
-  /** Writes the log line of a round that threw. It is called for five failures, and then twice a minute. */
+  /** Logs a failed round. Calls are limited to a burst of five, then two per minute. */
   logFailure?(error: unknown, failure: Failure): void;
-  /** The job logs only one of several failures in a row. */
+  /** Log only once for each run of consecutive failures. */
   logsOnce?: boolean;
   /** Called for every round that threw, to count it in a metric. */
   countFailure?(error: unknown): void;
-  /** Runs once after the last round, to flush what is left or to give something back. */
+  /** Runs once after the last round, to flush pending work or release resources. */
   finish?(): Promise<void>;
-  /** In a table: the job goes on until the other jobs have stopped. */
+  /** In a job table, keep this job running until the others have stopped. */
   stopsLast?: boolean;
 };
 
 export type Round = {
-  /** Aborted when the job is stopped, or has lost its lease. */
+  /** Aborted when the job is stopped or loses its lease. */
   signal: AbortSignal;
-  /** Call it before a write that only the holder may make. @throws ColonnadeError `conflict` if the lease is lost */
+  /**
+   * Call this before a write that only the lease holder may make.
+   * @throws ColonnadeError `conflict` if the lease has been lost
+   */
   checkLease(): void;
 };
 
-/** `more`: work is waiting, so the next round follows at once. `pauseMs` replaces `everyMs` for one pause. */
+/** Return `more` to start the next round immediately, or `pauseMs` to override `everyMs` once. */
 // biome-ignore lint/suspicious/noConfusingVoidType: most rounds return nothing
 export type NextRound = 'more' | { pauseMs: number } | void;
 
 export type Failure = { inARow: number; retryInMs: number };
 
-/** Disposing stops it. A job keeps no process alive. */
+/** Disposing of a job stops it. A job never keeps the process alive. */
 export type RunningJob = AsyncDisposable & {
-  /** Ends the pause. A wake-up during a round brings one more round. It does not shorten the pause after a failure. */
+  /** Ends the current pause, unless it follows a failure. A call during a round schedules one more round. */
   wake(): void;
   /** Resolves when the job pauses or has stopped, so that a test need not poll. */
   idle(): Promise<void>;
@@ -54,7 +56,7 @@ export type RunningJob = AsyncDisposable & {
 
 const LOGGED_FAILURES = { burst: 5, perMinute: 2 };
 const DEFAULT_RETRY_MS = 1000;
-/** Node.js fires a longer timer at once. */
+/** Node.js fires any longer timer immediately. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** Starts a job. Its first round begins after the caller's synchronous code, and no two rounds overlap. */
@@ -68,7 +70,7 @@ export function startJob(job: Job): RunningJob {
   let idle = Promise.withResolvers<void>();
 
   const rest = async (ms: number | undefined, isWakeable: boolean): Promise<void> => {
-    // A job that never pauses must still let requests in.
+    // Yield even when there is no pause, so that requests aren't starved.
     if (signal.aborted || ms === 0 || (isWakeable && isWoken)) return await nextTurn();
     await new Promise<void>((resolve) => {
       const timer = ms === undefined ? undefined : setTimeout(end, Math.min(ms, LONGEST_TIMER_MS)).unref();
@@ -93,7 +95,7 @@ export function startJob(job: Job): RunningJob {
         inARow = 0;
         await rest(next === 'more' ? 0 : (next?.pauseMs ?? job.everyMs), true);
       } catch (error) {
-        // A round that the stop has cut short has not failed.
+        // A round that was interrupted by `stop` doesn't count as a failure.
         if (signal.aborted) break;
         inARow += 1;
         const retryInMs = backoffMs(inARow, backoff);
@@ -145,7 +147,7 @@ function createReporter(job: Job): (error: unknown, failure: Failure) => void {
       isRowLogged = true;
       job.logFailure?.(error, failure);
     } catch {
-      // A failure that cannot be reported must not end the job.
+      // An error while reporting a failure must not stop the job.
     }
   };
 }

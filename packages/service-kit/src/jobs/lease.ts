@@ -2,7 +2,10 @@ import { randomUUID } from 'node:crypto';
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import { pause, untilAborted } from '../scheduling.ts';
 
-/** A store that gives each lease to one holder at a time. `Grant` is its answer, such as a fencing token. */
+/**
+ * A store that grants each lease to one holder at a time. `Grant` is what the holder gets back, such as a fencing
+ * token.
+ */
 export type LeaseStore<Grant = unknown> = {
   /** Takes or renews a lease. @returns undefined while another holder has it */
   acquireLease(name: string, holder: string, ttlMs: number): Promise<Grant | undefined>;
@@ -12,19 +15,23 @@ export type LeaseStore<Grant = unknown> = {
 export type LeaseTerms<Grant = unknown> = {
   store: LeaseStore<Grant>;
   name: string;
-  /** How long a killed holder keeps the others waiting, milliseconds. */
+  /** How long other processes must wait for the lease if its holder is killed. */
   ttlMs: number;
-  /** A new random id unless set. */
+  /** Defaults to a new random ID. */
   holder?: string;
 };
 
-/** A lease that its holder renews by hand. It costs the store nothing while there is no work. */
+/** A lease that its holder renews explicitly, so it puts no load on the store while idle. */
 export type Lease<Grant> = {
-  /** Takes or renews it. @returns undefined while another process has it @throws what the store throws */
+  /**
+   * Takes or renews the lease.
+   * @returns undefined while another process holds it
+   * @throws whatever the store throws
+   */
   acquire(): Promise<Grant | undefined>;
-  /** Milliseconds until another process may have it; 0 if it is not held. */
+  /** The time until another process could take the lease, or 0 if it isn't held. */
   remainingMs(): number;
-  /** Never rejects: a lease that cannot be given back runs out. */
+  /** Never rejects, because a lease that can't be released simply expires. */
   release(): Promise<void>;
 };
 
@@ -33,7 +40,8 @@ export function createLease<Grant>(terms: LeaseTerms<Grant>): Lease<Grant> {
   let endsAtMs = 0;
   return {
     async acquire() {
-      // Counted from before the request and on this process's clock, so it ends here before it ends in the store.
+      // Measure from before the request, on the local clock, so that the lease expires here before it does in the
+      // store.
       const askedAtMs = performance.now();
       const grant = await store.acquireLease(name, holder, ttlMs);
       endsAtMs = grant === undefined ? 0 : askedAtMs + ttlMs;
@@ -47,18 +55,24 @@ export function createLease<Grant>(terms: LeaseTerms<Grant>): Lease<Grant> {
   };
 }
 
-/** A lease that renews itself. Disposing gives it back, and waits for the store no longer than the lease lives. */
+/**
+ * A lease that renews itself. Disposing of it releases it, waiting for the store only until the lease would expire
+ * anyway.
+ */
 export type HeldLease = AsyncDisposable & {
-  /** Aborted once another process may have the lease. */
+  /** Aborted as soon as another process could hold the lease. */
   lost: AbortSignal;
-  /** Also right after a stall of the process, before any timer has fired. @throws ColonnadeError `conflict` if it is lost */
+  /**
+   * Checks the lease. This is reliable even just after the process has stalled, before any timer has fired.
+   * @throws ColonnadeError `conflict` if the lease is lost
+   */
   check(): void;
 };
 
 /**
- * Takes a lease, and renews it four times in its lifetime. A timer of its own ends it when the store fails or hangs.
- * @returns undefined while another process has it
- * @throws what the store throws
+ * Takes a lease and renews it four times per TTL. A separate timer expires it if the store fails or hangs.
+ * @returns undefined while another process holds it
+ * @throws whatever the store throws
  */
 export async function holdLease(terms: LeaseTerms): Promise<HeldLease | undefined> {
   const lease = createLease(terms);
@@ -77,7 +91,7 @@ export async function holdLease(terms: LeaseTerms): Promise<HeldLease | undefine
     while (!ended.aborted) {
       watchExpiry();
       await pause(terms.ttlMs / 4, ended, { ref: false });
-      // A store that is away is asked again for as long as the lease lives.
+      // If the store is down, keep retrying until the lease expires.
       if (!ended.aborted) await lease.acquire().catch(() => {});
     }
   };

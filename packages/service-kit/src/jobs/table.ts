@@ -1,15 +1,14 @@
 import { untilAborted } from '../scheduling.ts';
 import { type Job, type RunningJob, startJob } from './job.ts';
 
-/** Jobs by their names. */
 export type JobTable = Readonly<Record<string, Job>>;
 
-/** Each job under its name. Disposing stops them together, and waits for all of them. */
+/** The running jobs, by name. Disposing of the table stops them all and waits for them. */
 export type RunningJobs<Table extends JobTable> = AsyncDisposable & {
   readonly [Name in keyof Table]: RunningJob;
 };
 
-/** Starts every job of a table. A job that fails tries again by itself, and the others go on. */
+/** Starts every job in a table. A job that fails retries on its own, without affecting the others. */
 export function startJobs<Table extends JobTable>(table: Table): RunningJobs<Table> {
   const jobs = Object.entries(table).map(([name, job]) => [name, startJob(job)] as const);
   return {
@@ -22,8 +21,8 @@ export function startJobs<Table extends JobTable>(table: Table): RunningJobs<Tab
 }
 
 /**
- * Runs jobs that depend on each other, as one round of another job. The signal or the first failure stops them all.
- * @throws the first failure, after all have stopped
+ * Runs interdependent jobs as one round of another job. They all stop when the signal aborts or any of them fails.
+ * @throws the first failure, after all of them have stopped
  */
 export async function runTogether(
   table: Readonly<Record<string, Omit<Job, 'logFailure'>>>,

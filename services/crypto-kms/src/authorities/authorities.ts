@@ -9,18 +9,21 @@ const ROOT_VALID_MS = 3650 * 86_400_000;
 
 export type Signer = { authority: Authority; root: Root };
 
-/** The certificate authorities. Each function also throws the faults of the state. */
+/** The certificate authorities. Every method can also throw errors from `State`. */
 export type Authorities = {
   list(): Promise<Authority[]>;
-  /** @throws ColonnadeError `unprocessable`: there is no such CA */
+  /** @throws ColonnadeError `unprocessable` if there is no such CA */
   signer(name: string): Promise<Signer>;
   /** @throws ColonnadeError `already_exists` | `conflict` */
   create(asked: Pick<Authority, 'name' | 'hosts' | 'names'>): Promise<Authority>;
-  /** Takes the step after `step`. @throws ColonnadeError `not_found` | `conflict` */
+  /**
+   * Advances a rotation from `step` to the next step.
+   * @throws ColonnadeError `not_found` | `conflict`
+   */
   rotate(name: string, step: number): Promise<Authority>;
 };
 
-/** @param entries undefined without a root key, as `keyring` is */
+/** @param entries undefined if there is no root key, like `keyring` */
 export function createAuthorities(
   entries: Entries | undefined,
   keyring: Pick<Keyring, 'refresh' | 'isMoved'> | undefined,
@@ -54,14 +57,17 @@ export function createAuthorities(
     async create({ name, hosts, names }) {
       const first: Opened = { name, hosts, names, state: 'steady', step: 1, roots: [await makeRoot(name)] };
       if ((await find(name)) === undefined && (await add(first))) return viewOf(first);
-      throw new ColonnadeError('already_exists', `the CA ${name} exists`);
+      throw new ColonnadeError('already_exists', `the CA ${name} already exists`);
     },
     async rotate(name, step) {
       const now = await find(name);
       if (now === undefined) throw new ColonnadeError('not_found', 'there is no such CA');
       const next = now.step === step ? { ...now, ...(await stepAfter(now)), step: step + 1 } : undefined;
       if (next !== undefined && (await add(next))) return viewOf(next);
-      throw new ColonnadeError('conflict', `another request has just taken this step of the CA ${name}`);
+      throw new ColonnadeError(
+        'conflict',
+        `another request has just completed this rotation step for the CA ${name}`,
+      );
     },
   };
 }

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import type { Root } from '../generate/key-pairs.ts';
 
 /**
- * A CA in the state: one entry `authorities/NAME.STEP.json`. Each step of a change creates the next entry and removes
- * the last, so the state refuses the second of two processes that take the same step.
+ * Each CA is stored as one entry, `authorities/NAME.STEP.json`. A rotation step creates the next entry and removes the
+ * previous one, so if two processes take the same step, the second fails.
  */
 const GROUP = 'authorities';
 
@@ -16,29 +16,35 @@ const zEntry = z.strictObject({
   ...AUTHORITY_RULES,
   state: z.enum(AUTHORITY_STATES),
   step: int({ min: 1 }),
-  /** The first one signs. */
+  /** The first root is the one that signs. */
   roots: z.array(z.strictObject({ cert: z.string(), key: zSealedKey })).min(1),
 });
 type Entry = z.output<typeof zEntry>;
 
-/** A CA with its keys. */
+/** A CA with its keys decrypted. */
 export type Opened = Omit<Entry, 'format' | 'roots'> & { roots: readonly Root[] };
 
 export type Entries = {
-  /** In the order of their names. @throws ColonnadeError `misconfigured`: a changed entry, or another root key */
+  /**
+   * Returns the CAs sorted by name.
+   * @throws ColonnadeError `misconfigured` if an entry was modified or the root key is wrong
+   */
   read(): Promise<Opened[]>;
-  /** @returns false if this step exists */
+  /** @returns false if this step already exists */
   add(authority: Opened): Promise<boolean>;
 };
 
-/** Opens all entries, and seals those of the old root key again. @throws ColonnadeError `misconfigured` */
+/**
+ * Decrypts all entries, and re-encrypts any that use the old root key.
+ * @throws ColonnadeError `misconfigured`
+ */
 export async function openEntries(
   state: State,
   root: RootKey,
   oldRoot: RootKey | undefined,
 ): Promise<Entries> {
   state.open(GROUP);
-  // A key that was read once stays usable when another process changes the root key.
+  // Cache decrypted keys, so that they stay usable if another process changes the root key.
   const secrets = new Map<string, Uint8Array>();
   const open = (entry: Entry): Opened => ({
     ...entry,
@@ -83,7 +89,7 @@ async function readLatest(state: State): Promise<Entry[]> {
     [...latest.values()].map((file) => state.read(`${GROUP}/${file}`, zEntry)),
   );
   const found = entries.filter((entry) => entry !== undefined);
-  // Another process has taken a step since the list was read.
+  // Another process has advanced a rotation since we read the list.
   if (found.length < entries.length && state.list(GROUP).sort().join() !== files.join())
     return readLatest(state);
   return found.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -100,7 +106,7 @@ function placeOf({ name, step }: Pick<Entry, 'name' | 'step'>): string {
   return `${GROUP}/${name}.${String(step).padStart(6, '0')}.json`;
 }
 
-/** A key opens only beside its certificate and its allowed names, so an edit of the entry cannot widen them. */
+/** Binds a key to its certificate and allowed names, so that editing the entry can't widen them. */
 function contextOf({ name, hosts, names }: Pick<Entry, 'name' | 'hosts' | 'names'>, cert: string): string {
   return `authority:${name}:${hash('sha256', JSON.stringify([hosts, names, cert]))}`;
 }

@@ -4,7 +4,7 @@ import { changeOnRecord } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Authorities } from './authorities.ts';
 
-/** Only an admin's grant changes a CA, so a stolen pillar-api cannot widen its names. */
+/** Changing a CA requires an admin's grant, so a compromised pillar-api can't widen its allowed names. */
 export function authorityRoutes(authorities: Authorities, guard: GrantGuard): Route[] {
   return [
     route(kmsListAuthorities, async () => ({ authorities: await authorities.list() })),

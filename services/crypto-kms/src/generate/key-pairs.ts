@@ -1,4 +1,4 @@
-// Runs only in the thread of worker.ts. The X.509 library needs reflect-metadata to be loaded before it.
+// Runs only in the worker thread (worker.ts). reflect-metadata must be loaded before the X.509 library.
 import 'reflect-metadata';
 import { generateKeyPairSync, KeyObject, randomBytes, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
@@ -6,18 +6,18 @@ import * as x509 from '@peculiar/x509';
 import { getKeys } from 'micro-key-producer/ssh.js';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
-/** A certificate begins this much earlier, for hosts whose clocks are late. */
+/** Certificates are backdated by this much for hosts with slow clocks. */
 const BACKDATE_MS = 300_000;
 const COMMON_NAME_LENGTH = 64;
 
-/** The root of a CA. `secret` is the private number of its key, 32 bytes. */
+/** A CA's root certificate. `secret` is its key's 32-byte private scalar. */
 export type Root = { cert: string; secret: Uint8Array };
 
-/** What the thread makes. Keys and certificates are PEM, and times are milliseconds. */
+/** The generators that run in the worker thread. Keys and certificates are in PEM format. */
 export const KEY_PAIRS = {
   async sshKey(_: null): Promise<{ private: string; public: string }> {
     const { privateKey, publicKey } = getKeys(randomBytes(32));
-    // The library writes an empty line after the first, which OpenSSH does not.
+    // Unlike OpenSSH, the library writes a blank line after the header.
     return { private: privateKey.replace('-----\n\n', '-----\n'), public: publicKey };
   },
 
@@ -25,7 +25,8 @@ export const KEY_PAIRS = {
     const keys = await crypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify']);
     const cert = await x509.X509CertificateGenerator.createSelfSigned({
       ...lifeOf(validMs),
-      // Two roots of one CA are trusted side by side, and some clients tell them apart only by name.
+      // Add a random suffix: during a rotation two roots are trusted at once, and some clients tell them apart only by
+      // name.
       name: [{ CN: [`Colonnade ${name} ${randomBytes(4).toString('hex')}`] }],
       keys,
       extensions: [
@@ -38,7 +39,7 @@ export const KEY_PAIRS = {
     return { cert: pemOf(cert), secret: new Uint8Array(Buffer.from(d, 'base64url')) };
   },
 
-  /** A certificate for servers and clients, with a new key. */
+  /** Issues a certificate with a new key, valid for both server and client authentication. */
   async certificate(asked: { ca: string; root: Root; names: readonly string[]; validMs: number }) {
     const { ca, root, names, validMs } = asked;
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });
@@ -67,7 +68,9 @@ export const KEY_PAIRS = {
   },
 };
 
-/** Reading a root takes as long as signing, and one root signs many certificates in a row. */
+/**
+ * Caches the last root, because parsing one takes as long as signing and a root often signs many certificates in a row.
+ */
 let lastSigner: { cert: string; signer: Awaited<ReturnType<typeof readSigner>> } | undefined;
 
 async function signerOf(root: Root) {

@@ -6,12 +6,12 @@ import type { KeyThread } from './thread.ts';
 /** A password, or the parts that GENERATED_PARTS lists. */
 export type Made = string | Readonly<Record<string, string>>;
 
-/** @throws ColonnadeError `unprocessable`: there is no such CA, or it does not allow a name */
+/** @throws ColonnadeError `unprocessable` if the CA doesn't exist or doesn't allow one of the names */
 export type Generate = (recipe: Recipe, context: OpenContext) => Promise<Made>;
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 
-/** Makes the values of one request. It reads each CA once. */
+/** Creates the value generator for one request. It reads each CA only once. */
 export function createGenerate(thread: KeyThread, authorities: Pick<Authorities, 'signer'>): Generate {
   const signers = new Map<string, Promise<Signer>>();
   return async (recipe, context) => {

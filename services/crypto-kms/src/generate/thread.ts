@@ -14,7 +14,10 @@ export type KeyThread = AsyncDisposable & {
   ): Promise<Awaited<ReturnType<Makers[Kind]>>>;
 };
 
-/** The thread of worker.ts. It starts with the first question, so most installations never load its libraries. */
+/**
+ * Manages the worker thread (worker.ts). The thread starts on first use, so most installations never load its
+ * libraries.
+ */
 export function createKeyThread(): KeyThread {
   const waiting = new Map<number, (reply: Reply) => void>();
   let worker: Worker | undefined;
@@ -41,7 +44,7 @@ export function createKeyThread(): KeyThread {
       const { made, error } = await new Promise<Reply>((resolve) => waiting.set(id, resolve));
       waiting.delete(id);
       if (made === undefined)
-        throw new ColonnadeError('internal', 'a key pair was not made', { cause: error });
+        throw new ColonnadeError('internal', 'a key pair could not be generated', { cause: error });
       return made as never;
     },
     [Symbol.asyncDispose]: async () => void (await worker?.terminate()),

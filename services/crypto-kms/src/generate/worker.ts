@@ -1,4 +1,5 @@
-// The thread that makes key pairs and certificates. Each takes milliseconds, in which merges would wait.
+// Generates key pairs and certificates off the main thread. Each takes several milliseconds, which would otherwise
+// delay merges.
 import { parentPort } from 'node:worker_threads';
 import { KEY_PAIRS } from './key-pairs.ts';
 import type { Question, Reply } from './thread.ts';

@@ -21,9 +21,9 @@ async function fileOf(content: string | Buffer, mode = 0o600): Promise<string> {
   return file;
 }
 
-test('nothing configured is no KEK', () => assert.equal(loadKek({ kid }), undefined));
+test('returns no KEK if none is configured', () => assert.equal(loadKek({ kid }), undefined));
 
-describe('one key, in each of its forms', () => {
+describe('loads the same key from every supported form', () => {
   const table: [string, () => Promise<{ file?: string; base64?: string }>][] = [
     ['base64 in the environment', async () => ({ base64: key.toString('base64') })],
     ['base64 in a file', async () => ({ file: await fileOf(key.toString('base64')) })],
@@ -41,10 +41,10 @@ describe('one key, in each of its forms', () => {
   }
 });
 
-describe('refused, saying why and never the key', () => {
+describe('rejects a bad key, explaining why without printing it', () => {
   const b64 = (bytes: number) => randomBytes(bytes).toString('base64');
   const table: [string, () => Promise<{ file?: string; base64?: string }>, RegExp][] = [
-    ['16 bytes', async () => ({ base64: b64(16) }), /holds 16 bytes, the KEK is exactly 32/u],
+    ['16 bytes', async () => ({ base64: b64(16) }), /holds 16 bytes, but the KEK must be exactly 32/u],
     ['33 bytes', async () => ({ base64: b64(33) }), /holds 33 bytes/u],
     ['a line end in the environment', async () => ({ base64: `${b64(32)}\n` }), /not standard base64/u],
     [

@@ -21,8 +21,8 @@ import { runKeyCommand } from './key-command.ts';
 export type ConfiguredRoots = { root: RootKey | undefined; oldRoot: RootKey | undefined };
 
 /**
- * The keys that seal pillars: the keyring if there is a root key, else the configured KEK. Without either, every item
- * fails with `key_not_configured`.
+ * Opens the keys that encrypt pillars: the keyring if there is a root key, and otherwise the configured KEK. With
+ * neither, every item fails with `key_not_configured`.
  * @throws ColonnadeError `misconfigured`
  */
 export async function openKeys(
@@ -50,7 +50,7 @@ export async function openKeys(
 }
 
 /**
- * Reads the root keys. A command may ask an HSM, so call this once.
+ * Loads the root keys. Call this only once, because a key command may query an HSM.
  * @throws ColonnadeError `misconfigured`
  */
 export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> {
@@ -62,7 +62,9 @@ export async function loadRootKeys(config: KmsConfig): Promise<ConfiguredRoots> 
   const old = { file: config.oldRootKeyFile, command: config.oldRootKeyCommand?.reveal() };
   if (root === undefined && (old.file ?? old.command) !== undefined) {
     const how = old.file === undefined ? 'COMMAND' : 'FILE';
-    throw misconfigured(`KMS_OLD_ROOT_KEY_${how} is set, and no new root key: set KMS_ROOT_KEY_${how}`);
+    throw misconfigured(
+      `KMS_OLD_ROOT_KEY_${how} is set, but there is no new root key: set KMS_ROOT_KEY_${how}`,
+    );
   }
   return { root, oldRoot: await loadRootKey('KMS_OLD_ROOT_KEY', old) };
 }
@@ -80,7 +82,7 @@ async function loadRootKey(
   const other = (['file', 'base64'] as const).find((kind) => source[kind] !== undefined);
   if (other !== undefined) throw misconfigured(`${names[other]} and ${setting} are both set; set one`);
   const bytes = decodeBase64(await runKeyCommand(command, setting));
-  // Not the advice of `toKey`: a new key would open nothing.
+  // Don't let `toKey` suggest generating a key, because a new one wouldn't decrypt anything.
   if (bytes?.length !== KEY_BYTES)
     throw misconfigured(`${setting} must print the base64 of ${KEY_BYTES} bytes, and nothing else`);
   return toRootKey(toKey(bytes, setting, names.what));
@@ -88,23 +90,26 @@ async function loadRootKey(
 
 const HOW_TO = `make one with: python -c "import os,base64; print(base64.b64encode(os.urandom(32)).decode())"`;
 
-/** Where the 32 bytes of a key come from: a file, or text. Every error names the setting. */
+/** The source of a 32-byte key: a file or a base64 string. */
 type KeySource = { file?: string | undefined; base64?: string | undefined };
 type KeyNames = { what: string; file: string; base64: string };
 
 const KEK_NAMES = { what: 'KEK', file: 'PILLARS_KEK_FILE', base64: 'PILLARS_KEK_B64' };
 
 /**
- * Loads the KEK: from a file (base64 text, or the 32 bytes themselves) or from base64 text, as Salt.Box's
- * `pillars_kek_b64`. Neither set: undefined.
- * @throws ColonnadeError `misconfigured` for anything that is not exactly 32 bytes, or a file others may read
+ * Loads the KEK from a file (base64 or 32 raw bytes), or from a base64 string like Salt.Box's `pillars_kek_b64`.
+ * Returns undefined if neither is set.
+ * @throws ColonnadeError `misconfigured` if the key isn't exactly 32 bytes, or other users can read the file
  */
 export function loadKek({ kid, ...source }: KeySource & { kid: string }): Kek | undefined {
   const key = loadKey(source, KEK_NAMES);
   return key === undefined ? undefined : { kid, key };
 }
 
-/** As loadKek, for any key of ours. @throws ColonnadeError `misconfigured` */
+/**
+ * Like `loadKek`, but for any configured key.
+ * @throws ColonnadeError `misconfigured`
+ */
 function loadKey(source: KeySource, names: KeyNames): KeyObject | undefined {
   if (source.file !== undefined && source.base64 !== undefined)
     throw misconfigured(`${names.file} and ${names.base64} are both set; set one`);
@@ -117,7 +122,8 @@ function readKeyFile(path: string, name: string): Buffer | undefined {
   const bytes = readPrivateFile(path, name);
   try {
     if (bytes.length !== KEY_BYTES) return decodeBase64(bytes.toString('latin1').replace(/\r?\n$/u, ''));
-    // 32 characters of base64 are a key of 24 bytes; as raw bytes they would be a key of 192 bits of entropy.
+    // 32 base64 characters encode only 24 bytes, so using them as raw bytes would give a key with just 192 bits of
+    // entropy.
     if (/^[A-Za-z0-9+/=]{32}$/u.test(bytes.toString('latin1'))) {
       throw misconfigured(
         `${name} holds 32 characters of text, not ${KEY_BYTES} bytes or their base64; ${HOW_TO}`,
@@ -134,7 +140,7 @@ function toKey(bytes: Buffer | undefined, from: string, what: string): KeyObject
   try {
     if (bytes.length === KEY_BYTES) return createSecretKey(bytes);
     throw misconfigured(
-      `${from} holds ${quantity(bytes.length, 'byte')}, the ${what} is exactly ${KEY_BYTES}; ${HOW_TO}`,
+      `${from} holds ${quantity(bytes.length, 'byte')}, but the ${what} must be exactly ${KEY_BYTES}; ${HOW_TO}`,
     );
   } finally {
     bytes.fill(0);

@@ -10,7 +10,7 @@ const [KEY, OLD_KEY] = [randomBytes(32).toString('base64'), randomBytes(32).toSt
 const load = (env: Record<string, string>) =>
   loadRootKeys(readKmsConfig({ KMS_STATE_DIR: '/unused', NATS_NKEY_SEED: 'unused', ...env }));
 
-test('commands give the root key and the old one', async () => {
+test('loads the current and old root keys from commands', async () => {
   const { root, oldRoot } = await load({
     KMS_ROOT_KEY_COMMAND: `echo ${KEY}`,
     KMS_OLD_ROOT_KEY_COMMAND: `printf %s ${OLD_KEY}`,
@@ -19,7 +19,7 @@ test('commands give the root key and the old one', async () => {
   assert.equal(oldRoot?.key.export().toString('base64'), OLD_KEY);
 });
 
-test('a fault names its setting, and never the key', async () => {
+test('errors name the setting and never include the key', async () => {
   const good = { KMS_ROOT_KEY_COMMAND: `echo ${KEY}` };
   const cases: [Record<string, string>, RegExp][] = [
     [
@@ -40,6 +40,6 @@ test('a fault names its setting, and never the key', async () => {
   }
 });
 
-test('a pipeline that hangs is ended', async () => {
-  await assert.rejects(runKeyCommand('sleep 3600 | cat', 'SETTING', 0.05), /SETTING did not end within/u);
+test('kills a pipeline that hangs', async () => {
+  await assert.rejects(runKeyCommand('sleep 3600 | cat', 'SETTING', 0.05), /SETTING did not finish within/u);
 });

@@ -5,16 +5,16 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { explainKeyCommand, KEY_COMMAND_LIMIT_S } from '@colonnade/keyring';
 
 /**
- * Runs a command that prints a key, with `sh -c`.
- * @param setting its name, for errors. They never hold the command or its standard output
- * @throws ColonnadeError `misconfigured` if the command fails, or takes too long
+ * Runs a command with `sh -c` and returns the key that it prints.
+ * @param setting the setting to name in errors, which never include the command or its standard output
+ * @throws ColonnadeError `misconfigured` if the command fails or times out
  */
 export async function runKeyCommand(
   command: string,
   setting: string,
   limitS = KEY_COMMAND_LIMIT_S,
 ): Promise<string> {
-  // In a process group of its own, so that the limit ends a whole pipeline.
+  // Use a separate process group, so that a timeout kills the whole pipeline.
   const child = spawn('/bin/sh', ['-c', command], { detached: true, stdio: ['ignore', 'pipe', 'pipe'] });
   const signal = AbortSignal.timeout(limitS * 1000);
   const [[code, endedBy], printed, errors] = await Promise.all([
@@ -25,7 +25,7 @@ export async function runKeyCommand(
     if (!signal.aborted)
       throw new ColonnadeError('misconfigured', `${setting} did not start: ${thrown.message}`);
     killGroup(Number(child.pid));
-    throw new ColonnadeError('misconfigured', `${setting} did not end within ${limitS} s`);
+    throw new ColonnadeError('misconfigured', `${setting} did not finish within ${limitS} s`);
   });
   if (code === 0) return printed.trim();
   throw new ColonnadeError('misconfigured', `${setting} ${explainKeyCommand(code ?? endedBy, errors)}`);
@@ -35,7 +35,7 @@ function killGroup(leader: number): void {
   try {
     process.kill(-leader, 'SIGKILL');
   } catch (thrown) {
-    // The group is gone, and a daemon that left it holds the output open.
+    // The group may be gone already, if a daemon that left it is keeping the output open.
     if ((thrown as NodeJS.ErrnoException).code !== 'ESRCH') throw thrown;
   }
 }

@@ -18,7 +18,7 @@ const silent = {
   onUsed() {},
 };
 
-test('the timer makes the next version when the active one is old enough, once for all replicas', async () => {
+test('rotates a key that is old enough, once across all replicas', async () => {
   await using dir = await tempDir('rotation');
   const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 200 };
   const rings = await Promise.all([openKeyring(options), openKeyring(options)]);
@@ -31,13 +31,13 @@ test('the timer makes the next version when the active one is old enough, once f
     stack.use(startJob({ everyMs: 20, run, logFailure: (error) => faults.push(error) }));
   }
   await waitFor('a third version on both', () => rings.every((ring) => ring.active().kid === 'pillars-v3'));
-  // The two keep one number line: no version was made twice.
+  // Both replicas share one sequence, so no version was created twice.
   assert.deepEqual(made.slice(0, 2), ['pillars-v2', 'pillars-v3']);
   assert.equal(new Set(made).size, made.length);
   assert.deepEqual(faults, []);
 });
 
-test('without an age it only reads what others make', async () => {
+test('only loads versions from other replicas if there is no maximum age', async () => {
   await using dir = await tempDir('rotation');
   const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
   const [mine, theirs] = [await openKeyring(options), await openKeyring(options)];
@@ -49,7 +49,7 @@ test('without an age it only reads what others make', async () => {
   assert.deepEqual(seen, [2]);
 });
 
-test('nothing happens by itself that cannot be put on record', async () => {
+test('does nothing automatically that cannot be audited', async () => {
   await using dir = await tempDir('rotation');
   const options = { state: folderState(dir.path), name: 'pillars', root, prepublishMs: 0 };
   const keyring = await openKeyring(options);

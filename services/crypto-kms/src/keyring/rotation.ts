@@ -4,7 +4,7 @@ import type { Keyring, KeyVersion } from '@colonnade/keyring';
 import { versionRef } from '@colonnade/keyring';
 import { changeOnRecord } from '../audit-trail.ts';
 
-/** `version` names the version that is erased. */
+/** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
 export type RecordOwnAct = (
   act: 'rotate' | 'erase',
   version: number | undefined,
@@ -13,9 +13,9 @@ export type RecordOwnAct = (
 
 export type RotationOptions = {
   keyring: Pick<Keyring, 'refresh' | 'rotate' | 'ageMs' | 'versions' | 'eraseDue'>;
-  /** Age at which the active version is followed by a next one, milliseconds; undefined: only by hand. */
+  /** The age at which the key is rotated. If undefined, it is only rotated manually. */
   maxAgeMs: number | undefined;
-  /** Wraps each act, which happens only if it can be recorded. */
+  /** Wraps each action, which runs only if it can be audited. */
   record: RecordOwnAct;
   onRotated: (version: KeyVersion) => void;
   onRefreshed: (versions: readonly KeyVersion[]) => void;
@@ -25,8 +25,8 @@ export type RotationOptions = {
 };
 
 /**
- * Reads what other replicas did to a key, erases what was destroyed long enough ago, and rotates the key when it is old enough.
- * If several replicas try at once, one succeeds and the others read its version.
+ * Loads other replicas' changes to a key, erases destroyed versions that are due, and rotates the key if it is old
+ * enough. If several replicas try at once, one succeeds and the others load its version.
  * @throws ColonnadeError `unavailable`, `bus_unavailable`
  */
 export async function maintainKey(options: RotationOptions): Promise<void> {
@@ -41,12 +41,12 @@ export async function maintainKey(options: RotationOptions): Promise<void> {
     onRotated(await record('rotate', undefined, () => keyring.rotate()));
   } catch (thrown) {
     const error = toColonnadeError(thrown);
-    // Another replica was first: its version is read in the next round.
+    // A conflict means that another replica got there first. The next round loads its version.
     if (error.code !== 'conflict') throw error;
   }
 }
 
-/** Records what this service does to a key as it records an admin's acts: before the act, and after it. */
+/** Audits the service's own actions on a key just like an admin's: once before the action and once after. */
 export function recordOwnActs(auditor: Auditor, key: string): RecordOwnAct {
   return (act, version, work) => {
     const name = version === undefined ? key : versionRef(key, version);

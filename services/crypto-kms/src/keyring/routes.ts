@@ -14,12 +14,12 @@ import { changeOnRecord } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Telemetry } from '../telemetry.ts';
 
-/** The endpoints that decide about one version of a key. */
+/** The endpoints that act on a single key version. */
 type Decision = typeof kmsSetMinVersion | typeof kmsDestroyKey | typeof kmsUndestroyKey;
 
 /**
- * The keyring as operators see it: names, versions and times, never a key.
- * @param keyrings by name; none without a root key
+ * Routes for managing the keyring. They expose names, versions and times, but never key material.
+ * @param keyrings empty if there is no root key
  */
 export function keyRoutes(
   keyrings: readonly Keyring[],

@@ -14,7 +14,10 @@ import type { KmsConfig } from '../config.ts';
 import type { ConfiguredRoots } from '../keyring/configured-keys.ts';
 import { openUsedGrants, type UsedGrants, usedGrantsInStream } from '../spent-tokens.ts';
 
-/** Opens the state where `KMS_STATE` says. @throws ColonnadeError `misconfigured`, `bus_unavailable`, `unavailable` */
+/**
+ * Opens the folder or stream that `KMS_STATE` selects.
+ * @throws ColonnadeError `misconfigured`, `bus_unavailable`, `unavailable`
+ */
 export async function openConfiguredState(
   config: KmsConfig,
   roots: ConfiguredRoots,
@@ -29,7 +32,7 @@ export async function openConfiguredState(
       usedGrants: usedGrantsInStream(bus),
     };
   }
-  // A process that went on here would make keys that no other one knows.
+  // A process that kept using the folder would create keys that no other process has.
   if (existsSync(path.join(stateDir, COPY_FILE))) {
     const fix = 'set KMS_STATE=stream, or move it back with `node scripts/kms-state.ts to-folder`';
     throw new ColonnadeError('misconfigured', `the state of ${stateDir} lives in a stream: ${fix}`);
@@ -37,7 +40,10 @@ export async function openConfiguredState(
   return { shared: folderState(stateDir), usedGrants: openUsedGrants(stateDir) };
 }
 
-/** What the state in a stream needs of the settings. @throws ColonnadeError `misconfigured` without a root key */
+/**
+ * Builds the options for stream state from the settings.
+ * @throws ColonnadeError `misconfigured` if there is no root key
+ */
 export function replicaOptionsOf(
   config: KmsConfig,
   { root, oldRoot }: ConfiguredRoots,

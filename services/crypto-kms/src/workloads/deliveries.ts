@@ -11,7 +11,10 @@ type DeliveryDeps = Pick<IdentityDeps, 'tokens' | 'tasks' | 'audiences' | 'guard
   mac: Mac;
 };
 
-/** Tokens of tasks for their minions: the creator permits them once, and masters fetch them while the task lives. */
+/**
+ * Routes that deliver a task's tokens to its minions. The task's creator permits this once, and masters can then fetch
+ * tokens until the task ends.
+ */
 export function deliveryRoutes(deps: DeliveryDeps): Route[] {
   return [permitRoute(deps), deliverRoute(deps)];
 }
@@ -23,7 +26,7 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
     const asked = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: refOf(task) };
     return guard(asked, onRecord, async () => {
       checkAudience(message, audiences);
-      // The creator learns now of a missing key, instead of the masters later.
+      // Report a missing key to the creator now, rather than to the masters later.
       await signing.signer(algorithm ?? 'EdDSA');
       return { audience, algorithm, permit: permitOf(mac, message) };
     });
@@ -59,7 +62,10 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
   });
 }
 
-/** The permit is the MAC of a SHA-512, because pillar-api may ask for the MAC of any SHA-256. */
+/**
+ * The permit is the MAC of a SHA-512 digest, because pillar-api can request the MAC of any SHA-256 digest and could
+ * otherwise forge it.
+ */
 function permitOf(mac: Mac, asked: Ungranted<typeof kmsPermitDelivery.request>): string {
   const { task, template, audience, algorithm } = asked;
   return mac(hash('sha512', JSON.stringify(['colonnade/delivery/v1', task, template, audience, algorithm])));

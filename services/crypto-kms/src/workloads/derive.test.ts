@@ -14,15 +14,15 @@ const N = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
 const toBytes = (number: bigint) => Buffer.from(number.toString(16).padStart(80, '0'), 'hex');
 const toNumber = (bytes: Uint8Array) => BigInt(`0x${Buffer.from(bytes).toString('hex')}`);
 
-// Made with the Python package cryptography (HKDF, Ed25519PrivateKey.from_private_bytes, derive_private_key).
-test('a seed gives the keys another implementation gives', async () => {
+// Generated with Python's `cryptography` package (HKDF, Ed25519PrivateKey.from_private_bytes, derive_private_key).
+test('derives the same keys from a seed as an independent implementation', async () => {
   const { jwk: ed25519, kid } = await deriveEd25519(SEED);
   const { jwk: p256 } = await deriveP256(SEED);
   assert.deepEqual(['x' in ed25519 && ed25519.x, 'x' in p256 && p256.x, 'y' in p256 && p256.y], VECTOR);
   assert.equal(kid, ed25519.kid);
 });
 
-test('each key signs, verifies, and tells nothing of the other or of the seed', async () => {
+test('each key signs and verifies, and reveals nothing about the other key or the seed', async () => {
   const data = Buffer.from('anything');
   for (const derive of [deriveEd25519, deriveP256]) {
     const { privateKey, publicKey, alg } = await derive(SEED);
@@ -35,7 +35,7 @@ test('each key signs, verifies, and tells nothing of the other or of the seed', 
   assert.equal(new Set([d, scalar, seed]).size, 3);
 });
 
-test('the same seed gives the same keys, another one others', async () => {
+test('the same seed gives the same keys, and a different seed gives different ones', async () => {
   const again = createSecretKey(SEED.export());
   const other = createSecretKey(randomBytes(32));
   for (const derive of [deriveEd25519, deriveP256]) {
@@ -44,7 +44,7 @@ test('the same seed gives the same keys, another one others', async () => {
   }
 });
 
-test('a scalar is from 1 to n-1, at the edges too', () => {
+test('a scalar is between 1 and n-1, even for boundary inputs', () => {
   for (const [wide, scalar] of [
     [0n, 1n],
     [1n, 2n],
@@ -63,8 +63,8 @@ test('a scalar is from 1 to n-1, at the edges too', () => {
   );
 });
 
-/** RFC 5869, A.1: what the runtime calls HKDF is that. */
-test('HKDF is that of RFC 5869', () => {
+/** The test vector from RFC 5869, A.1. */
+test("the runtime's HKDF matches RFC 5869", () => {
   const okm = hkdfSync(
     'sha256',
     Buffer.from('0b'.repeat(22), 'hex'),

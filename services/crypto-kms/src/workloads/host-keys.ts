@@ -25,11 +25,18 @@ const zHostKey = z.strictObject({
 
 type Host = { workload: Workload; sid: string };
 
-/** The lasting keys of hosts, one for each enrolment. Only the hash of a secret is kept. */
+/** The long-lived keys of hosts, one per enrolment. Only a hash of each secret is stored. */
 export type HostKeys = {
-  /** Uses up a one-time token for a key. The same secret may come again. @throws ColonnadeError `unauthorized` */
+  /**
+   * Exchanges a one-time token for a key. Retrying with the same secret is allowed.
+   * @throws ColonnadeError `unauthorized`
+   */
   enrol(token: string, secret: string): Promise<Host>;
-  /** Accepts a platform's tokens in place of a secret. @returns the prefix of the keys @throws ColonnadeError `conflict` */
+  /**
+   * Lets a host present a platform's tokens instead of a secret.
+   * @returns the prefix for its keys
+   * @throws ColonnadeError `conflict`
+   */
   trust(host: Host, trust: PlatformTrust): Promise<string>;
   /** @throws ColonnadeError `unauthorized`, `unavailable` */
   verify(key: string): Promise<Host>;
@@ -57,7 +64,7 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
     async enrol(token, secret) {
       const [, sid = ''] = ENROLMENT_TOKEN.exec(token) ?? [];
       const proof = { secret_sha256: hash('sha256', secret) };
-      // The key is stored before the token is used up, so a crash between both locks nobody out.
+      // Store the key before using up the token, so that a crash in between doesn't lock the host out.
       const refusal = await enrolments
         .use(token, (workload) => state.create(nameOf(sid), zHostKey, { format, workload, proof }))
         .then(
@@ -73,7 +80,10 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
   };
 }
 
-/** Revocations that also delete the enrolment's key: a revocation is forgotten after a year, and a key never expires. */
+/**
+ * Makes revocation also delete the enrolment's key, because a revocation is forgotten after a year but a key never
+ * expires.
+ */
 export function deletingHostKeys(state: State, revocations: Revocations): Revocations {
   return {
     ...revocations,

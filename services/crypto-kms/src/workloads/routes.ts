@@ -39,7 +39,7 @@ export type IdentityDeps = {
   trail: Trail;
 };
 
-/** Groups of workloads in records, as a policy names them. */
+/** The group that audit records and audit policies use for each kind of workload. */
 const GROUP_OF: Readonly<Record<Workload['kind'], string>> = {
   task: 'colonnade:tasks',
   minion: 'colonnade:minions',
@@ -47,19 +47,19 @@ const GROUP_OF: Readonly<Record<Workload['kind'], string>> = {
   service: 'colonnade:services',
 };
 
-/** How a workload reads on record. */
+/** Describes a workload as the user in an audit record. */
 export function userOf({ sub, workload }: Pick<WorkloadIdentity, 'sub' | 'workload'>) {
   return { username: sub, groups: [GROUP_OF[workload.kind]] };
 }
 
-/** Identities of workloads: made, renewed, enrolled. */
+/** Routes that issue and renew workload identities and enrol hosts. */
 export function workloadRoutes(deps: IdentityDeps): Route[] {
   return [issueTaskRoute(deps), renewRoute(deps), makeEnrolmentRoute(deps), ...hostRoutes(deps)];
 }
 
 /**
- * Needs a grant of the task's creator, so pillar-api's own credentials issue no identity. The grant's user becomes the
- * owner, so a task never gets what another user saved for a template.
+ * Requires a grant from the task's creator, so pillar-api can't issue an identity with its own credentials alone. The
+ * grant's user becomes the owner, so a task never gets the template defaults that another user saved.
  */
 function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
   return route(kmsIssueTask, (message, call) => {
@@ -68,7 +68,7 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
       endpoint: kmsIssueTask,
       message,
       call,
-      // It opens whatever is a secret of the task.
+      // The token can decrypt all of the task's secrets.
       reveals: [{ tgt_type: 'task' as const }],
       objectRef: { resource: 'tasks', name: task, subresource: 'token' },
     };
@@ -76,7 +76,7 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
   });
 }
 
-/** The token it has is all a workload needs; a task that has ended gets no next one. */
+/** A workload needs only its current token to renew it, but a task that has ended can't renew. */
 function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
   return route(kmsRenewWorkload, async ({ token, audience, algorithm, minion }, call) => {
     const begin = (user: Parameters<Trail['begin']>[0]['user'], objectRef?: ObjectRef) =>
@@ -139,7 +139,7 @@ function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Rout
   });
 }
 
-/** A host gets a token for its one-time token, or for its lasting key. */
+/** Routes that issue a token to a host in exchange for its one-time token or its long-lived key. */
 function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: IdentityDeps): Route[] {
   const issue = async (
     asked: { verb: 'enrol' | 'renew'; endpoint: Endpoint; call: Call },
@@ -190,8 +190,8 @@ type WorkloadOpenDeps = {
 };
 
 /**
- * Opens a workload's secrets under its own token, without trusting pillar-api. An unknown or ended task opens nothing.
- * No task opens anything while the states of tasks are unknown.
+ * Decrypts a workload's secrets on the authority of its own token, without trusting pillar-api. Unknown and ended tasks
+ * are refused, and so is every task while the task states are unavailable.
  */
 export function openForWorkloadRoute({
   keys,

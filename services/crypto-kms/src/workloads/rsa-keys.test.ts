@@ -5,7 +5,7 @@ import { writeRsaKey } from '../../../../test/support/rsa-key.ts';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { loadRsaKey } from './rsa-keys.ts';
 
-test('a short key, a key that others can read, and a file without a key are refused', async () => {
+test('rejects a short key, a key that others can read, and a file with no key', async () => {
   await using dir = await tempDir('rsa');
   const [open, text] = [await writeRsaKey(dir.path, 'open'), `${dir.path}/text`];
   await chmod(open, 0o644);

@@ -36,7 +36,7 @@ async function prepare() {
   return { clock, open, options, [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose]() };
 }
 
-test('a next key is published before it signs, and the one before until its last token has expired', async () => {
+test('publishes a new key before it signs, and the old one until its last token expires', async () => {
   await using world = await prepare();
   const one = await world.open();
   const replica = await world.open();
@@ -51,7 +51,8 @@ test('a next key is published before it signs, and the one before until its last
   assert.equal(await signer(), first);
   world.clock.ms += 59_999;
   assert.equal(await signer(), first);
-  // A clock that is a second behind would sign once more now: so late a token must verify everywhere, to its end.
+  // A replica whose clock is a second slow would still sign with the old key. Even that token must verify everywhere
+  // until it expires.
   const last = await one.tokens.issue(TASK);
   world.clock.ms += 1;
   assert.equal(await signer(), next);
@@ -64,7 +65,7 @@ test('a next key is published before it signs, and the one before until its last
   await assert.rejects(replica.tokens.verify(last.token), { code: 'unauthorized' });
 });
 
-test('a line of tokens that began with a barred key ends with it, whatever key signs its latest', async () => {
+test('barring a key ends every renewal chain that started with it, whichever key signed the latest token', async () => {
   await using world = await prepare();
   const { keyring, keys, tokens } = await world.open();
   const first = await tokens.issue(TASK);
@@ -81,7 +82,7 @@ test('a line of tokens that began with a barred key ends with it, whatever key s
       .setProtectedHeader({ ...decodeProtectedHeader(first.token), alg: 'EdDSA' })
       .sign(old.privateKey);
   };
-  // A thief of the key can claim any `gen`. An older token has no `gen` at all.
+  // Someone who stole the key can claim any `gen`, and older tokens have none at all.
   const lines = [first.token, await forge({}), await forge({ gen: 99 }), await forge({ gen: undefined })];
   const renewed = await Promise.all(lines.map(renew));
   const again = await Promise.all(renewed.map(renew));
@@ -94,7 +95,7 @@ test('a line of tokens that began with a barred key ends with it, whatever key s
   assert.equal((await tokens.verify(await renew(fresh.token))).gen, 2);
 });
 
-test('what one replica has barred another refuses and publishes no more within seconds, though nobody has it read', async () => {
+test('a key barred on one replica is refused and unpublished on another within seconds, without an explicit refresh', async () => {
   await using world = await prepare();
   const one = await world.open();
   const replica = await world.open();
@@ -114,7 +115,7 @@ test('what one replica has barred another refuses and publishes no more within s
   assert.equal(await published(), 2);
 });
 
-test('a version that a wrong clock put far ahead keeps no other published', async () => {
+test('a version dated far ahead by a wrong clock does not keep older ones published', async () => {
   await using world = await prepare();
   const { keyring, keys, tokens } = await world.open();
   const ahead = await openKeyring({ ...world.options, nowMs: () => world.clock.ms + 365 * 86_400_000 });
@@ -132,7 +133,7 @@ test('a version that a wrong clock put far ahead keeps no other published', asyn
   assert.equal((await keys.jwks()).length, 2);
 });
 
-test('keys come back from the disk, and are none without a root key', async () => {
+test('reloads keys from disk, and has none without a root key', async () => {
   await using world = await prepare();
   const { token } = await (await world.open()).tokens.issue(TASK, { algorithm: 'ES256' });
   assert.deepEqual((await (await world.open()).tokens.verify(token)).workload, TASK);
@@ -141,7 +142,7 @@ test('keys come back from the disk, and are none without a root key', async () =
   await assert.rejects(none.signer('EdDSA'), { code: 'key_not_configured' });
 });
 
-test('a token lives for a quarter of an hour at most', async () => {
+test('a token lasts at most 15 minutes', async () => {
   await using world = await prepare();
   const { tokens } = await world.open();
   const issued = await tokens.issue(TASK);
@@ -150,7 +151,7 @@ test('a token lives for a quarter of an hour at most', async () => {
   await assert.rejects(tokens.verify(issued.token), { code: 'unauthorized', message: /expired/u });
 });
 
-test('a token of an enrolment that was taken back, or for another audience, is refused', async () => {
+test('refuses a token for a revoked enrolment or another audience', async () => {
   await using world = await prepare();
   const { tokens } = await world.open();
   const master = { kind: 'master', master: 'm1' } as const;
@@ -162,7 +163,7 @@ test('a token of an enrolment that was taken back, or for another audience, is r
   }
 });
 
-test('RS256 without an RSA key is refused with the name of the setting', async () => {
+test('refuses RS256 without an RSA key, and names the setting', async () => {
   await using world = await prepare();
   const { keys } = await world.open();
   await assert.rejects(keys.signer('RS256'), {

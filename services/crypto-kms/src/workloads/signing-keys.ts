@@ -14,32 +14,33 @@ import { calculateJwkThumbprint } from 'jose';
 /** A signing key, and the version it is derived from. */
 type VersionKey = SigningKey & { version: number };
 
-/** The keys that sign workloads' tokens. Each version has one key for each algorithm. */
+/** The keys that sign workload tokens. Each version has one key per algorithm. */
 export type SigningKeys = {
   /** @throws ColonnadeError `key_not_configured`, or `unprocessable` for RS256 without a key */
   signer(alg: WorkloadAlgorithm): Promise<VersionKey>;
   /**
-   * The public key with this id, as long as a token signed with it can be valid.
-   * @throws ColonnadeError `unavailable`: what other replicas have decided cannot be read
+   * Returns the public key with this ID, for as long as a token signed with it could be valid.
+   * @throws ColonnadeError `unavailable` if the keyring can't be refreshed
    */
   find(kid: string | undefined): Promise<Pick<VersionKey, 'alg' | 'publicKey' | 'version'> | undefined>;
   /**
-   * The keys that verifiers need: versions that sign, that will sign, and whose tokens may still be valid.
-   * @throws as find
+   * Returns the keys that verifiers need: the active and pending versions, and older ones whose tokens may still be
+   * valid.
+   * @throws like `find`
    */
   jwks(): Promise<PublicJwk[]>;
   /** Tokens from older versions are refused. */
   minVersion(): number;
 };
 
-/** How long a version stays published after it signed its last token, in milliseconds. */
+/** How long a version stays published after it signs its last token. */
 const SHOWN_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
-/** How long it may take until another replica's bar is seen here, in milliseconds. */
+/** The longest it can take to notice that another replica has barred a version. */
 const READ_AGAIN_MS = 1000;
 
 /**
- * @param keyring undefined where there is no root key: then there are no identities, and everything says so
- * @param rsaKeys for other audiences: they are published, and verify nothing here
+ * @param keyring undefined if there is no root key, in which case identities are unavailable and signing fails
+ * @param rsaKeys keys for other audiences, which are published but never used for verification here
  */
 export function createSigningKeys(
   keyring: Keyring | undefined,
@@ -68,7 +69,7 @@ export function createSigningKeys(
       if (keyring === undefined)
         throw new ColonnadeError(
           'key_not_configured',
-          'there are no identities of workloads without a keyring: start crypto-kms with KMS_ROOT_KEY_FILE',
+          'workload identities need a keyring: start crypto-kms with KMS_ROOT_KEY_FILE',
         );
       const { kid, key } = keyring.active();
       const version = keyring.versions().find((one) => one.kid === kid)?.version as number;
@@ -96,7 +97,7 @@ async function deriveBoth(version: number, key: KeyObject): Promise<readonly [Ve
   ];
 }
 
-/** Reads the keyring unless that was done a moment ago; all who ask meanwhile share one reading. */
+/** Returns a function that refreshes the keyring at most once per `everyMs`. Concurrent callers share one refresh. */
 function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
   let readAtMs = Number.NEGATIVE_INFINITY;
   const read = shareRun(async () => {
@@ -109,13 +110,15 @@ function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
   };
 }
 
-/** `later` are the versions after this one. This one has signed nothing since the first use of any of them. */
+/**
+ * Whether a version must still be published. It stopped signing as soon as any of the `later` versions became active.
+ */
 function isShown(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
   if (one.state === 'destroyed') return false;
   return nowMs < Math.min(...later.map((next) => next.active_from_ms)) + SHOWN_AFTER_MS;
 }
 
-/** One key that identities are signed with, and what everybody may know of it. `kid` is its RFC 7638 thumbprint. */
+/** A key that signs identities, with its public JWK. `kid` is its RFC 7638 thumbprint. */
 export type SigningKey = {
   alg: WorkloadAlgorithm;
   kid: string;
@@ -124,15 +127,15 @@ export type SigningKey = {
   jwk: PublicJwk;
 };
 
-/** Order of the group P-256 (SP 800-186). */
+/** The order of the P-256 group (SP 800-186). */
 const P256_ORDER = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
-/** 64 bits more than the order has: what the reduction makes uneven is below 2^-64 (FIPS 186-5, A.2.1). */
+/** 64 bits longer than the order, which keeps the bias from the reduction below 2^-64 (FIPS 186-5, A.2.1). */
 const P256_WIDE_BYTES = 40;
 const SALT = 'colonnade/identity/v1';
 
 /**
- * The Ed25519 key of a version of the keyring's key for identities. RFC 5869 with an own `info` for each
- * algorithm: neither tells anything of the other, or of the key both come from.
+ * Derives the Ed25519 key from a version of the keyring's identity key. Each algorithm uses its own HKDF `info` (RFC
+ * 5869), so neither key reveals anything about the other or about the seed.
  */
 export async function deriveEd25519(seed: KeyObject): Promise<SigningKey> {
   const bytes = expand(seed, 'Ed25519', 32);
@@ -148,7 +151,10 @@ export async function deriveEd25519(seed: KeyObject): Promise<SigningKey> {
   }
 }
 
-/** The P-256 key of the same version: a scalar from 1 to n-1, by wide reduction (FIPS 186-5, A.2.1: extra random bits). */
+/**
+ * Derives the P-256 key from the same seed, using wide reduction to get a scalar from 1 to n-1 (FIPS 186-5, A.2.1:
+ * extra random bits).
+ */
 export async function deriveP256(seed: KeyObject): Promise<SigningKey> {
   const wide = expand(seed, 'P-256', P256_WIDE_BYTES);
   const scalar = toScalar(wide);

@@ -25,15 +25,15 @@ export type Issued = { token: string; jti: string; expires_at_ms: number };
 export type IssueOptions = {
   /** The id of the enrolment that the token came from. */
   sid?: string | undefined;
-  /** For Colonnade itself unless given. */
+  /** Defaults to Colonnade's own audience. */
   audience?: string | undefined;
   algorithm?: WorkloadAlgorithm | undefined;
-  /** The `gen` of the token that is renewed. Default: the key version that signs now. */
+  /** The `gen` of the token being renewed. Defaults to the active key version. */
   gen?: number | undefined;
 };
 
 /**
- * `gen` is the key version with which its line of renewals began. It is never above the version that signed this token.
+ * `gen` is the key version that started the token's chain of renewals, capped at the version that signed this token.
  */
 type KnownWorkload = WorkloadIdentity & { gen: number };
 
@@ -41,15 +41,15 @@ export type WorkloadTokens = {
   issuer: string;
   issue(workload: Workload, options?: IssueOptions): Promise<Issued>;
   /**
-   * Checks the signature, claims and revocation of a token for Colonnade itself. `TaskView` says whether its workload
-   * is still alive. A token that was renewed from one of a barred key is refused too, or a forged token could be
-   * renewed for ever.
+   * Checks the signature, claims and revocation status of a token addressed to Colonnade. Use `TaskView` to check that
+   * its task is still active. A token that descends from one signed by a barred key is refused too, or a forged token
+   * could be renewed forever.
    * @throws ColonnadeError `unauthorized`, `unavailable`
    */
   verify(token: string): Promise<KnownWorkload>;
 };
 
-/** Workloads' tokens. Each lives a quarter of an hour at most, and its holder can renew it. */
+/** Issues and verifies workload tokens. Each lasts at most 15 minutes, and its holder can renew it. */
 export function createWorkloadTokens(parts: {
   keys: SigningKeys;
   issuer: string;
@@ -77,7 +77,7 @@ export function createWorkloadTokens(parts: {
         .setSubject(workloadSubject(workload))
         .setAudience(audience ?? WORKLOAD_AUDIENCE)
         .setIssuedAt(now)
-        // A verifier whose clock is a little behind would refuse it for its first seconds.
+        // Backdate `nbf`, or a verifier with a slightly slow clock would refuse a new token.
         .setNotBefore(now - WORKLOAD_SKEW_S)
         .setExpirationTime(exp)
         .setJti(jti)
@@ -106,9 +106,15 @@ const zEnrolment = z.strictObject({
   expires_at_ms: int({ min: 0 }),
 });
 
-/** Hosts that may come for their first identity: `enrolments/<sid>.json`, gone when it was used. */
+/**
+ * Pending enrolments, which let a host claim its first identity. Each is stored as `enrolments/<sid>.json` until it is
+ * used.
+ */
 export type Enrolments = {
-  /** @returns the one-time token; only its hash is kept. @throws ColonnadeError `conflict`: that sid is there already */
+  /**
+   * @returns the one-time token, of which only a hash is stored
+   * @throws ColonnadeError `conflict` if the sid already exists
+   */
   make(workload: Workload, sid: string, lifetimeS: number): Promise<{ token: string; expires_at_ms: number }>;
   /**
    * Runs `first` for a valid token, and then uses the token up. When several callers try at once, exactly one succeeds.
@@ -120,7 +126,7 @@ export type Enrolments = {
   ): Promise<{ workload: Workload; sid: string }>;
 };
 
-/** @throws ColonnadeError `misconfigured` when the folder is open to others */
+/** @throws ColonnadeError `misconfigured` if other users can access the folder */
 export async function openEnrolments(state: State, nowMs: () => number): Promise<Enrolments> {
   const dir = 'enrolments';
   state.open(dir);
@@ -147,7 +153,7 @@ export async function openEnrolments(state: State, nowMs: () => number): Promise
       const fits = timingSafeEqual(kept, hash(secret));
       if (found === undefined || !fits || found.expires_at_ms <= nowMs()) throw refuse();
       await first?.(found.workload);
-      // Taking the file away is what uses the token: a second one finds none.
+      // Removing the file is what uses up the token, so only one caller can succeed.
       if (!(await state.remove(fileOf(sid)))) throw refuse();
       return { workload: found.workload, sid };
     },

@@ -18,7 +18,7 @@ import { loadRsaKey } from './rsa-keys.ts';
 import { createSigningKeys, type SigningKey } from './signing-keys.ts';
 import { createWorkloadTokens, type Enrolments, openEnrolments, type WorkloadTokens } from './tokens.ts';
 
-/** What identities of workloads are made with. */
+/** The stored state needed to issue workload identities. */
 type WorkloadState = {
   keyring: Keyring | undefined;
   enrolments: Enrolments;
@@ -27,7 +27,8 @@ type WorkloadState = {
 };
 
 /**
- * Opens the keyring's own key for identities. It is separate, so that a KEK which old installations share cannot sign.
+ * Opens the keyring's identity key. It is a separate key so that a KEK shared with an old installation can't be used to
+ * sign.
  * @throws ColonnadeError `misconfigured`
  */
 export async function openWorkloadState(
@@ -52,7 +53,7 @@ export type Workloads = {
   jwks(): Promise<PublicJwk[]>;
 };
 
-/** The part of the service that is about workloads: its routes, and the public keys others verify with. */
+/** Assembles the workload side of the service: its routes, and the public keys that verifiers need. */
 export function createWorkloads(
   config: KmsConfig,
   state: WorkloadState,
