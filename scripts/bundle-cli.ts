@@ -1,11 +1,13 @@
-// The operator's command as one file: `node scripts/bundle-cli.ts [FILE]`. It runs on Node.js 24 without anything beside it.
+// Bundles the CLI into a single file that needs only Node.js 24: `node scripts/bundle-cli.ts [FILE]`.
 import { chmod, mkdir, rename, rm } from 'node:fs/promises';
 import path from 'node:path';
 import { build } from 'esbuild';
 import { PACKAGE_ROOT, PROGRAMS } from '../packages/service-kit/src/programs.ts';
 import { BESIDE_SOURCES, BUNDLE_OPTIONS } from './bundle/options.ts';
 
-/** Parses on any Node.js since 18, so that an old one says what it lacks instead of where the syntax surprised it. */
+/**
+ * The output must parse on Node.js 18 and later, so that an old version prints our message instead of a syntax error.
+ */
 const TARGET = 'node18';
 const BANNER = `#!/usr/bin/env node
 if (Number(process.versions.node.split('.')[0]) < 24) {
@@ -13,7 +15,7 @@ if (Number(process.versions.node.split('.')[0]) < 24) {
   process.exit(2);
 }`;
 
-/** Whole or not at all. */
+/** Writes the file atomically. */
 async function bundle(file: string): Promise<void> {
   await mkdir(path.dirname(file), { recursive: true });
   const draft = `${file}.${process.pid}`;

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Starts the command: plain JavaScript for Node.js 18 and later.
-// It installs Node.js 24 if this one is older. A checkout (`npx . pillar list`) brings the bundles up to date first.
+// Starts the CLI. This file is plain JavaScript so that it runs on Node.js 18 and later, and it installs Node.js 24 if
+// necessary. In a checkout (`npx . pillar list`), it first brings the bundles up to date.
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
@@ -16,18 +16,18 @@ const { node, program, cache } = needsNothing
   : await (await import('./bootstrap/bundle.mjs')).ensureBundle();
 
 if (isStart) {
-  // The servers go into the same cache, and hooks find this Node.js.
+  // Install the servers in the same cache, and let hooks find this Node.js.
   process.env.COLONNADE_CACHE = cache;
   process.env.PATH = `${path.dirname(node)}${path.delimiter}${process.env.PATH ?? ''}`;
 }
 
 if (!existsSync(program)) {
   console.error(
-    'colonnade: this package was made without its bundles; pack or install it without --ignore-scripts',
+    'colonnade: this package was built without its bundles; pack or install it without --ignore-scripts',
   );
   process.exitCode = 2;
 } else if (node === process.execPath && program === bundle) {
-  // Only npm is watched: a shell may end and leave us running on purpose.
+  // Watch the parent only if it is npm. A shell may exit and leave us running on purpose.
   if (isStart && process.env.npm_lifecycle_event) await import('./bootstrap/end-with-parent.mjs');
   process.argv[1] = bundle;
   createRequire(import.meta.url)(bundle);

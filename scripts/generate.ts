@@ -1,4 +1,4 @@
-// `npm run generate`: writes every file that is made from the code, each after those that it is made from.
+// `npm run generate` writes every generated file. The order matters, because later files are built from earlier ones.
 await import('./write-lists.ts');
 await import('./write-openapi.ts');
 await import('./write-asyncapi.ts');

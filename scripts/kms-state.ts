@@ -9,14 +9,14 @@ import { replicaOptionsOf } from '../services/crypto-kms/src/state/configured-st
 
 const usage = `node lib/kms-state.cjs COMMAND
 
-Stop every crypto-kms first. Run this as the user of crypto-kms, with its settings.
+Stop every crypto-kms first. Run this as the crypto-kms user, with the same settings.
 The stream must exist: KMS_STATE=stream node lib/provision.cjs streams
 
-  new                  begins an empty state in the stream, for a new installation
-  to-stream            moves the state of KMS_STATE_DIR into the stream, or restores the stream from the copy there
-    --replace            gives up the state that is in the stream
+  new                  creates an empty state in the stream, for a new installation
+  to-stream            moves the state from KMS_STATE_DIR into the stream, or restores the stream from the copy there
+    --replace            discards the state that is already in the stream
     --new-key            gives the state a new key, which no earlier root key has seen
-  to-folder FOLDER     moves the state of the stream into a new folder
+  to-folder FOLDER     moves the state from the stream into a new folder
 
 Example
   set -a; . /etc/colonnade/crypto-kms.env; node lib/kms-state.cjs to-stream

@@ -1,4 +1,5 @@
-// The lists of all operations, routes, commands and settings. They are made from the folders, so that a new file needs no line elsewhere.
+// Generates the lists of operations, routes, commands and settings from their folders, so that new files don't have to
+// be registered by hand.
 import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import type { Command } from '../packages/cli/src/command.ts';
@@ -7,14 +8,14 @@ import type { Operation } from '../packages/contracts/src/index.ts';
 const root = path.dirname(import.meta.dirname);
 const HEAD = '// Written by `npm run generate`.';
 
-/** The order in which documents name operations and tests run their examples. Others come after these. */
+/** The order in which documents list operations and tests run their examples. Any others come after these. */
 const FIRST_OPERATIONS = [
   ...['PILLAR', 'HISTORY', 'SEARCH', 'BULK', 'REVEAL', 'COLLECTION', 'MASTER', 'SERVICE', 'SUBSCRIPTION'],
   ...['IDENTITY', 'SHARED_FILE', 'TEMPLATE', 'TASK', 'MINION', 'INVENTORY', 'TOKEN', 'KEY', 'SELF'],
   ...['EXPLAIN', 'OVERVIEW', 'HOOK'],
 ].map((kind) => `${kind}_OPERATIONS`);
 
-/** Each gets the folder of its list. Routes and commands import the operations, so those come first. */
+/** Each writer receives the folder of its list. Operations come first, because routes and commands import them. */
 const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
   async 'packages/contracts/src/http/index.generated.ts'(folder) {
     const files = sourcesIn(folder);
@@ -41,7 +42,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
     const namesOf = (has: (one: Operation) => unknown) =>
       OPERATIONS.filter(has).map(({ name }) => `  '${name}',`);
     return textOf([
-      '// What clients must know of the operations. Their schemas take long to build, and no client needs them.',
+      '// What clients need to know about the operations, without their schemas, which are slow to build.',
       '',
       '/** The operations whose writes a protection may hold. */',
       'export const REVIEWABLE: ReadonlySet<string> = new Set([',
@@ -121,7 +122,7 @@ function sourcesIn(folder: string, below = '.'): string[] {
     .sort();
 }
 
-/** The wanted exports of some files, and the lines that import them. */
+/** Returns the matching exports of the files, and import statements for them. */
 async function findExports(
   folder: string,
   files: readonly string[],

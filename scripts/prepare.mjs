@@ -1,4 +1,4 @@
-// npm runs this before it packs the repository, also for an installation from git.
+// npm runs this before packing the repository, including when it installs from git.
 import { ensureBundle } from './bootstrap/bundle.mjs';
 
 await ensureBundle();

@@ -1,4 +1,4 @@
-// What an operator runs once on a real installation, before the services start.
+// One-time setup commands that an operator runs on a production installation before starting the services.
 import { createHash, randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
 import { parseArgs } from 'node:util';
@@ -20,25 +20,25 @@ import {
 
 const usage = `node lib/provision.cjs COMMAND
 
-  streams              makes or updates the NATS streams and their consumers, as the user "provisioner"
+  streams              creates or updates the NATS streams and their consumers, as the user "provisioner"
                        environment: NATS_URL, NATS_NKEY_SEED_FILE (or NATS_NKEY_SEED), NATS_CA_FILE,
                        EVENTS_MAX_MIB (new: 1024), AUDIT_MAX_MIB (new: 4096), NATS_REPLICAS (new: 1; 3 in a cluster),
-                       SHARED_FILES_MAX_MIB (adds the stream for files between minions; it only grows),
-                       AUDIT_WEBHOOK (true where audit-sink has a webhook; new: false),
+                       SHARED_FILES_MAX_MIB (adds the stream for files shared between minions; can only grow),
+                       AUDIT_WEBHOOK (true if audit-sink has a webhook; new: false),
                        KMS_STATE (stream: adds the streams for the state of crypto-kms)
-                       A setting that is not given stays as it is. Only these options remove something:
-    --replicas N         fewer copies of each stream
-    --events-max-mib N   less space for EVENTS
-    --audit-max-mib N    less space for AUDIT
-    --drop-webhook       no reader for the webhook; a gap record names the records that wait for it
-    --dry-run            prints the changes and makes none
-  mongo-roles DATABASE prints the least rights of pillar-api and pillar-merger, as createRole commands
+                       Settings that you leave out keep their values. Removing anything requires an option:
+    --replicas N         keeps fewer replicas of each stream
+    --events-max-mib N   shrinks EVENTS
+    --audit-max-mib N    shrinks AUDIT
+    --drop-webhook       removes the webhook's consumer; its undelivered records are logged as a gap
+    --dry-run            prints the changes without making them
+  mongo-roles DATABASE prints the minimal privileges for pillar-api and pillar-merger, as createRole commands
   admin-token          prints a new API token for BOOTSTRAP_TOKEN_FILE, which pillar-api and crypto-kms both read
   root-public-key      prints root_public_key for SIGN_IN_FILE, from the root key on standard input
   root-key-proof URL   prints the token for "colonnade login --ci root-key", from the root key on standard input
-  redis-admin-acl      prints the line of an administrator of Redis, who may load users.acl again
+  redis-admin-acl      prints the users.acl line for a Redis administrator who can reload that file
                        environment: REDIS_PASSWORD_FILE
-  redis-merger-acl     prints the line of the mergers' Redis user for users.acl
+  redis-merger-acl     prints the users.acl line for the mergers' Redis user
                        environment: REDIS_PASSWORD_FILE
 
 Examples
@@ -72,7 +72,7 @@ function readArguments() {
 
 const MIB = 1024 * 1024;
 
-/** Each option is a setting that may also remove something. */
+/** Each option sets the same value as its variable, but also allows the change to remove something. */
 const REMOVING = {
   replicas: { env: 'NATS_REPLICAS', option: 'replicas' },
   maxEventsBytes: { env: 'EVENTS_MAX_MIB', option: 'events-max-mib' },
@@ -83,13 +83,15 @@ const REMOVING = {
 async function makeStreams(): Promise<void> {
   const settings = {
     url: setting('NATS_URL', plainText, { help: 'nats:// or tls:// address' }),
-    nkeySeed: secretSetting('NATS_NKEY_SEED', { help: 'nkey seed of the user provisioner' }),
+    nkeySeed: secretSetting('NATS_NKEY_SEED', { help: 'nkey seed of the provisioner user' }),
     caFile: optionalSetting('NATS_CA_FILE', filePath, { help: 'CA of the NATS servers' }),
-    eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of EVENTS' }),
-    auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of AUDIT' }),
-    filesMib: optionalSetting('SHARED_FILES_MAX_MIB', wholeNumber({ min: 1 }), { help: 'space of files' }),
+    eventsMib: optionalSetting('EVENTS_MAX_MIB', wholeNumber({ min: 1 }), { help: 'size limit of EVENTS' }),
+    auditMib: optionalSetting('AUDIT_MAX_MIB', wholeNumber({ min: 1 }), { help: 'size limit of AUDIT' }),
+    filesMib: optionalSetting('SHARED_FILES_MAX_MIB', wholeNumber({ min: 1 }), {
+      help: 'size limit for shared files',
+    }),
     webhook: optionalSetting('AUDIT_WEBHOOK', trueOrFalse, { help: 'keep records for a webhook' }),
-    kmsState: optionalSetting('KMS_STATE', oneOf(['folder', 'stream']), { help: 'as for crypto-kms' }),
+    kmsState: optionalSetting('KMS_STATE', oneOf(['folder', 'stream']), { help: 'same as for crypto-kms' }),
     replicas: optionalSetting('NATS_REPLICAS', wholeNumber({ min: 1, max: 5 }), {
       help: 'copies of each stream',
     }),
@@ -118,7 +120,7 @@ async function makeStreams(): Promise<void> {
   if (missing.length > 0) {
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed, because this removes copies, space or a reader; if you mean it, add ${missing.join(' ')}`,
+      `nothing was changed, because this would remove replicas, space or a consumer; to confirm, add ${missing.join(' ')}`,
     );
   }
   if (values['dry-run']) return void process.stdout.write('nothing was changed (--dry-run)\n');
@@ -134,7 +136,7 @@ function settingsOfOptions(): Record<string, string> {
   return Object.fromEntries(given);
 }
 
-/** The options without which the changes must not be made. */
+/** Returns the options that must be added before these changes are allowed. */
 function missingOptions(changes: readonly StreamChange[]): readonly string[] {
   const needed = new Set(changes.flatMap(({ removedBy }) => removedBy ?? []));
   return Object.entries(REMOVING)
@@ -167,7 +169,10 @@ async function readRootKey(): Promise<Buffer> {
   const given = await buffer(process.stdin);
   const key = given.length === 32 ? given : Buffer.from(String(given), 'base64');
   if (key.length === 32) return key;
-  throw new ColonnadeError('bad_request', 'give the root key on standard input: 32 bytes, or their base64');
+  throw new ColonnadeError(
+    'bad_request',
+    'pass the root key on standard input, as 32 raw bytes or in base64',
+  );
 }
 
 async function printRootPublicKey(): Promise<void> {
@@ -179,7 +184,7 @@ async function printRootKeyProof(): Promise<void> {
   if (url === undefined)
     throw new ColonnadeError(
       'bad_request',
-      'give the url of SIGN_IN_FILE: root-key-proof https://pillars.example',
+      'specify the url from SIGN_IN_FILE, as in: root-key-proof https://pillars.example',
     );
   process.stdout.write(`${await proveKey(await readRootKey(), ROOT_KEY_RULE, url)}\n`);
 }
@@ -192,7 +197,7 @@ function printMergerAcl(): void {
 async function printMongoRoles(): Promise<void> {
   const database = positionals[1];
   if (database === undefined)
-    throw new ColonnadeError('bad_request', 'name the database: mongo-roles colonnade');
+    throw new ColonnadeError('bad_request', 'specify the database, as in: mongo-roles colonnade');
   const { apiRole, mergerRole } = await import('../packages/estate-store/src/index.ts');
   process.stdout.write(`${JSON.stringify([apiRole(database), mergerRole(database)], undefined, 2)}\n`);
 }

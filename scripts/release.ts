@@ -1,5 +1,5 @@
-// `npm run release`: the npm package as an archive for hosts, or as a folder for the image.
-// It imports the workspace only after installing it, so that it runs in a fresh checkout.
+// `npm run release` writes the npm package as an archive for hosts, or as a folder for the container image. Workspace
+// packages are imported only after they are installed, so that this runs in a fresh checkout.
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -12,7 +12,7 @@ const ARCHIVE = `dist/colonnade-${manifest.version}.tar.gz`;
 const USAGE = `npm run release [-- --archive FILE | --folder DIR]
 
   --archive FILE   write the release to this file (default: ${ARCHIVE}),
-                   and beside it its bill of materials and SHA256SUMS
+                   with its bill of materials and SHA256SUMS alongside
   --folder DIR     write it into a new folder, unpacked`;
 
 async function prepare() {
@@ -23,7 +23,7 @@ async function prepare() {
 }
 
 async function writeFolder(folder: string): Promise<void> {
-  if (existsSync(folder)) throw new Error(`${folder} exists already: name a new folder`);
+  if (existsSync(folder)) throw new Error(`${folder} already exists: specify a new folder`);
   (await prepare()).writeRelease(folder);
 }
 

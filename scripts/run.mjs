@@ -1,5 +1,5 @@
-// The first thing a newcomer runs: plain JavaScript for Node.js 18 and later, and no package at all.
-// It finds or installs a Node.js that runs TypeScript, installs the workspace, and hands over to the program.
+// The entry point for the npm scripts. It is plain JavaScript with no dependencies, so that it runs on Node.js 18 and
+// later. It finds or installs a Node.js that can run TypeScript, installs the workspace, and hands over to the program.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import process from 'node:process';
@@ -36,7 +36,7 @@ async function run(command, args) {
     });
   }
   if (process.platform === 'win32') {
-    throw new StepError('Colonnade does not run on Windows itself', { fix: 'Use WSL 2, Linux or macOS.' });
+    throw new StepError('Colonnade does not run natively on Windows', { fix: 'Use WSL 2, Linux or macOS.' });
   }
   if (!existsSync(path.join(root, program))) {
     throw new StepError(`"${command}" is not part of this version`, { where: program });
@@ -59,7 +59,7 @@ run(command, args).then(
   },
   (error) => {
     console.error(error instanceof StepError ? error.report() : error);
-    // The closing count must show a failure, whatever the run failed on.
+    // The final summary must show a failure, whatever went wrong.
     if (command === 'test') console.log('0 passed, 1 failed');
     process.exitCode = 1;
   },

@@ -1,4 +1,4 @@
-// `npm run verify`: everything that can be said about the sources without running them.
+// `npm run verify` runs all the static checks.
 import { spawnSync } from 'node:child_process';
 import path from 'node:path';
 import process from 'node:process';
@@ -18,7 +18,7 @@ import { REFERENCE_PAGES } from './reference/pages.ts';
 
 const root = path.dirname(import.meta.dirname);
 
-/** A check gives what is wrong, a line each. */
+/** A check returns one line for each problem. */
 type Check = { name: string; run: () => Promise<string[]> | string[] };
 
 const checks: Check[] = [
@@ -42,10 +42,10 @@ const checks: Check[] = [
   },
   { name: 'no packed lines', run: async () => checkPackedLines(root, await trackedFiles(root)) },
   { name: 'links between pages', run: async () => checkLinks(root, await trackedFiles(root)) },
-  { name: 'no paths of one machine', run: async () => checkMachinePaths(root, await trackedFiles(root)) },
+  { name: 'no machine-specific paths', run: async () => checkMachinePaths(root, await trackedFiles(root)) },
 ];
 
-/** A tool of the workspace, run with this Node.js; what it prints is what is wrong. */
+/** Runs a workspace tool with this Node.js. If the tool fails, its output is the problem report. */
 function tool(name: string, script: string, args: readonly string[]): Check {
   const run = () => {
     const file = path.join(root, 'node_modules', script);

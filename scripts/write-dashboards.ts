@@ -1,4 +1,4 @@
-// Writes the Grafana dashboards and the alert rules of health in infra/monitoring.
+// Writes the Grafana dashboards and the health alert rules in infra/monitoring.
 import { readFile, writeFile } from 'node:fs/promises';
 import { withHealthAlerts } from './dashboards/alerts.ts';
 import { dashboardText } from './dashboards/grafana.ts';

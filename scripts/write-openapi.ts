@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { buildOpenApi } from '../services/pillar-api/src/openapi/build.ts';
 
-/** Writes services/pillar-api/openapi.generated.json anew. */
+/** Regenerates services/pillar-api/openapi.generated.json. */
 const text = `${JSON.stringify(buildOpenApi(), undefined, 2)}\n`;
 writeFileSync(new URL('../services/pillar-api/openapi.generated.json', import.meta.url), text);

@@ -1,4 +1,4 @@
-// Copies the library of the Salt modules into the external pillar's file.
+// Copies the Salt modules' library into the external pillar's file.
 import { writeFile } from 'node:fs/promises';
 import { SALT_PILLAR_FILE, saltPillarText } from './salt-pillar.ts';
 

@@ -1,4 +1,4 @@
-// Finds or installs a Node.js 24, and writes the bundles of `lib/` when a source is newer than they are.
+// Finds or installs Node.js 24, and rebuilds the bundles in `lib/` if any source file is newer.
 import { existsSync, statSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -15,16 +15,19 @@ const root = path.resolve(fileURLToPath(import.meta.url), '..', '..', '..');
 const bundle = path.join(root, 'lib', 'colonnade.cjs');
 const bundler = path.join(root, 'scripts', 'bundle', 'main.ts');
 
-/** @returns {Promise<{node: string, program: string, cache: string}>} the command, a Node.js that runs it, and the tools cache */
+/**
+ * @returns {Promise<{node: string, program: string, cache: string}>} a suitable Node.js, the CLI's entry point, and the
+ * tools cache
+ */
 async function prepare() {
   if (process.platform === 'win32') {
-    throw new StepError('Colonnade does not run on Windows itself', { fix: 'Use WSL 2, Linux or macOS.' });
+    throw new StepError('Colonnade does not run natively on Windows', { fix: 'Use WSL 2, Linux or macOS.' });
   }
   const cache = resolveCache(root, process.env);
   const env = installEnv(cache, process.env);
   const node = await ensureNode(cache, env);
   const ready = { node, cache, program: bundle };
-  // The package has its bundles, and no sources.
+  // The published package has bundles but no sources.
   if (!existsSync(bundler)) return ready;
   if (await isProductionInstall())
     return { ...ready, program: path.join(root, 'packages', 'cli', 'src', 'main.ts') };
@@ -32,18 +35,21 @@ async function prepare() {
   if (await isCurrent()) return ready;
   await withLock(path.join(root, '.colonnade', 'bundle.lock'), async () => {
     if (await isCurrent()) return;
-    await step('bundles of the programs', () => runInstaller([node, bundler], { cwd: root, env }));
+    await step('building the bundles', () => runInstaller([node, bundler], { cwd: root, env }));
   });
   return ready;
 }
 
-/** @returns {Promise<boolean>} whether the packages were installed with `--prod`: such a host may have no registry, and has no bundler */
+/**
+ * @returns {Promise<boolean>} whether the packages were installed with `--prod`, in which case there is no bundler and
+ * the registry may be unreachable
+ */
 async function isProductionInstall() {
   const record = await readFile(path.join(root, 'node_modules', '.modules.yaml'), 'utf8').catch(() => '');
   return /devDependencies"?: false/u.test(record);
 }
 
-/** @returns {Promise<boolean>} whether nothing that the bundles are made of has changed since */
+/** @returns {Promise<boolean>} whether the bundles are newer than all of their sources */
 async function isCurrent() {
   const made = statSync(path.join(root, 'lib', 'licences.txt'), { throwIfNoEntry: false })?.mtimeMs;
   if (made === undefined) return false;
@@ -58,7 +64,7 @@ async function isCurrent() {
   const files = ['package.json', 'pnpm-lock.yaml'];
   for (const folder of folders.filter((one) => existsSync(path.join(root, one)))) {
     const inside = await readdir(path.join(root, folder), { recursive: true });
-    // Folders too: a file that was removed leaves its trace only there.
+    // Include folders, because deleting a file changes only its folder's mtime.
     files.push(folder, ...inside.map((one) => `${folder}/${one}`));
   }
   return files.every(
@@ -66,7 +72,7 @@ async function isCurrent() {
   );
 }
 
-/** The command and a Node.js that runs it. After a fault it says why, and ends the process. */
+/** Returns the CLI's entry point and a Node.js to run it with. On failure, prints the reason and exits. */
 export function ensureBundle() {
   return prepare().catch((error) => {
     console.error(error instanceof StepError ? error.report() : error);

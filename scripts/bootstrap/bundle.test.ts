@@ -9,7 +9,7 @@ import { tempDir } from '../../test/support/temp.ts';
 const checkout = path.join(import.meta.dirname, '..', '..');
 const RECORD = 'node_modules/.modules.yaml';
 
-it('the command installs nothing in a checkout that was installed with --prod', async () => {
+it('the CLI installs nothing in a checkout that was installed with --prod', async () => {
   await using dir = await tempDir('prod');
   const at = (name: string) => path.join(dir.path, name);
   for (const name of ['package.json', 'scripts'])

@@ -1,4 +1,4 @@
-// Where tools are kept between runs, and how two runs at once share that place.
+// The tools cache, which persists between runs and can be shared by concurrent ones.
 import { randomUUID } from 'node:crypto';
 import { accessSync, constants, existsSync, mkdirSync } from 'node:fs';
 import { mkdir, readdir, rename, rm } from 'node:fs/promises';
@@ -8,7 +8,7 @@ import { StepError } from './steps.mjs';
 
 /**
  * @param {string} dir
- * @returns {boolean} whether the folder exists (it is made if need be) and takes new files
+ * @returns {boolean} whether the folder is writable, after creating it if necessary
  */
 export function isWritable(dir) {
   try {
@@ -21,7 +21,8 @@ export function isWritable(dir) {
 }
 
 /**
- * Creates one folder after the other. Node.js' recursive mkdir never ends where none can be made, as below /proc.
+ * Creates folders one level at a time, because Node.js's recursive mkdir hangs where none can be created, such as under
+ * /proc.
  * @param {string} dir
  */
 function makeDir(dir) {
@@ -30,40 +31,41 @@ function makeDir(dir) {
   try {
     mkdirSync(dir);
   } catch (error) {
-    // Another run may have made it just now.
+    // Another run may have just created it.
     if (!existsSync(dir)) throw error;
   }
 }
 
 /**
- * The tools cache: COLONNADE_CACHE, else a folder of the user's cache, else one inside the checkout.
+ * Picks the tools cache: COLONNADE_CACHE if it is set, otherwise a folder in the user's cache or, failing that, in the
+ * checkout.
  * @param {string} root the checkout
  * @param {NodeJS.ProcessEnv} env
- * @returns {string} an absolute, writable folder
+ * @returns {string} the absolute path of a writable folder
  */
 export function resolveCache(root, env) {
   const asked = env.COLONNADE_CACHE;
   if (asked) {
     const dir = path.resolve(asked);
     if (isWritable(dir)) return dir;
-    throw new StepError('The tools cache cannot be written', {
+    throw new StepError('The tools cache is not writable', {
       where: dir,
-      fix: 'Set COLONNADE_CACHE to a folder that can be, or unset it.',
+      fix: 'Set COLONNADE_CACHE to a writable folder, or unset it.',
     });
   }
   const base = env.XDG_CACHE_HOME || path.join(os.homedir(), '.cache');
   const candidates = [path.join(base, 'colonnade'), path.join(root, '.colonnade', 'cache')];
   const found = candidates.find((dir) => path.isAbsolute(dir) && isWritable(dir));
   if (found) return found;
-  throw new StepError('No folder for tools can be written', {
+  throw new StepError('There is no writable folder for the tools cache', {
     where: candidates.join(' and '),
-    fix: 'Set COLONNADE_CACHE to a folder that can be.',
+    fix: 'Set COLONNADE_CACHE to a writable folder.',
   });
 }
 
 /**
- * Fills `dir` once: `build` works in a folder beside it, which is renamed when complete, so that nobody ever
- * sees half of it and a killed run leaves nothing that looks installed. The caller holds the lock of `dir`.
+ * Populates `dir` unless it exists. `build` works in a sibling folder that is renamed when complete, so no one sees a
+ * partial install, even after a killed run. The caller must hold the lock for `dir`.
  * @param {string} dir
  * @param {(partial: string) => Promise<void>} build
  */
@@ -75,7 +77,7 @@ export async function installOnce(dir, build) {
     await mkdir(partial, { recursive: true });
     await build(partial);
     await rename(partial, dir).catch((error) => {
-      // Another run was faster: its copy is as good as ours.
+      // Another run finished first, and its copy is as good as ours.
       if (!existsSync(dir)) throw error;
     });
   } finally {
@@ -84,7 +86,7 @@ export async function installOnce(dir, build) {
 }
 
 /**
- * What killed runs left: with the lock held nobody else is making one.
+ * Removes partial folders left by killed runs. This is safe because the lock keeps anyone else from building one.
  * @param {string} dir
  */
 async function dropPartials(dir) {

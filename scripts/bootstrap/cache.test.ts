@@ -7,10 +7,10 @@ import { tempDir } from '../../test/support/temp.ts';
 import { installOnce, resolveCache } from './cache.mjs';
 
 describe('resolveCache', () => {
-  it('takes the folder asked for, else one of the user, else one in the checkout', async () => {
+  it("prefers the requested folder, then the user's cache, then the checkout", async () => {
     await using dir = await tempDir('cache');
     const at = (...parts: string[]) => path.join(dir.path, ...parts);
-    // A file where a folder should be is the one thing that root cannot write into either.
+    // Put a file where the folder should be, because permissions wouldn't stop root.
     await writeFile(at('file'), '');
     assert.equal(resolveCache(at('checkout'), { COLONNADE_CACHE: at('asked') }), at('asked'));
     assert.equal(resolveCache(at('checkout'), { XDG_CACHE_HOME: at('xdg') }), at('xdg', 'colonnade'));
@@ -24,16 +24,16 @@ describe('resolveCache', () => {
     );
   });
 
-  it('says so when the folder asked for cannot be written', async () => {
+  it('fails if the requested folder is not writable', async () => {
     await using dir = await tempDir('cache');
     await writeFile(path.join(dir.path, 'file'), '');
     const asked = path.join(dir.path, 'file', 'cache');
-    assert.throws(() => resolveCache(dir.path, { COLONNADE_CACHE: asked }), /cache cannot be written/);
+    assert.throws(() => resolveCache(dir.path, { COLONNADE_CACHE: asked }), /cache is not writable/);
   });
 });
 
 describe('installOnce', () => {
-  it('shows a folder only when it is complete, and clears away what a killed run left', async () => {
+  it('exposes a folder only once it is complete, and cleans up after killed runs', async () => {
     await using dir = await tempDir('cache');
     const target = path.join(dir.path, 'tool-1');
     await mkdir(`${target}.left.partial`);

@@ -1,4 +1,4 @@
-// The workspace's packages, installed with pnpm only when they are not in step with the lockfile.
+// Installs the workspace's packages with pnpm, but only if they are out of sync with the lockfile.
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -27,7 +27,7 @@ export async function ensureDependencies(root, cache, node, env) {
   await withLock(path.join(root, '.colonnade', 'install.lock'), async () => {
     if (await isCurrent()) return;
     const pnpm = await ensurePnpm(cache, env);
-    await step('packages of the workspace', () =>
+    await step('installing the workspace packages', () =>
       runInstaller([node, pnpm, 'install', '--frozen-lockfile', '--reporter=append-only'], {
         cwd: root,
         env: { ...env, PATH: `${path.dirname(node)}${path.delimiter}${env.PATH ?? ''}`, CI: 'true' },
@@ -38,7 +38,7 @@ export async function ensureDependencies(root, cache, node, env) {
 }
 
 /**
- * pnpm in the tools cache rather than through npx: two npx at once spoil each other's folder.
+ * Installs pnpm in the tools cache rather than using npx, because concurrent npx runs corrupt each other's folder.
  * @param {string} cache
  * @param {NodeJS.ProcessEnv} env
  * @returns {Promise<string>} the script to run with Node.js
@@ -60,7 +60,7 @@ async function ensurePnpm(cache, env) {
 
 /**
  * @param {string} root
- * @returns {Promise<string>} changes when an install could end differently
+ * @returns {Promise<string>} a hash of everything that can affect an install
  */
 async function fingerprint(root) {
   const hash = createHash('sha256').update(`pnpm ${pnpmVersion} ${process.platform} ${process.arch}\n`);

@@ -1,4 +1,4 @@
-// Loaded into programs and test processes: one that outlives its starter would go on using the machine unseen.
+// Preloaded into programs and test processes so that they exit with their parent instead of running on unnoticed.
 import process from 'node:process';
 import { whenParentEnds } from './parent.mjs';
 

@@ -1,4 +1,4 @@
-// One install at a time: a lock file that names its owner, so that a lock left by a killed run is not in the way.
+// Serializes installs with a lock file. The file names its owner, so a lock left by a killed run can be taken over.
 import { randomBytes } from 'node:crypto';
 import { mkdir, readFile, stat, unlink, writeFile } from 'node:fs/promises';
 import os from 'node:os';
@@ -7,9 +7,9 @@ import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { report } from './steps.mjs';
 
-/** Longer than any install takes: an owner on another host cannot be asked whether it lives. */
+/** Longer than any install. A timeout is needed because we can't check whether an owner on another host is alive. */
 const forgottenMs = 20 * 60_000;
-/** A lock file is created first and filled next. */
+/** How long a lock file may be empty, since it is created before its owner is written. */
 const fillingMs = 10_000;
 
 /**
@@ -25,7 +25,7 @@ export async function withLock(file, work) {
   let told = false;
   while (!(await take(file, me))) {
     if (await dropStale(file)) continue;
-    if (!told) report(`waiting for another run that is installing (lock ${file})`);
+    if (!told) report(`waiting for another run to finish installing (lock ${file})`);
     told = true;
     await delay(200);
   }
@@ -51,9 +51,9 @@ async function take(file, me) {
 }
 
 /**
- * Takes a dead owner's lock away. A second file lets only one waiter at a time do it.
+ * Removes a dead owner's lock. A guard file ensures that only one waiter does this at a time.
  * @param {string} file
- * @returns {Promise<boolean>} whether it is worth trying again at once
+ * @returns {Promise<boolean>} whether to retry immediately
  */
 async function dropStale(file) {
   const owner = await readOwner(file);
@@ -63,13 +63,13 @@ async function dropStale(file) {
   if (!isStale(owner, Date.now() - info.mtimeMs)) return false;
   const guard = `${file}.takeover`;
   if (!(await take(guard, ''))) {
-    // Its holder may have been killed.
+    // The guard's holder may have been killed.
     const held = await stat(guard).catch(() => undefined);
     if (held && Date.now() - held.mtimeMs > fillingMs) await unlink(guard).catch(() => {});
     return false;
   }
   try {
-    // A new owner may have come since the look.
+    // The lock may have a new owner since we last read it.
     if ((await readOwner(file)) === owner) await unlink(file);
   } finally {
     await unlink(guard).catch(() => {});

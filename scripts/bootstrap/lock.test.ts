@@ -10,7 +10,7 @@ import { tempDir } from '../../test/support/temp.ts';
 import { withLock } from './lock.mjs';
 
 describe('withLock', () => {
-  it('lets one in at a time and leaves nothing behind', async () => {
+  it('admits one holder at a time and leaves no files behind', async () => {
     await using dir = await tempDir('lock');
     const file = path.join(dir.path, 'some.lock');
     let inside = 0;
@@ -25,7 +25,7 @@ describe('withLock', () => {
     assert.deepEqual(await readdir(dir.path), []);
   });
 
-  it('takes over the lock of a process that is gone', async () => {
+  it('takes over the lock of a dead process', async () => {
     await using dir = await tempDir('lock');
     const file = path.join(dir.path, 'some.lock');
     const { pid } = spawnSync(process.execPath, ['--version']);
@@ -42,7 +42,7 @@ describe('withLock', () => {
     assert.deepEqual(await readdir(dir.path), []);
   });
 
-  it('gives the lock back when the work fails', async () => {
+  it('releases the lock when the work fails', async () => {
     await using dir = await tempDir('lock');
     const file = path.join(dir.path, 'some.lock');
     const failing = withLock(file, async () => {

@@ -1,4 +1,4 @@
-// A Node.js that runs our TypeScript: one that is already here, else the platform's package from npm.
+// Finds a Node.js that can run our TypeScript, or installs this platform's build from npm.
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
@@ -9,9 +9,9 @@ import { withLock } from './lock.mjs';
 import { npmInstall } from './npm.mjs';
 import { StepError, step } from './steps.mjs';
 
-/** The first release line that runs TypeScript without a flag and is supported for long. */
+/** The first LTS release line that runs TypeScript without a flag. */
 const wantedMajor = 24;
-/** Earlier ones have a SQLite that can damage a file with several writers. */
+/** Earlier versions ship a SQLite that can corrupt a database with multiple writers. */
 const wantedMinor = 15;
 
 /** @type {Record<string, import('./npm.mjs').Pinned>} */
@@ -53,9 +53,12 @@ export async function ensureNode(cache, env) {
   if (onPath) return onPath;
   const platform = `${process.platform}-${process.arch}`;
   const wanted = packages[platform];
-  const fix = `Install Node.js ${wantedMajor}.${wantedMinor} or later so that "node" is it, then run the same command again.`;
+  const fix = `Install Node.js ${wantedMajor}.${wantedMinor} or later as "node" on your PATH, then run the same command again.`;
   if (!wanted)
-    throw new StepError(`No Node.js ${wantedMajor}.${wantedMinor} is known for ${platform}`, { fix });
+    throw new StepError(
+      `Node.js ${wantedMajor}.${wantedMinor} cannot be installed automatically on ${platform}`,
+      { fix },
+    );
   const dir = path.join(cache, `node-${wanted.version}-${platform}`);
   const binary = path.join(dir, 'bin', 'node');
   if (existsSync(binary)) return binary;
@@ -95,7 +98,7 @@ async function findOnPath(searchPath) {
 
 /**
  * @param {string} binary
- * @returns {Promise<string>} as `v24.1.0`; empty when it cannot be run
+ * @returns {Promise<string>} a version such as `v24.1.0`, or an empty string if the binary can't be run
  */
 async function versionOf(binary) {
   return await new Promise((resolve) => {

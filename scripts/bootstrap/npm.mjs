@@ -1,4 +1,4 @@
-// npm, run quietly and without install scripts: the only installer that is certain to be there.
+// Runs npm, the only installer that is sure to be present, quietly and without install scripts.
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import { StepError } from './steps.mjs';
 const limitMs = 15 * 60_000;
 
 /**
- * The environment of installers. Where the home cannot be written they get one in the cache, and keep the
+ * Builds the environment for installers. If the home directory isn't writable, they get one in the cache, but keep the
  * user's npm configuration (registry, proxy, certificates).
  * @param {string} cache
  * @param {NodeJS.ProcessEnv} env
@@ -20,7 +20,7 @@ const limitMs = 15 * 60_000;
 export function installEnv(cache, env) {
   const home = os.homedir();
   const result = { ...env };
-  // Set by the npm that started us for its own project; the npm we start has another.
+  // The npm that started us set these for its own project, so they must not reach the npm that we start.
   for (const name of ['local_prefix', 'prefix', 'global_prefix', 'global', 'dry_run']) {
     delete result[`npm_config_${name}`];
   }
@@ -44,7 +44,7 @@ export function installEnv(cache, env) {
 /** @typedef {{ name: string, version: string, integrity: string }} Pinned */
 
 /**
- * Installs a package into a folder that holds nothing else. None of its code has run when the checksum is compared.
+ * Installs a package into an empty folder, and verifies its checksum before any of its code runs.
  * @param {string} dir
  * @param {Pinned} wanted
  * @param {NodeJS.ProcessEnv} env
@@ -54,14 +54,14 @@ export async function npmInstall(dir, { name, version, integrity }, env) {
   const flags = ['--ignore-scripts', '--no-audit', '--no-fund', '--package-lock', '--loglevel=error'];
   const args = ['install', ...flags, `${name}@${version}`];
   const cli = env.npm_execpath;
-  // npm's own script, when npm started us, runs on the Node.js that we run on.
+  // If npm started us, run its script with our own Node.js.
   const command = cli?.endsWith('npm-cli.js') && existsSync(cli) ? [process.execPath, cli] : ['npm'];
   await runInstaller([...command, ...args], { cwd: dir, env });
   // npm has compared the download with the checksum in its lockfile.
   const lock = JSON.parse(await readFile(path.join(dir, 'package-lock.json'), 'utf8'));
   const found = lock.packages?.[`node_modules/${name}`]?.integrity;
   if (found?.split(' ').includes(integrity)) return;
-  throw new StepError(`${name} ${version} has another checksum than Colonnade expects, and is not used`, {
+  throw new StepError(`${name} ${version} does not have the expected checksum, so it will not be used`, {
     detail: `expected ${integrity}\nfound    ${found}`,
     fix: 'Check which registry npm uses: npm config get registry.',
   });
@@ -70,7 +70,7 @@ export async function npmInstall(dir, { name, version, integrity }, env) {
 /**
  * @param {string[]} commandLine
  * @param {{ cwd: string, env: NodeJS.ProcessEnv }} options
- * @returns {Promise<string>} what it printed
+ * @returns {Promise<string>} the combined stdout and stderr
  */
 export async function runInstaller([command = '', ...args], { cwd, env }) {
   return await new Promise((resolve, reject) => {
@@ -82,7 +82,7 @@ export async function runInstaller([command = '', ...args], { cwd, env }) {
         new StepError(`"${shown}" ${reason}`, {
           where: cwd,
           detail: output.split('\n').slice(-25).join('\n'),
-          fix: 'If it is that the package registry was not reached: check network, proxy, certificates. Then run it again.',
+          fix: 'If the package registry was unreachable, check your network, proxy and certificates. Then try again.',
         }),
       );
     const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: limitMs });
@@ -94,7 +94,7 @@ export async function runInstaller([command = '', ...args], { cwd, env }) {
     child.on('error', (error) => fail(`could not be run: ${error.message}`));
     child.on('close', (code, signal) => {
       if (code === 0) resolve(output);
-      else fail(signal ? `was ended by ${signal}` : `ended with exit code ${code}`);
+      else fail(signal ? `was killed by ${signal}` : `exited with code ${code}`);
     });
   });
 }

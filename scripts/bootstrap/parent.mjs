@@ -1,11 +1,11 @@
-// Ends a process when its parent is gone. npm, and the shell in between, do not pass every signal on.
+// Lets a process exit when its parent does, because npm and the intermediate shell don't forward every signal.
 import process from 'node:process';
 
-/** As it was when we started: it may end while we are still installing. */
+/** Captured at startup, because the parent may exit while we are still installing. */
 const parent = process.ppid;
 
 /**
- * Calls `act` once, within a second of the end of the process that started this one.
+ * Calls `act` once, within a second after the parent process exits.
  * @param {() => void} act
  */
 export function whenParentEnds(act) {

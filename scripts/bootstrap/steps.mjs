@@ -1,7 +1,7 @@
-// What a person sees while things are prepared: a line when a step begins, one when it ends, and why it failed.
+// Progress output for the bootstrap: one line when a step starts, one when it finishes, and the reason if it fails.
 import process from 'node:process';
 
-/** A step that failed, with what a person needs to go on. */
+/** A failed step, with the details that the user needs to fix it. */
 export class StepError extends Error {
   /**
    * @param {string} what
@@ -12,7 +12,7 @@ export class StepError extends Error {
     this.more = more;
   }
 
-  /** @returns {string} what failed, where, the tool's own last words, what to do */
+  /** @returns {string} what failed and where, the tool's last output, and the suggested fix */
   report() {
     const { where, detail, fix } = this.more;
     return [
@@ -32,7 +32,7 @@ export function report(text) {
 }
 
 /**
- * Runs one step and tells how long it took; a slow one says every ten seconds that it is alive.
+ * Runs one step and reports how long it took. A slow step prints its progress every ten seconds.
  * @template T
  * @param {string} text
  * @param {() => Promise<T>} work

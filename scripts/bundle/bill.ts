@@ -2,8 +2,9 @@ import manifest from '../../package.json' with { type: 'json' };
 import type { Package } from './packages.ts';
 
 /**
- * The bill of materials in CycloneDX. The lockfile cannot give it: it also names packages that no bundle holds.
- * It has no time and no serial number, because `deploy` restarts every service when a file of the package changes.
+ * Builds the CycloneDX bill of materials. It can't come from the lockfile, which also lists packages that aren't
+ * bundled. It has no timestamp or serial number, because `deploy` restarts every service when any file in the package
+ * changes.
  */
 export function billOf(packages: readonly Package[]): string {
   const own = componentOf(manifest, 'application');
@@ -21,7 +22,7 @@ export function billOf(packages: readonly Package[]): string {
 
 function componentOf({ name, version, license }: Omit<Package, 'folder'>, type: 'application' | 'library') {
   const purl = `pkg:npm/${name.replace('@', '%40')}@${encodeURIComponent(version)}`;
-  // Old packages have an object here, or nothing.
+  // In old packages, `license` is an object or missing.
   const licenses = typeof license === 'string' ? [{ expression: license }] : [];
   return { type, 'bom-ref': purl, name, version, purl, licenses };
 }

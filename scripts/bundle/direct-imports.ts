@@ -1,5 +1,5 @@
-// esbuild runs every module behind an index as soon as one of them is needed, if any part of the program uses it.
-// Building the schemas of contracts takes long, so each file gets an index of only what it imports.
+// esbuild initializes every module behind an index as soon as one is needed, provided that any part of the program uses
+// it. Building the schemas in contracts is slow, so each file gets a private index of only what it imports.
 import { globSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -11,7 +11,7 @@ const NAMESPACE = 'contracts-for';
 const DEFINES = /^export (?:async )?(?:const|function|class) (\w+)/gmu;
 const IMPORTS = /^(?:import|export) \{([^}]*)\} from '@colonnade\/contracts';/gmu;
 
-/** The file that defines each name. A name that two files define is left out. */
+/** Maps each exported name to the file that defines it, or to undefined if two files do. */
 async function findDefinitions(): Promise<Map<string, string | undefined>> {
   const definitions = new Map<string, string | undefined>();
   for (const file of globSync('**/*.ts', { cwd: SOURCES })) {

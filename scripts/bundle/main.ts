@@ -1,5 +1,5 @@
-// Writes `lib/`: every program as one file, the console, and the bill of materials.
-// `bootstrap/bundle.mjs` runs this when a source has changed.
+// Writes `lib/`: one bundle per program, the console, and the bill of materials. `bootstrap/bundle.mjs` runs this when
+// a source file has changed.
 import { hash } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, utimes } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -16,10 +16,10 @@ import { distinct, packagesIn } from './packages.ts';
 import { WORKERS } from './workers.ts';
 
 const LIB = path.join(PACKAGE_ROOT, 'lib');
-/** Its time says how new the bundles are. */
+/** This file's mtime records when the bundles were built. */
 const MARK = 'licences.txt';
 
-/** Large libraries that most processes never load. Each is a bundle of its own. */
+/** Large libraries that most processes never load. Each gets its own bundle. */
 const ON_DEMAND = [
   { name: 'mongodb', library: 'mongodb', user: 'estate-store' },
   { name: 'opentelemetry', library: '@opentelemetry/sdk-node', user: 'service-kit' },
@@ -37,18 +37,21 @@ const PLUGINS = [DIRECT_IMPORTS, BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND];
 
 type File = readonly [name: string, content: string | Uint8Array];
 
-/** One other character would double the memory of the text. esbuild escapes them, except in regular expressions. */
+/**
+ * A single non-ASCII character would double the source's memory use. esbuild escapes them everywhere except in regular
+ * expressions.
+ */
 const toAscii = (text: string) =>
   text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-/** @returns for each entry point its code, and a starter whose name stays */
+/** @returns each entry point's code, and a launcher with a stable file name */
 async function bundle(entryPoints: Record<string, string>, more: BuildOptions = {}) {
   const { outputFiles = [], metafile } = await build({
     ...BUNDLE_OPTIONS,
     plugins: PLUGINS,
-    // Logs name the class of an error.
+    // Logs include the class names of errors.
     keepNames: true,
-    // A process keeps the whole text in its memory. Names stay, for stack traces.
+    // Each process keeps the whole source in memory. Names aren't minified, so that stack traces stay readable.
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: 'none',
@@ -71,7 +74,7 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
   return { files, packages: packagesIn(metafile, PACKAGE_ROOT) };
 }
 
-/** Replaces one file after the other, so that a program which starts meanwhile finds whole files. */
+/** Replaces the files one at a time and atomically, so that a program starting meanwhile never sees a partial file. */
 async function writeLib(files: readonly File[]): Promise<void> {
   await mkdir(path.join(LIB, 'console'), { recursive: true });
   for (const [name, content] of files) await replaceFile(path.join(LIB, name), content, { mode: 0o644 });
@@ -103,5 +106,5 @@ await writeLib([
   ['bom.cdx.json', billOf(packages)],
   [MARK, licencesOf(packages)],
 ]);
-// A source that was saved meanwhile counts as newer.
+// Backdate the mark so that a source saved during the build counts as newer.
 await utimes(path.join(LIB, MARK), began, began);

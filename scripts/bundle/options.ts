@@ -1,11 +1,11 @@
-// How esbuild makes one file of a program.
+// The esbuild options for bundling a program into one file.
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { BuildOptions, Plugin } from 'esbuild';
 import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
 import { WORKERS } from './workers.ts';
 
-/** Never there, and asked for inside a try: what MongoDB's driver and ssh2 can use beside themselves. */
+/** Optional dependencies of the MongoDB driver and ssh2. They are never installed, and are required inside a try. */
 const OPTIONAL = [
   'kerberos',
   'snappy',
@@ -22,15 +22,15 @@ export const BUNDLE_OPTIONS = {
   absWorkingDir: PACKAGE_ROOT,
   bundle: true,
   platform: 'node',
-  // In CommonJS a module runs when it is first needed: MongoDB's driver only for a store in MongoDB.
+  // CommonJS modules run on first use, so the MongoDB driver loads only if the store is in MongoDB.
   format: 'cjs',
   supported: { 'dynamic-import': false },
-  // A release has its console built already.
+  // A release ships a prebuilt console, so it doesn't need esbuild.
   external: [...OPTIONAL, 'esbuild'],
   logLevel: 'warning',
 } satisfies BuildOptions;
 
-/** zod has its messages in dozens of languages, and Colonnade speaks one. */
+/** Drops the dozens of zod locales that Colonnade doesn't use. */
 export const ENGLISH_ONLY: Plugin = {
   name: 'English only',
   setup({ onLoad }) {
@@ -40,7 +40,7 @@ export const ENGLISH_ONLY: Plugin = {
   },
 };
 
-/** Lets a bundle in `lib/` find the files that lie beside its sources, and the bundles of its threads. */
+/** Lets a bundle in `lib/` find the files next to its sources, as well as the bundles of its worker threads. */
 export const BESIDE_SOURCES: Plugin = {
   name: 'beside the sources',
   setup({ onLoad }) {

@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Metafile } from 'esbuild';
 
-/** A package of others, and the folder that it is installed in. */
+/** A third-party package and the folder where it is installed. */
 export type Package = { name: string; version: string; license?: string; folder: string };
 
 /**
- * The packages of which a build has kept at least one byte.
- * @param dir where the paths of the metafile begin
+ * Lists the packages that contributed at least one byte to a build.
+ * @param dir the folder that the metafile's paths are relative to
  */
 export function packagesIn(metafile: Metafile, dir: string): Package[] {
   const kept = Object.values(metafile.outputs)
@@ -21,7 +21,7 @@ export function packagesIn(metafile: Metafile, dir: string): Package[] {
   });
 }
 
-/** Each version of a package once, in the order of the names. */
+/** Removes duplicates with the same name and version, and sorts by name. */
 export function distinct(packages: readonly Package[]): Package[] {
   const byName = new Map(packages.map((one) => [`${one.name} ${one.version}`, one]));
   return [...byName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one);

@@ -1,13 +1,13 @@
-// Runs a CommonJS bundle with the code that an earlier process compiled. The cache of Node.js holds only the top
-// level of a module. This one is written when a process ends well, so it also holds every function that has run.
-// It lies beside the bundle: whoever can write the cache can change the code anyway.
+// Runs a CommonJS bundle with the code that an earlier process compiled. Node.js's own cache holds only a module's top
+// level, but this one is written on a successful exit, so it also holds every function that has run.
+// It is stored next to the bundle, so anyone who can write to the cache could already change the code.
 const { accessSync, constants, readFileSync, renameSync, writeFileSync } = require('node:fs');
 const { createRequire } = require('node:module');
 const { dirname } = require('node:path');
 const { Script } = require('node:vm');
 
 /**
- * @param {string} file a function in ASCII, without `import()`. The name of the file changes with its text
+ * @param {string} file an ASCII function expression without `import()`, whose file name changes with its contents
  * @returns what the bundle exports
  */
 module.exports = function warmStart(file) {
@@ -28,7 +28,7 @@ module.exports = function warmStart(file) {
   return bundle.exports;
 };
 
-/** Without the cache the program is only slower. @template T @param {() => T} act */
+/** Ignores errors, because the cache only affects speed. @template T @param {() => T} act */
 function attempt(act) {
   try {
     return act();

@@ -1,4 +1,4 @@
-/** The threads that services start. Each is a bundle of its own. */
+/** The worker threads that services start. Each gets its own bundle. */
 export const WORKERS = {
   'writer-worker': 'packages/estate-store/src/sqlite/writer-worker.ts',
   'schema-worker': 'services/pillar-api/src/schemas/worker.ts',

@@ -24,7 +24,7 @@ async function withFiles(
 }
 
 describe('checkEstateWrites', () => {
-  it('refuses a write to the store from outside the pipeline, except for tokens', async () => {
+  it('rejects store writes from outside the pipeline, except for tokens', async () => {
     const write = (kind: string) => `await store.write({ mutations: [{ kind: '${kind}' }] });`;
     const files = {
       'services/pillar-api/src/change/commit.ts': write('pillar.create'),
@@ -45,7 +45,7 @@ describe('checkEstateWrites', () => {
 });
 
 describe('checkLoops', () => {
-  it('refuses loops and repeating timers in services, but not in tuned files, tests or commands', async () => {
+  it('rejects loops and repeating timers in services, but not in tuned files, tests or commands', async () => {
     const text = 'setInterval(look, 5);\nsetTimeout(look, 5);\nwhile (!stop.signal.aborted) look();\n';
     const files = [
       'services/a/src/b/c.ts',
@@ -62,7 +62,7 @@ describe('checkLoops', () => {
 });
 
 describe('checkPackedLines', () => {
-  it('refuses the spread of an object literal, but not that of a name or a condition', async () => {
+  it('rejects spreading an object literal, but not a variable or a conditional', async () => {
     const spreads = ['{ a, b },', 'more,', '(a ? { a } : {}),', '{', '({ a } as const),'];
     const text = spreads.map((spread) => `...${spread}`).join('\n');
     const faults = await withFiles({ 'a.test.ts': text, 'b.md': text }, checkPackedLines);
@@ -74,7 +74,7 @@ describe('checkPackedLines', () => {
 });
 
 describe('checkReadmes', () => {
-  it('asks for one in every package and service', () => {
+  it('requires a README in every package and service', () => {
     const files = [
       'packages/a/README.md',
       'packages/a/x.ts',
@@ -109,7 +109,7 @@ describe('checkImports', () => {
     ]);
   });
 
-  it('finds a service that is imported by name or by path, or is a dependency', async () => {
+  it('finds a service that is imported by name or path, or listed as a dependency', async () => {
     const files = {
       ...readme,
       'packages/p/src/name.ts': "import '@colonnade/kms/keys';\nimport '@colonnade/value';",
@@ -128,7 +128,7 @@ describe('checkImports', () => {
 });
 
 describe('checkLinks', () => {
-  it('finds files and headings that are not there', async () => {
+  it('finds missing files and headings', async () => {
     const page = `# Start here, \`now\`\n[a](b/c.md#one-two) [b](b) [c](#start-here-now) [d](https://example.org/x)
 [e](missing.md) [f](b/c.md#three) [g](#four) \`x.test.ts\` \`gone.test.ts\`\n\`\`\`\n[h](in-code.md)\n\`\`\`\n`;
     const files = { 'a.md': page, 'b/c.md': '## One two\n[up](../a.md)\n', 'b/x.test.ts': '' };
@@ -142,7 +142,7 @@ describe('checkLinks', () => {
   });
 
   it('finds missing pages and headings that a program or an alert names', async () => {
-    // Joined here, or the check would find these paths in this file.
+    // Build the paths at runtime, or the check would flag this file.
     const page = (name: string) => `docs/${name}`;
     const files = {
       [page('a.md')]: '## One\n',
@@ -157,11 +157,11 @@ describe('checkLinks', () => {
 });
 
 describe('checkMachinePaths', () => {
-  // Put together here, so that this file is not a fault itself.
+  // Build the paths at runtime, or the check would flag this file.
   const home = ['', 'home', 'ann', 'colonnade'].join('/');
   const temporary = ['', 'tmp', 'x1'].join('/');
 
-  it('finds homes and temporary folders, with file and line', async () => {
+  it('reports home and temporary folders by file and line', async () => {
     const faults = await withFiles(
       { 'a.ts': `first\nconst x = '${home}';`, 'b.md': `see ${temporary}.` },
       checkMachinePaths,
@@ -169,7 +169,7 @@ describe('checkMachinePaths', () => {
     assert.deepEqual(faults, [`a.ts:2: ${home.replace('/colonnade', '')}`, `b.md:1: ${temporary}.`]);
   });
 
-  it('leaves system folders, relative paths, addresses and binary files alone', async () => {
+  it('ignores system folders, relative paths, URLs and binary files', async () => {
     const text = `/etc/salt /srv/pillar /var/run ./tmp/x $HOME/work/x https://example.org/home/ann src/root/x`;
     const faults = await withFiles({ 'a.md': text, 'b.png': `\0${home}` }, checkMachinePaths);
     assert.deepEqual(faults, []);

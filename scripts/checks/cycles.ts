@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** The source files of a package or service must not import each other in a circle, not even for types. */
+/** The source files of a package or service must have no import cycles, even type-only ones. */
 const ACYCLIC = /^(?:packages|services)\/[^/]+\/src\/.*(?<!\.test)\.ts$/u;
 const RELATIVE_IMPORT = /(?:\bfrom |\bimport\(?\s*)'(\.[^'\n]+)'/gu;
 
-/** Import cycles, one per line. */
+/** Returns one line for each import cycle. */
 export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {
   const imports = new Map<string, Set<string>>();
   for (const file of files.filter((one) => ACYCLIC.test(one))) {

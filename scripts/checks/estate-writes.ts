@@ -2,24 +2,29 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
 const SOURCE = /^(?:packages\/(?!estate-store\/)|services\/)[^/]+\/src\/.*(?<!\.test)\.ts$/u;
-/** A call of one of the store's writing methods, or a type that asks for one. */
+/** Matches a call to one of the store's write methods, or a type that requires one. */
 const WRITE =
   /\b(?:\w*[sS]tore\s*\.write|stageImport|applyImport|swapSealed)\(|\bPick<\s*EstateStore,[^>]*'write'|\bEstateStore\['write'\]/u;
 const CHANGES_ESTATE = /\bkind: '(?:pillar|minion|collection|master)\./u;
 
-/** The pipeline, and the rewrap, which changes no value. `adopt --store` and the retention are inside the store's package. */
+/**
+ * Only the pipeline and the rewrap, which changes no values, may write. `adopt --store` and retention live inside the
+ * store's package.
+ */
 const ALLOWED = ['services/pillar-api/src/change/', 'services/pillar-api/src/secrets/rewrap/'];
-/** These write tokens, partly before the pipeline exists. */
+/** These files write tokens, in some cases before the pipeline exists. */
 const ONLY_TOKENS = 'services/pillar-api/src/identity/';
 
-/** The files that could write pillars, minions, collections or masters without the pipeline's checks. */
+/**
+ * Finds files that could write pillars, minions, collections or masters without going through the pipeline's checks.
+ */
 export async function checkEstateWrites(root: string, files: readonly string[]): Promise<string[]> {
   const faults: string[] = [];
   for (const file of files) {
     if (!SOURCE.test(file) || ALLOWED.some((start) => file.startsWith(start))) continue;
     const text = await readFile(path.join(root, file), 'utf8');
     if (WRITE.test(text) && (!file.startsWith(ONLY_TOKENS) || CHANGES_ESTATE.test(text)))
-      faults.push(`${file}: writes to the store itself; use estate.submit()`);
+      faults.push(`${file}: writes to the store directly; use estate.submit()`);
   }
   return faults;
 }

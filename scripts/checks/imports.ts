@@ -5,7 +5,10 @@ const API = 'services/pillar-api';
 const SOURCE = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?$/u;
 const IMPORT = /(?:\bfrom |\bimport\(?\s*)'([^'\n]+)'/gu;
 
-/** Imports that point upwards: to a service from outside it, or to a folder of pillar-api that is not in a lower row. */
+/**
+ * Finds imports that point upward: into a service from outside it, or to a pillar-api folder that isn't in a lower row
+ * of its README's table.
+ */
 export async function checkImports(root: string, files: readonly string[]): Promise<string[]> {
   const read = (file: string) => readFile(path.join(root, file), 'utf8');
   const services = new Set(files.flatMap((file) => /^services\/[^/]+(?=\/)/u.exec(file) ?? []));
@@ -34,26 +37,29 @@ export async function checkImports(root: string, files: readonly string[]): Prom
   return [...faults];
 }
 
-/** The number of the row, from the top, in whose first cell a folder or file is named. */
+/** Maps each folder or file in the table's first column to its row number. */
 function readRows(readme: string): ReadonlyMap<string, number> {
   const [, table = ''] = readme.split('| in `src/` |');
   const cells = [...table.matchAll(/^\| (`[^|]+)\|/gmu)].map(([, cell = '']) => cell);
   return new Map(cells.flatMap((cell, row) => (cell.match(/[\w./-]+/gu) ?? []).map((name) => [name, row])));
 }
 
-/** Where an import leads. A name of the workspace is taken for a service; the caller checks that it is one. */
+/** Resolves an import to a path. Any workspace package is assumed to be a service, which the caller then checks. */
 function pathOf(name: string, importer: string): string {
   return name.startsWith('.')
     ? path.posix.join(path.posix.dirname(importer), name)
     : name.replace(/^@colonnade\//u, 'services/');
 }
 
-/** `services/pillar-api` */
+/** Returns a file's workspace, such as `services/pillar-api`. */
 function workspaceOf(file: string): string {
   return file.split('/', 2).join('/');
 }
 
-/** `http/` or `config.ts`. Undefined outside the sources of pillar-api. */
+/**
+ * Returns a file's top-level entry in pillar-api's sources, such as `http/` or `config.ts`, or undefined for other
+ * files.
+ */
 function apiPartOf(file: string): string | undefined {
   return /^services\/pillar-api\/src\/([^/]+\/?)/u.exec(file)?.[1];
 }

@@ -3,7 +3,7 @@ import path from 'node:path';
 
 const SOURCE = /\.(?:tsx?|py|ya?ml|conf)$/u;
 
-/** Finds broken links in Markdown, tests that a page names but that do not exist, and missing pages that the code names. */
+/** Finds broken Markdown links, missing tests that a page mentions, and missing pages that the code mentions. */
 export async function checkLinks(root: string, files: readonly string[]): Promise<string[]> {
   const pages = new Map<string, string>();
   for (const file of files.filter((name) => name.endsWith('.md'))) {
@@ -44,7 +44,7 @@ function parentsOf(file: string): string[] {
   return parts.map((_, index) => parts.slice(0, index + 1).join('/'));
 }
 
-/** The anchors of a page's headings, as GitHub makes them. */
+/** Returns the anchors that GitHub generates for a page's headings. */
 function anchorsOf(text: string): ReadonlySet<string> {
   return new Set(
     Array.from(text.matchAll(/^#+ (.*)$/gmu), ([, title = '']) =>

@@ -6,7 +6,7 @@ const SERVICE_CODE =
   /^(?:services\/[^/]+|packages\/(?:audit|audit-webhook|bus|estate-store|identity|keyring|service-kit))\/src\/.*(?<!\.test)\.ts$/;
 const OWN_LOOP = /\bsetInterval\(|\bwhile \(![\w.?]*\.aborted\)/;
 
-/** The kit itself, and the loops that are tuned for speed. packages/service-kit/README.md names them too. */
+/** The service kit itself, and loops that are tuned for speed. packages/service-kit/README.md lists them too. */
 const ALLOWED = [
   'packages/service-kit/src/jobs/',
   'packages/service-kit/src/run-service.ts',
@@ -17,7 +17,7 @@ const ALLOWED = [
   'services/tls-rotator/src/kube/reflector.ts',
 ];
 
-/** The places where a service runs a loop or a repeating timer that should be a job. */
+/** Finds loops and repeating timers in services that should be jobs instead. */
 export async function checkLoops(root: string, files: readonly string[]): Promise<string[]> {
   const faults: string[] = [];
   for (const file of files) {

@@ -1,11 +1,11 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** Folders that exist on one person's machine only: homes, workplaces, temporary folders. */
+/** Matches folders that exist only on one person's machine: home, working and temporary directories. */
 const machinePath =
   /(?<![\w.~-])(?:\/(?:home|Users)\/[\w.-]+|\/(?:root|work|workspace|tmp|private\/var)\/[\w.-]+|[A-Z]:\\Users\\)/g;
 
-/** Places where a file names such a folder; binary files are left out. */
+/** Finds machine-specific paths in all files except binary ones. */
 export async function checkMachinePaths(root: string, files: readonly string[]): Promise<string[]> {
   const faults: string[] = [];
   for (const file of files) {

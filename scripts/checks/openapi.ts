@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { buildOpenApi } from '../../services/pillar-api/src/openapi/build.ts';
 
-/** Whether the document is that of the code. Gives what is wrong, a line each. */
+/** Reports an error if the OpenAPI document no longer matches the code. */
 export function checkOpenApi(root: string): string[] {
   const file = path.join(root, 'services/pillar-api/openapi.generated.json');
   const now = `${JSON.stringify(buildOpenApi(), undefined, 2)}\n`;

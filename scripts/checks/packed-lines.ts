@@ -1,10 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-// Biome's noUselessSpread finds these too. But it also refuses the copy of a list that a loop changes.
+// Biome's noUselessSpread finds these too, but it also rejects copying a list that a loop modifies.
 const SPREAD_LITERAL = /\.\.\.\(?\{(?: |$)/u;
 
-/** The places where an object literal is spread into another, which only packs lines past the formatter. */
+/**
+ * Finds object literals that are spread into another one, which only serves to keep the formatter from breaking the
+ * line.
+ */
 export async function checkPackedLines(root: string, files: readonly string[]): Promise<string[]> {
   const faults: string[] = [];
   for (const file of files.filter((one) => /\.(?:tsx?|mjs)$/u.test(one))) {

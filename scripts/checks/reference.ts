@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 
-/** Generated files that are not what the code says now. */
+/** Finds generated files that are out of date. */
 export async function checkReference(
   root: string,
   files: Readonly<Record<string, () => string | Promise<string>>>,

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
 
-/** The files that are, or with the next commit could be, in git, relative to the checkout. */
+/** Lists tracked files and untracked files that aren't ignored, relative to the checkout. */
 export async function trackedFiles(root: string): Promise<string[]> {
   const { stdout } = await promisify(execFile)(
     'git',

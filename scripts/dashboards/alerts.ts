@@ -2,7 +2,7 @@ import { HEALTH_CHECKS } from '../../packages/contracts/src/health-checks.ts';
 
 const MARK = '  # "npm run generate" writes the rest, from packages/contracts/src/health-checks.ts.\n';
 
-/** The alert rules, with a rule for each check of health that has no written one. */
+/** Appends an alert rule for each health check that has no handwritten one. */
 export function withHealthAlerts(rules: string): string {
   const [written = ''] = rules.split(MARK);
   const added = Object.entries(HEALTH_CHECKS)

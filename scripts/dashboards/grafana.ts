@@ -1,22 +1,22 @@
-/** One chart, with a line for each value of the label `by`. `unit` is Grafana's name of the unit. */
+/** A chart with one line for each value of the label `by`. `unit` is a Grafana unit ID. */
 export type Panel = { title: string; unit: string; expr: string; by: string };
 
 const datasource = { type: 'prometheus', uid: '$datasource' };
 /** Grafana's grid has 24 columns. */
 const [WIDTH, HEIGHT, IN_A_ROW] = [8, 8, 3];
 
-/** Events a second of a counter, one line for each value of a label. */
+/** Charts a counter's rate per second, with one line for each value of a label. */
 export function rate(title: string, counter: string, by: string): Panel {
   return { title, unit: 'ops', by, expr: `sum by (${by}) (rate(${counter}[$__rate_interval]))` };
 }
 
-/** The 99th percentile of a histogram of seconds, one line for each value of a label. */
+/** Charts the 99th percentile of a histogram in seconds, with one line for each value of a label. */
 export function p99(title: string, histogram: string, by: string): Panel {
   const expr = `histogram_quantile(0.99, sum by (le, ${by}) (rate(${histogram}_bucket[$__rate_interval])))`;
   return { title: `${title}, p99`, unit: 's', by, expr };
 }
 
-/** The highest value of a gauge among the replicas, one line for each value of a label. */
+/** Charts a gauge's maximum across replicas, with one line for each value of a label. */
 export function highest(title: string, gauge: string, by: string, unit: string): Panel {
   return { title, unit, by, expr: `max by (${by}) (${gauge})` };
 }

@@ -38,29 +38,29 @@ import { TASK_STATES_STREAM, TASK_STATES_SUBJECTS } from '../../packages/contrac
 import { code, page, table } from './markdown.ts';
 
 const STREAMS: readonly (readonly [string, string, string])[] = [
-  [EVENTS_STREAM, EVENTS_SUBJECTS, 'what changes in the estate, as CloudEvents; kept for seven days'],
+  [EVENTS_STREAM, EVENTS_SUBJECTS, 'changes to the estate, as CloudEvents; kept for seven days'],
   [AUDIT_STREAM, AUDIT_SUBJECTS, 'audit records, until audit-sink has written them'],
   [
     SERVICE_EVENTS_STREAM,
     SERVICE_EVENTS_SUBJECTS,
-    'events of services outside; kept for seven days, or until handled ones make room',
+    'events from outside services; kept for seven days, but handled events may be dropped sooner to make room',
   ],
-  [EVENTS_DEAD_STREAM, EVENTS_DEAD_SUBJECTS, 'refused events of services, with the reason'],
-  [AUDIT_DEAD_STREAM, AUDIT_DEAD_SUBJECTS, 'audit records that no backend takes, with the reason'],
+  [EVENTS_DEAD_STREAM, EVENTS_DEAD_SUBJECTS, 'rejected events from outside services, with the reason'],
+  [AUDIT_DEAD_STREAM, AUDIT_DEAD_SUBJECTS, 'audit records that no backend accepts, with the reason'],
   [KMS_STATE_STREAM, KMS_SNAPSHOT_SUBJECT, 'with `KMS_STATE=stream`: the state of crypto-kms, encrypted'],
   [KMS_USED_STREAM, `${KMS_USED_PREFIX}.*`, 'with `KMS_STATE=stream`: hashes of used grants'],
-  [AUDIT_ANCHOR_STREAM, AUDIT_ANCHOR_SUBJECTS, 'heads of the hash chain of the audit log'],
+  [AUDIT_ANCHOR_STREAM, AUDIT_ANCHOR_SUBJECTS, "heads of the audit log's hash chain"],
   [
     SHARED_FILES_STREAM,
     `${SHARED_FILES_PREFIX}.>`,
-    'with `SHARED_FILES_MAX_MIB`: files between minions, encrypted',
+    'with `SHARED_FILES_MAX_MIB`: files shared between minions, encrypted',
   ],
   [
     HOOK_HISTORY_STREAM,
     `${HOOK_HISTORY_PREFIX}.>`,
     "with `colonnade deploy`: hook-runner's lease, a copy of its history, and accepted policies for standbys",
   ],
-  [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'which tasks live: a key-value bucket'],
+  [TASK_STATES_STREAM, TASK_STATES_SUBJECTS, 'a key-value bucket that tracks which tasks are active'],
 ];
 
 export function busPage(): string {
@@ -73,16 +73,16 @@ export function busPage(): string {
   ].map(([type, by]) => [code(cloudEventType(type)), code(eventSubject(type)), by, fieldsOf(type)]);
   return page(
     'NATS subjects',
-    'Each service has a NATS user of its own, with the rights that its subjects need and no others. `infra/nats/colonnade.conf` has all rights, `packages/contracts/asyncapi.generated.json` the schema of every message.',
+    'Each service has its own NATS user, with only the permissions that its subjects require. The full permissions are in `infra/nats/colonnade.conf`, and the schema of every message is in `packages/contracts/asyncapi.generated.json`.',
     '## Streams',
     table(
       ['stream', 'subjects', 'holds', 'consumers'],
       STREAMS.map(([stream, subjects, holds]) => [code(stream), code(subjects), holds, consumersOf(stream)]),
     ),
     '## Requests',
-    'A request that needs a grant carries a single-use token, signed with a key that is derived from the API token of the user.',
+    "Some requests need a grant, which is a single-use token signed with a key derived from the user's API token.",
     table(
-      ['subject', 'answered by', 'asked by', 'grant'],
+      ['subject', 'answered by', 'sent by', 'grant'],
       ENDPOINTS.map(({ subject, server, callers, grant }) => [
         code(subject),
         server,
@@ -91,7 +91,7 @@ export function busPage(): string {
       ]),
     ),
     '## Events',
-    'A field with `?` may be missing. Later releases may add fields. The AsyncAPI document has the type of each field.',
+    'Fields marked `?` are optional, and later releases may add more. See the AsyncAPI document for the type of each field.',
     table(['type', 'subject', 'published by', 'fields of `data`'], events),
   );
 }

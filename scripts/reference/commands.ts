@@ -15,7 +15,7 @@ export function commandsPage(): string {
   const variables = Object.entries(ENVIRONMENT).map(([name, meaning]) => [code(name), meaning]);
   return page(
     'Commands',
-    '`colonnade COMMAND --help` shows the options and examples of a command. [The command line](../pillars/command-line.md) explains profiles, output and how a pillar is named.',
+    "Run `colonnade COMMAND --help` for a command's options and examples. See [The command line](../pillars/command-line.md) for profiles, output formats and how to refer to a pillar.",
     ...Object.entries(TASKS).flatMap(([task, words]) => [
       `## ${task}`,
       table(

@@ -31,8 +31,8 @@ export function errorsPage(): string {
   });
   return page(
     'Error codes',
-    'Every part of Colonnade uses these codes. HTTP has them in `code` of the problem document (`application/problem+json`), NATS in the header `Nats-Service-Error`. A Salt master shows them as `COLONNADE_…` ([remedies](../operate/troubleshooting.md#salt-shows-colonnade_)).',
-    'An answer with “try again” may succeed later without a change. Wait for `Retry-After` where the answer has it.',
+    'Every part of Colonnade uses these codes. Over HTTP, they appear in the `code` field of the problem document (`application/problem+json`), and over NATS in the `Nats-Service-Error` header. A Salt master shows them as `COLONNADE_…` (see [Troubleshooting](../operate/troubleshooting.md#salt-shows-colonnade_)).',
+    'If a code is marked “try again”, the same request may succeed later. If the response has a `Retry-After` header, wait that long first.',
     table(['code', 'meaning', 'HTTP', 'try again', 'exit code of `colonnade`'], rows),
     '## Reasons',
     'One code can have several causes, so a problem document may also have a `reason`, and `details` that belong to that reason. Both are stable. Use them instead of matching the text in `detail`, which is written for people and may be reworded. With `--json`, the CLI prints the problem document on standard error.',

@@ -4,8 +4,8 @@ import { page } from './markdown.ts';
 
 export function hooksPage(): string {
   return page(
-    'Events of hooks',
-    'Each event has a folder in `HOOKS_DIR`. [Hooks](../optional/hooks.md) has the rules for all of them.',
+    'Hook events',
+    'Each event has its own folder in `HOOKS_DIR`. See [Hooks](../optional/hooks.md) for the behavior that all events share.',
     ...HOOK_EVENT_NAMES.flatMap((name) => [
       `## ${name}`,
       describeEvent(name),

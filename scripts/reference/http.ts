@@ -3,7 +3,9 @@ import { describeRequest } from '../../packages/audit/src/http/describe.ts';
 import { PERMISSIONS, ROLE_PERMISSIONS } from '../../packages/contracts/src/http/roles.ts';
 import { code, page, table } from './markdown.ts';
 
-/** As much of the OpenAPI document as the page shows; `npm run verify` holds that document against the code. */
+/**
+ * The subset of the OpenAPI document that this page uses. `npm run verify` checks that the document matches the code.
+ */
 type Schema = {
   type?: string | string[];
   description?: string;
@@ -45,8 +47,8 @@ export function httpPage(): string {
   );
   return page(
     'HTTP operations',
-    '[HTTP API](http-api.md) has first requests and what holds for all operations. `/docs` of a running pillar-api shows each operation with an example and its answer. *Audit* names the verb and the resource that an [audit policy](../security/audit.md#the-policy) matches.',
-    'Without a token, everybody may ask for `/healthz`, `/readyz`, `/openapi.json`, `/docs`, `/console/`, `/sign-in`, `/.well-known/openid-configuration` and `/.well-known/jwks.json`. `GET /metrics` needs `metrics:read`.',
+    'Start with [HTTP API](http-api.md) for your first requests and the conventions that all operations share. A running pillar-api serves an example request and response for each operation at `/docs`. Below, *Audit* gives the verb and resource that an [audit policy](../security/audit.md#the-policy) matches.',
+    'You need no token for `/healthz`, `/readyz`, `/openapi.json`, `/docs`, `/console/`, `/sign-in`, `/.well-known/openid-configuration` or `/.well-known/jwks.json`. `GET /metrics` requires `metrics:read`.',
     '## Permissions',
     table(
       ['permission', 'roles'],
@@ -99,7 +101,7 @@ function fieldsOf({ parameters = [], requestBody }: Operation): Field[] {
   return [...inQuery, ...inBody];
 }
 
-/** A schema in a few words: `integer, 1 to 500`. */
+/** Summarizes a schema in a few words, such as `1 to 500`. */
 function kindOf(schema: Schema): string {
   if (schema.anyOf !== undefined) return [...new Set(schema.anyOf.map(kindOf))].join(' or ');
   if (schema.enum !== undefined) return schema.enum.map((value) => code(String(value))).join(', ');

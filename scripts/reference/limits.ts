@@ -12,8 +12,8 @@ export function limitsPage(): string {
   ]);
   return page(
     'Limits',
-    '`GET /limits` and `colonnade limits` show the limits and rates of a running pillar-api. The settings of [rates](settings.md) change those that depend on an installation.',
-    table(['what', 'at most', 'name'], rows),
+    'To see the limits and rates of a running pillar-api, use `colonnade limits` or `GET /limits`. You can adjust the rates for your installation in the [settings](settings.md).',
+    table(['what', 'limit', 'name'], rows),
   );
 }
 

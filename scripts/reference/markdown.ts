@@ -10,26 +10,25 @@ function escapeCell(text: string): string {
   return text.replaceAll(/(?<!\\)\|/gu, '\\|').replaceAll('\n', ' ');
 }
 
-/** Text as code, or nothing for nothing. */
+/** Formats text as inline code. An empty string stays empty. */
 export function code(text: string): string {
   return text === '' ? '' : `\`${text}\``;
 }
 
-/** A whole page: its title, what it is about, and its sections. */
 export function page(title: string, intro: string, ...sections: readonly string[]): string {
   return `${[`# ${title}`, intro, ...sections].join('\n\n')}\n`;
 }
 
 /**
- * The comment right above each name in a list or an object of a source file, which is what the page shows.
- * @throws Error for a name without one
+ * Extracts the one-line doc comment above each name in a source file's list or object, for display on a page.
+ * @throws Error if a name has no such comment
  */
 export function commentsOf(file: URL, names: readonly string[]): ReadonlyMap<string, string> {
   const text = readFileSync(file, 'utf8');
   return new Map(
     names.map((name) => {
       const above = new RegExp(String.raw`/\*\* ([^\n]*) \*/\n\s*(?:${name}:|'${name}',)`, 'u').exec(text);
-      if (above?.[1] === undefined) throw new Error(`${file.pathname}: ${name} has no comment of one line`);
+      if (above?.[1] === undefined) throw new Error(`${file.pathname}: ${name} has no one-line comment`);
       return [name, above[1]];
     }),
   );

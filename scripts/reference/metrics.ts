@@ -27,12 +27,12 @@ export function metricsPage(): string {
   ]);
   return page(
     'Metrics',
-    'Each service shows its metrics to Prometheus at `/metrics`, with the label `service`, beside those of its Node.js process. [Monitoring](../operate/monitoring.md) has alert rules.',
+    'Each service exposes Prometheus metrics at `/metrics`, labeled with `service`, along with the metrics of its Node.js process. See [Monitoring](../operate/monitoring.md) for alert rules.',
     ...sections,
   );
 }
 
-/** What a service registers, in its order. */
+/** Returns a row for each metric that a service registers, in order. */
 function rowsOf(register: Register): string[][] {
   const rows: string[][] = [];
   const real = createMetrics('reference');

@@ -7,7 +7,6 @@ import { mergerSettings } from '../../services/pillar-merger/src/config.ts';
 import { tlsRotatorSettings } from '../../services/tls-rotator/src/config.ts';
 import { code, page, table } from './markdown.ts';
 
-/** The settings of every service, by its name. */
 export const SERVICE_SETTINGS: Readonly<Record<string, Settings>> = {
   'pillar-api': apiSettings,
   'pillar-merger': mergerSettings,
@@ -33,14 +32,14 @@ export function settingsPage(): string {
   });
   return page(
     'Settings',
-    'Services read their settings from environment variables. An empty variable counts as unset. A service with a missing or wrong setting does not start: it names every fault at once and exits with 78.',
-    'A setting with two names takes a secret: `…_FILE` names a file that only its owner can read (0600), the other name holds the secret itself.',
+    'Services read their settings from environment variables, and an empty variable counts as unset. If any setting is missing or invalid, the service lists all the problems and exits with code 78.',
+    'Settings with two names are secrets. Either set the `…_FILE` variable to a file that only its owner can read (mode 0600), or put the secret itself in the other variable.',
     '## Required',
     table(
       ['variable', 'services', 'meaning'],
       required.map(({ cells: [name = '', , help = ''], services }) => [name, services.join(', '), help]),
     ),
-    '## Of several services',
+    '## Shared by several services',
     table(
       ['variable', 'default', 'meaning', 'services'],
       shared.map(({ cells, services }) => [...cells, servicesText(services)]),
@@ -63,7 +62,7 @@ function collectRows(): Row[] {
   return [...rows.values()];
 }
 
-/** A help text that names its own service is one row for all of them. */
+/** Replaces the service's name in the help text, so that all services can share one row. */
 function cellsOf(one: Setting<unknown>, service: string): readonly string[] {
   const name = one.secret ? `\`${one.env}_FILE\` or \`${one.env}\`` : code(one.env);
   const fallback = one.fallback !== undefined ? code(one.fallback) : isRequired(one) ? 'required' : 'unset';

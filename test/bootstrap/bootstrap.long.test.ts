@@ -64,7 +64,7 @@ describe('the bootstrap', () => {
       const first = await start({});
       assert.equal(first.code, 0, first.stderr);
       assert.match(first.stdout, /--once/);
-      assert.match(first.stderr, /packages of the workspace: done in [\d.]+ s/);
+      assert.match(first.stderr, /installing the workspace packages: done in [\d.]+ s/);
       const cache = await readdir(path.join(dir.path, '.colonnade', 'cache'));
       assert.ok(cache.some((name) => name.startsWith('pnpm-')));
       assert.deepEqual(
@@ -89,7 +89,7 @@ describe('the bootstrap', () => {
     };
     const { code, stdout, stderr } = await run('npm', ['test', '--silent'], dir.path, env);
     assert.equal(code, 1);
-    assert.match(stderr, /colonnade: ".*install .*" ended with exit code \d+\n {2}where: .*cache.*\n {2}\| /);
+    assert.match(stderr, /colonnade: ".*install .*" exited with code \d+\n {2}where: .*cache.*\n {2}\| /);
     assert.match(stderr, /ECONNREFUSED/);
     assert.match(stderr, / {2}to do: .*network/);
     assert.equal(stdout, '0 passed, 1 failed\n');
@@ -105,6 +105,6 @@ describe('the bootstrap', () => {
     const env = { ...process.env, COLONNADE_CACHE: path.join(dir.path, 'file', 'cache') };
     const unwritable = await run(process.execPath, [script, 'verify'], dir.path, env);
     assert.equal(unwritable.code, 1);
-    assert.match(unwritable.stderr, /cache cannot be written\n {2}where: .*file/);
+    assert.match(unwritable.stderr, /cache is not writable\n {2}where: .*file/);
   });
 });

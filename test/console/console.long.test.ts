@@ -287,7 +287,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.go(`pillars/${pid}`);
     await tab.button('Change').click();
     await field().fill('port: 25\npassword: !hunter2');
-    await tab.sees('a tag that is none of');
+    await tab.sees('a tag that is not one of');
     await field().fill(
       'port: 25\npassword: !secret first-text\nagain: !ref relay:port\nmade: !generate password',
     );

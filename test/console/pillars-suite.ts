@@ -79,7 +79,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.page.getByLabel('New name').fill('taken');
       await confirm('Rename', '', 'sites already has a pillar named taken');
       await tab.page.getByLabel('New name').fill('gree\u200bting');
-      await tab.sees('holds an invisible character');
+      await tab.sees('contains an invisible character');
       await tab.page.getByLabel('New name').fill('greeting');
       await confirm('Rename', 'clearer', 'banner was renamed to greeting');
       assert.deepEqual(await newest(pid, 'name', 'reason'), ['greeting', 'clearer']);

@@ -423,8 +423,16 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
       ],
     ] as const)
       assertAnswer(await post(name, refused, '?force=true'), 422, why);
-    assertAnswer(await post('url', `!secret-text '\${balancer:name}'`), 409, /balancer:name holds a grain/u);
-    assertAnswer(await post('schedule', '!ref balancer'), 409, /must not choose what controls Salt/u);
+    assertAnswer(
+      await post('url', `!secret-text '\${balancer:name}'`),
+      409,
+      /balancer:name contains a grain/u,
+    );
+    assertAnswer(
+      await post('schedule', '!ref balancer'),
+      409,
+      /must not be able to choose values that control Salt/u,
+    );
 
     // Only a changed grain starts a generation here, and the master then serves what the hooks accepted.
     const served = { envs: [], on_unknown_minion: 'register', serve: 'generation' };

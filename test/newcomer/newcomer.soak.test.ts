@@ -68,7 +68,7 @@ describe("the newcomer's path", { timeout: 1_200_000 }, () => {
       assert.match(stdout, /overrode/);
       assert.match(stdout, /won {2,}base$/mu);
     }
-    assert.match(first.map(({ stderr }) => stderr).join(''), /packages of the workspace: done in/);
+    assert.match(first.map(({ stderr }) => stderr).join(''), /installing the workspace packages: done in/);
 
     const nowhere = 'http://127.0.0.1:9';
     const offline = {
@@ -80,7 +80,7 @@ describe("the newcomer's path", { timeout: 1_200_000 }, () => {
     };
     const second = await npmStart(at('checkout'), offline);
     assert.equal(second.code, 0, second.stderr);
-    assert.doesNotMatch(second.stderr, /packages of the workspace/);
+    assert.doesNotMatch(second.stderr, /installing the workspace packages/);
 
     const { stdout } = await promisify(execFile)('find', [at('home'), at('checkout'), '-name', '*.partial']);
     assert.equal(stdout, '', 'half an install was left');

@@ -198,9 +198,9 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     const was = await received('web-1');
     for (const [file, saved, said] of [
       [WEB.replace('.yaml', '.yml'), text, /web\.yml: its name must end in \.yaml/u],
-      [WEB.replace('web', 'WEB'), text, /WEB\.yaml: names of files are lower case/u],
+      [WEB.replace('web', 'WEB'), text, /WEB\.yaml: file names must be lowercase/u],
       [WEB, text.replace('  nginx', '\tnginx'), /web\.yaml:2: .*tab/u],
-      [WEB, text.replace('  nginx', '<<<<<<< HEAD\n  nginx'), /web\.yaml:2: a conflict marker/u],
+      [WEB, text.replace('  nginx', '<<<<<<< HEAD\n  nginx'), /web\.yaml:2: found a git conflict marker/u],
     ] as const) {
       rmSync(path.join(cli.dir, WEB));
       save(file, saved);

@@ -1,5 +1,5 @@
 // Written by `npm run generate`.
-// What clients must know of the operations. Their schemas take long to build, and no client needs them.
+// What clients need to know about the operations, without their schemas, which are slow to build.
 
 /** The operations whose writes a protection may hold. */
 export const REVIEWABLE: ReadonlySet<string> = new Set([

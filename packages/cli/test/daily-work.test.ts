@@ -297,7 +297,7 @@ describe("an operator's daily work", () => {
 
   test('warns about input that is not stored as it looks, and states the limit for an oversized value', async () => {
     const { stderr } = await cli.pipe(['pillar', 'create', 'pad ', '--root', '--value', '1.10']);
-    assert.match(stderr, /the name "pad " begins or ends with a blank\n.*1\.10 becomes 1\.1.*--as text\n$/u);
+    assert.match(stderr, /the name "pad " begins or ends with a space\n.*1\.10 becomes 1\.1.*--as text\n$/u);
     assert.match(await run('pillar create big --root', 7, 'x'.repeat(600_000)), /at most 262144 bytes/u);
   });
 

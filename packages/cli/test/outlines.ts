@@ -59,7 +59,7 @@ export function testOutlines(cli: () => Cli): void {
     await refused('pillar seal kept', 5, /seal --field/u);
     await refused('pillar unseal kept --yes', 5, /unseal --field/u);
     await refused('pillar get kept --field prot', 3, /no field prot/u);
-    await refused('pillar set kept --field port:x --value 1', 2, /port is no mapping/u);
+    await refused('pillar set kept --field port:x --value 1', 2, /port is not a mapping/u);
     await refused('pillar set kept --ref a --value 1', 2, /--ref or --value, not both/u);
     assert.equal(await run('pillar reveal kept --field password'), 'one');
   });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fitsGlob } from './globs.ts';
 
-test('globs are those of the shell, and take no time to speak of', () => {
+test('matches shell globs without catastrophic backtracking', () => {
   const cases: [glob: string, fits: string[], not: string[]][] = [
     ['web-1', ['web-1'], ['web-10', 'aweb-1', '']],
     ['web*', ['web', 'web-1'], ['xweb']],

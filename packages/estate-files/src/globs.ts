@@ -1,4 +1,4 @@
-/** Whether a text fits a shell glob as Salt's `fnmatch` has it: `*`, `?`, `[seq]`, `[!seq]`. */
+/** Whether a string matches a shell glob, with the syntax of Salt's `fnmatch`: `*`, `?`, `[seq]`, `[!seq]`. */
 export function fitsGlob(glob: string, text: string): boolean {
   const known = new Map<string, boolean>();
   const parts = partsOf(glob);
@@ -39,7 +39,7 @@ function partsOf(glob: string): Part[] {
   return parts;
 }
 
-/** Where the `]` of a set is, which may begin with one; -1: the bracket is text. */
+/** Finds the `]` that closes a set, skipping one that is the set's first member. Returns -1 if the `[` is a literal. */
 function endOfSet(characters: readonly string[], start: number): number {
   const from = characters[start + 1] === '!' ? start + 3 : start + 2;
   return characters.indexOf(']', from);

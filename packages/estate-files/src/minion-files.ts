@@ -8,9 +8,9 @@ import { hasKeys, readSls } from './read-sls.ts';
 const SUFFIX = /\.(?:yaml|yml|sls)$/iu;
 
 /**
- * One file for each minion, named after it: a mapping of its pillars. The minions are registered with this master, which
- * is made when it is not there yet.
- * @param options `secrets`: globs of the names of pillars that are to be sealed
+ * Converts files that are each named after a minion and contain a mapping of its pillars. The minions are registered
+ * with `master`, which is created if it doesn't exist.
+ * @param options `secrets` lists globs for the names of pillars to encrypt
  */
 export function recordsFromMinionFiles(
   files: ReadonlyMap<string, string>,
@@ -46,7 +46,10 @@ export type Target =
   | { tgt_type: 'minion'; master: string; minion_id: string }
   | { tgt_type: 'collection'; collection_id: string };
 
-/** A record for each key of an outline. @param options `sealed`: gets the globs that fit */
+/**
+ * Adds one record for each key of `pillars`.
+ * @param options `sealed` collects the globs that matched
+ */
 export function addPillars(
   records: BulkRecord[],
   problems: Problem[],
@@ -58,7 +61,7 @@ export function addPillars(
   for (const key of Object.keys(pillars).sort()) {
     const [name, outline] = [readKey(key), pillars[key] as Value];
     if (typeof name !== 'string') {
-      problems.push({ file, reason: `the name ${name} is a number, and a pillar's name is text: quote it` });
+      problems.push({ file, reason: `the pillar name ${name} is a number; put it in quotes` });
       continue;
     }
     const globs = secrets.filter((glob) => fitsGlob(glob, name));
@@ -73,14 +76,14 @@ export function addPillars(
       continue;
     }
     if (isSecret && hasKeys(outline)) {
-      const reason = `warning: each field of ${JSON.stringify(name)} is encrypted by itself, and its keys stay readable`;
+      const reason = `warning: each field of ${JSON.stringify(name)} is encrypted separately, so its keys stay readable`;
       notes.push({ file, reason });
     }
     add(records, problems, file, record, { outline: isSecret ? sealScalars(outline) : outline });
   }
 }
 
-/** Checked as the import will check it, so that what is wrong is told with the file it is from. */
+/** Validates the record as the import will, so that an error can name the file it came from. */
 function add(
   records: BulkRecord[],
   problems: Problem[],

@@ -1,16 +1,16 @@
 import type { BulkRecord } from '@colonnade/contracts';
 
-/** Why a file is not taken; `line` from 1. */
+/** The reason a file was rejected. Line numbers start at 1. */
 export type Problem = { file: string; line?: number; reason: string };
 
-/** What somebody should look at. */
+/** A warning that doesn't block the import. */
 export type Note = { file: string; line?: number; reason: string };
 
-/** With problems, the records are not all there are, and should not be imported. */
+/** If there are problems, the records are incomplete and should not be imported. */
 export type Converted = {
   records: BulkRecord[];
   problems: Problem[];
   notes: Note[];
-  /** The globs of secrets by which a pillar is to be sealed. */
+  /** The `secrets` globs that matched at least one pillar. */
   sealed: ReadonlySet<string>;
 };

@@ -6,16 +6,19 @@ import { mergeValues, readSls } from './read-sls.ts';
 export type Files = ReadonlyMap<string, string>;
 
 /**
- * Puts the pillar of one minion together from SLS files, in the order and with the repetitions of Salt's own
- * `render_pillar`. Problems are told once, however often a file is read.
+ * Assembles a minion's pillar from SLS files, in the same order and with the same repetitions as Salt's
+ * `render_pillar`. Each problem is reported once, no matter how often its file is read.
  */
 export type Renderer = {
-  /** A file of the tree as it is, without what it includes. */
+  /** Reads a single file without following its includes. */
   read(file: string): ValueObject | undefined;
   render(names: readonly string[]): ValueObject;
 };
 
-/** What was read of an SLS in one rendering, under its name: its own part, as Salt keeps it for a second include. */
+/**
+ * The SLS files read so far in one rendering, by name. Like Salt, we reuse only a file's own keys when it is included
+ * again.
+ */
 type Seen = Map<string, ValueObject>;
 
 export function createRenderer(
@@ -55,7 +58,10 @@ export function createRenderer(
     const own = Object.setPrototypeOf(rest, null) as ValueObject;
     seen.set(name, own);
     if (!Array.isArray(include) || include.some((item) => typeof item !== 'string')) {
-      tell({ file, reason: 'an include with options (key, defaults): add its pillars by hand' });
+      tell({
+        file,
+        reason: 'includes with options (key, defaults) are not supported; add those pillars by hand',
+      });
       return own;
     }
     let merged: Value = none();
@@ -72,7 +78,7 @@ export function createRenderer(
       const seen: Seen = new Map();
       let pillar: Value = none();
       for (const wanted of new Set(names)) {
-        // One that a glob names once more counts once more, as with Salt.
+        // As in Salt, a file is merged again if a glob matches it again.
         for (const name of orItself(fitting(wanted), wanted))
           pillar = mergeValues(pillar, renderOne(name, 'top.sls', seen));
       }
@@ -85,10 +91,10 @@ function none(): ValueObject {
   return Object.setPrototypeOf({}, null) as ValueObject;
 }
 
-/** What Salt's `fnmatch` takes for a pattern. */
+/** The characters that make a name a pattern for Salt's `fnmatch`. */
 const GLOB = /[*?[]/u;
 
-/** The names of all SLS files, in the order in which a glob of Salt takes them. */
+/** Lists all SLS names in the order in which Salt expands a glob. */
 function namesOf(files: Files): readonly string[] {
   const paths = [...files.keys()].filter((path) => path.endsWith('.sls'));
   return [
@@ -101,7 +107,10 @@ function fileOf(files: Files, name: string): string | undefined {
   return [`${stem}.sls`, `${stem}/init.sls`].find((path) => files.has(path));
 }
 
-/** `.x` in `a/b.sls` is `a.x`, in `a/b/init.sls` it is `a.b.x`; and also `x`, where there is one. Each may be a glob. */
+/**
+ * Resolves an include, which may be a glob. `.x` means `a.x` in `a/b.sls` and `a.b.x` in `a/b/init.sls`. It also
+ * includes the top-level `x`, if that exists.
+ */
 function includedBy(
   files: Files,
   name: string,

@@ -3,7 +3,6 @@ import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import type { Note } from './problem.ts';
 import { TOP, type TopEntry } from './salt-top.ts';
 
-/** A collection as the estate has it. */
 export type StoredCollection = {
   id: string;
   name: string;
@@ -12,8 +11,8 @@ export type StoredCollection = {
 };
 
 /**
- * The record, if any, that makes the globs of a collection's targets its membership rule, for the minions of one master.
- * An existing rule is never replaced. Each target that gets no rule is added to `notes`.
+ * Returns the record, if any, that turns the globs of a collection's targets into a membership rule for one master's
+ * minions. An existing rule is never replaced. Targets that get no rule are reported in `notes`.
  */
 export function ruleRecords(
   { rule: present, ...collection }: StoredCollection,
@@ -23,7 +22,7 @@ export function ruleRecords(
 ): BulkRecord[] {
   const { id } = collection;
   const targets = entries.flatMap((entry) => (entry.kind === 'collection' && entry.id === id ? [entry] : []));
-  // Rules have no [sets], and one of their conditions names the master.
+  // Rules don't support [sets], and one condition is reserved for the master.
   const globs = targets
     .filter(({ takes, match }) => takes !== undefined && !match.includes('['))
     .slice(0, LIMITS.ruleConditions - 1);
@@ -40,7 +39,7 @@ export function ruleRecords(
   const before = last === undefined ? [] : entries.slice(0, entries.indexOf(last));
   for (const other of new Set(before.flatMap((entry) => (entry.kind === 'collection' ? [entry.id] : [])))) {
     if (other <= id) continue;
-    const reason = `warning: rules apply by collection id, so ${other} overrides ${id} for a new minion in both, unlike in ${TOP}`;
+    const reason = `warning: rules apply in order of collection id, so ${other} overrides ${id} for a new minion in both, unlike in ${TOP}`;
     notes.push({ file: TOP, reason });
   }
   return present === undefined && globs.length > 0 ? [{ kind: 'collection', ...collection, rule }] : [];

@@ -2,11 +2,11 @@ import { createKeyFinder, isMapping, type Value, type ValueObject } from '@colon
 import { fitsGlob } from './globs.ts';
 import type { Problem } from './problem.ts';
 
-/** What a target of a top file stands for, with the names of its SLS files in their order. */
+/** A top file target and its SLS names, in order. */
 export type TopEntry = { match: string; names: readonly string[] } & (
   | { kind: 'root' }
   | { kind: 'minions'; ids: readonly string[] }
-  /** `takes`: whether a minion is meant, where its id alone says that. */
+  /** `takes` tests whether the target matches a minion. It is undefined if the minion's ID alone can't decide that. */
   | { kind: 'collection'; id: string; takes: ((minion: string) => boolean) | undefined }
 );
 
@@ -16,11 +16,11 @@ export type TopOptions = {
 };
 
 export const TOP = 'top.sls';
-/** Without any of a glob's or a compound's characters. */
+/** A literal ID, with no glob or compound syntax. */
 const MINION_ID = /^[A-Za-z0-9_.-]+$/u;
 const GLOB = /^[A-Za-z0-9_.*?[\]!-]+$/u;
 
-/** The targets of a top file in their order. What cannot be taken is among the problems, with its line. */
+/** Returns a top file's targets in order. Unsupported ones are added to `problems` with their line numbers. */
 export function readTop(
   top: ValueObject,
   text: string,
@@ -34,7 +34,7 @@ export function readTop(
     return [];
   };
   for (const other of Object.keys(top).filter((name) => name !== environment)) {
-    refuse([other], `another environment, ${JSON.stringify(other)}: read it on its own`);
+    refuse([other], `found another environment, ${JSON.stringify(other)}; import it separately`);
   }
   const targets = top[environment];
   if (!isMapping(targets)) {
@@ -50,7 +50,7 @@ export function readTop(
   });
 }
 
-/** @returns what is wrong with it, instead */
+/** @returns the entry, or a message saying what is wrong with the target */
 function readTarget(
   match: string,
   list: Value,
@@ -61,7 +61,7 @@ function readTarget(
   const options = list.filter(isMapping);
   if (names.length + options.length < list.length) return 'has an entry in its list that is not an SLS name';
   const unknown = options.flatMap((one) => Object.keys(one)).find((key) => key !== 'match');
-  if (unknown !== undefined) return `has the option ${JSON.stringify(unknown)}, which is not read here`;
+  if (unknown !== undefined) return `has the option ${JSON.stringify(unknown)}, which is not supported`;
   const matcher = options.at(-1)?.match ?? 'compound';
   const isPlain = matcher === 'compound' || matcher === 'glob';
   if (Object.hasOwn(collections, match)) {
@@ -74,5 +74,5 @@ function readTarget(
   if ((isPlain || matcher === 'list') && ids.every((id) => MINION_ID.test(id))) {
     return { match, names, kind: 'minions', ids };
   }
-  return 'is neither "*" nor minions by name: name a collection for it';
+  return 'is neither "*" nor a list of minion IDs; name a collection for it';
 }

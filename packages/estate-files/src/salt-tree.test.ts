@@ -21,7 +21,7 @@ const TREE = {
   'web/secret.sls': '#!jinja|yaml\npassword: hunter2\nmotd: first\n',
 };
 
-test('a tree becomes root, minion and collection pillars, merged within a target as Salt does', () => {
+test('converts a tree to root, minion and collection pillars, merging within each target as Salt does', () => {
   const converted = tree(TREE, { collections: { 'web*': 'web' }, secrets: ['password'] });
   assert.deepEqual(converted.problems, []);
   const minion = { kind: 'pillar', tgt_type: 'minion', master: 'salt-a', minion_id: 'web-1.example' };
@@ -48,7 +48,7 @@ test('a tree becomes root, minion and collection pillars, merged within a target
   assert.match(notes.at(-1)?.reason ?? '', /"ssh" is a mapping for "web-1.example" and "web\*"/u);
 });
 
-test('a glob of SLS names takes all that fit, in their order, as Salt does', () => {
+test('expands a glob of SLS names in the same order as Salt', () => {
   const files = {
     'top.sls': "base:\n  '*': [users.*, late, 'none.*']\n",
     'users/init.sls': 'who: nobody\n',
@@ -68,7 +68,7 @@ test('a glob of SLS names takes all that fit, in their order, as Salt does', () 
   assert.deepEqual(pillar, { who: 'bob', ann: 1, bob: 1, ops: 1, late: 1, part: 'b', x: 1, z: 1 });
 });
 
-test('what cannot be taken is named with its file and line, and no value is repeated', () => {
+test('reports unsupported input by file and line without quoting any value', () => {
   const cases: [files: Record<string, string>, file: string, line: number | undefined, reason: RegExp][] = [
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': 'x: 1\ny: {{ pillar.hunter2 }}\n' }, 'a.sls', 2, /Jinja/u],
     [{ 'top.sls': "base:\n  '*': [a]\n", 'a.sls': '{% set x = "hunter2" %}\n' }, 'a.sls', 1, /Jinja/u],
@@ -85,7 +85,7 @@ test('what cannot be taken is named with its file and line, and no value is repe
     [{ 'top.sls': "base:\n  'os:Debian': [{match: grain}, a]\n", 'a.sls': '' }, 'top.sls', 2, /collection/u],
     [{ 'top.sls': 'base:\n  web: [{match: nodegroup}, a]\n', 'a.sls': '' }, 'top.sls', 2, /collection/u],
     [{ 'top.sls': "base: {}\nprod:\n  '*': [a]\n", 'a.sls': '' }, 'top.sls', 2, /environment/u],
-    // The name of the target, or of the environment, stands in a line before.
+    // The name of the target or environment also appears on an earlier line.
     [
       {
         'top.sls': "base:\n  '*': [a-mail]\n  'mail': [{match: nodegroup}, a]\n",
@@ -111,7 +111,7 @@ test('what cannot be taken is named with its file and line, and no value is repe
   }
 });
 
-test('what only Salt can render is told once for each file with the commands that help', () => {
+test('suggests the export command once for each file that only Salt can render', () => {
   const { problems } = tree({
     'top.sls': "base:\n  '*': [a, b]\n",
     'a.sls': 'x: {{ 1 }}\ny: 1\nz: {{ 2 }}\n',
@@ -125,11 +125,11 @@ test('what only Salt can render is told once for each file with the commands tha
       ['b.sls', 1, true],
     ],
   );
-  // As text it would reach the minions unrendered.
+  // Don't suggest `#!yaml`, because the template would then reach the minions unrendered.
   assert.ok(!JSON.stringify(problems).includes('#!yaml'));
 });
 
-test('a file for each minion', () => {
+test('converts one file per minion', () => {
   const files = new Map([
     ['b.example.yaml', 'x: yes\n'],
     ['pillar/a.example.YML', 'password: 0123\n'],
@@ -151,7 +151,7 @@ test('a file for each minion', () => {
   );
 });
 
-test('tags, number keys and bytes give an outline, in which a marker is a leaf', () => {
+test('tags, numeric keys and bytes produce an outline whose markers merge as leaves', () => {
   const files = new Map([
     ['top.sls', "base:\n  '*': [a, b]\n"],
     ['a.sls', 'db: {host: {a: 1}, pin: !ref x}\npins: {80: one}\n"!odd": {"!key": 1}\n'],

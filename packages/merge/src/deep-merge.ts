@@ -8,7 +8,7 @@ import {
   type ValueObject,
 } from '@colonnade/value';
 
-/** Says which mappings are replaced whole, like scalars. In an outline these are the markers. */
+/** Decides which mappings are replaced whole, like scalars. In an outline, these are the markers. */
 type IsLeaf = (mapping: ValueObject) => boolean;
 const NO_LEAF: IsLeaf = () => false;
 
@@ -24,12 +24,12 @@ export function mergeValues(values: readonly Value[], strategy: MergeStrategy, i
   });
 }
 
-/** A value and where it comes from. Undefined: the value is not known, as for a secret. */
+/** A value and its origin. The value is undefined if it is unknown, as it is for a secret. */
 export type Layer<T> = { origin: T; value: Value | undefined };
 
 /**
- * For each innermost key of the merged value, the origins that give it. An unknown value may override or add to
- * anything below it, so it and those layers are named together under the empty path.
+ * Lists the origins of each innermost key of the merged value. An unknown value may override or extend anything below
+ * it, so it is reported together with those layers under the empty path.
  */
 export function traceMerge<T>(
   layers: readonly Layer<T>[],

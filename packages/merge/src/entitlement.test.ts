@@ -55,7 +55,7 @@ const hostileEnv = fc.oneof(
 );
 const someRequest = fc.array(hostileEnv, { minLength: 1, maxLength: 5 }).map((envs) => envs.join(','));
 
-/** The rule of entitlement, written out as the set of scopes that are meant for the minion. */
+/** Restates the entitlement rule as the set of scopes that the minion may read. */
 function meantFor({ collections, member, envs }: Forest): Set<string> {
   const meant = new Set<string>(['base', ...envs]);
   const add = (id: string | undefined): void => {
@@ -83,7 +83,7 @@ function ask(forest: Forest, pillarenv: string, tasks: Readonly<Record<string, T
   };
 }
 
-test('no scope is ever read that is not meant for the minion', () => {
+test('never reads a scope that the minion is not entitled to', () => {
   fc.assert(
     fc.property(someForest, someRequest, (forest, pillarenv) => {
       const { envs, forbidden, scopes } = ask(forest, pillarenv);
@@ -101,7 +101,7 @@ test('no scope is ever read that is not meant for the minion', () => {
   );
 });
 
-test('auto is base and the collections of the minion, and always allowed', () => {
+test("auto expands to base and the minion's collections, and is always allowed", () => {
   fc.assert(
     fc.property(someForest, (forest) => {
       const { envs, forbidden } = ask(forest, 'auto');
@@ -112,13 +112,13 @@ test('auto is base and the collections of the minion, and always allowed', () =>
   );
 });
 
-test('trust allows whatever is asked for', () => {
+test('the trust policy allows any request', () => {
   fc.assert(
     fc.property(someForest, someRequest, (forest, pillarenv) => ask(forest, pillarenv).trusted === undefined),
   );
 });
 
-test('the scope of another minion, of a task, of another tree is forbidden', () => {
+test('forbids the scopes of other minions, tasks and other trees', () => {
   const forest: Forest = {
     collections: [
       { id: 'eu', name: 'eu', parentId: undefined, owner: 'ann', tick: 1 },
@@ -143,7 +143,7 @@ test('the scope of another minion, of a task, of another tree is forbidden', () 
   for (const env of refused) assert.notEqual(ask(forest, env).forbidden, undefined, env);
 });
 
-test("a task is a minion's only while it lives, and only when it is for that minion", () => {
+test('a minion can read a task only while the task is active and targets it', () => {
   const collection = (id: string, parentId?: string) => ({ id, name: id, parentId, owner: 'ann', tick: 1 });
   const collections = [
     collection('eu'),

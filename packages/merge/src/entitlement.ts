@@ -5,10 +5,10 @@ import { BASE_ENV } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
 
 export const PILLARENV_POLICIES = ['entitled', 'trust'] as const;
-/** `trust` reads any environment it is asked for, as Salt.Box does. */
+/** `trust` allows any requested environment, as Salt.Box does. */
 export type PillarenvPolicy = (typeof PILLARENV_POLICIES)[number];
 
-/** The minion that asks, and what the estate knows about it. */
+/** The requesting minion and what the estate knows about it. */
 export type Asker = {
   master: Pick<MasterRecord, 'envs'>;
   minion: Pick<MinionRecord, 'master' | 'id' | 'collections'>;
@@ -19,8 +19,8 @@ export type Asker = {
 };
 
 /**
- * The first environment that this minion may not have, or undefined when it may have all. A minion
- * chooses its pillarenv itself, so a compromised minion can ask for anything. It gets only what is known to be meant for it.
+ * Returns the first environment that the minion may not read, or undefined if all are allowed. Minions choose their own
+ * pillarenv, so a compromised one can ask for anything. It gets only what is known to be meant for it.
  */
 export function findForbiddenEnv(
   envs: readonly string[],
@@ -47,12 +47,12 @@ function isEntitled(env: string, asker: Asker, branches: ReadonlySet<string>): b
     case 'minion':
     case 'task_tpl':
     case 'other':
-      // The minion's own scope comes with `base`, and never by its name.
+      // A minion's own scope is included with `base` and can't be requested by name.
       return false;
   }
 }
 
-/** Whether a task is live, and names the minion or one of its collections. */
+/** Whether a task is active and targets the minion or one of its collections. */
 function isForMinion(
   task: TaskRecord | undefined,
   { minion, nowMs }: Asker,
@@ -65,7 +65,7 @@ function isForMinion(
   );
 }
 
-/** Without a user the environment names records of the old form, which belong to no other tree. */
+/** An environment without a user refers to records in the old format, which can't belong to another tree. */
 function isOwner(userSub: string | undefined, owner: string | undefined): boolean {
   return userSub === undefined || userSub === owner;
 }

@@ -3,7 +3,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { kindOf } from '@colonnade/policies/kinds';
 import type { Merged, MergedKey } from './winners.ts';
 
-/** A name that a minion gets, and the records whose values make it, the most general first. */
+/** A pillar name and the records that contribute to its value, most general first. */
 export type LayeredKey = { name: string; strategy: MergeStrategy; layers: readonly PillarRecord[] };
 
 /** Applies the minion's merge options. @throws ColonnadeError `value_invalid` if they are malformed */
@@ -19,7 +19,10 @@ export function layeredKeys(merged: Merged): LayeredKey[] {
   return keys;
 }
 
-/** How a name is merged, given what the merge options choose for it. A policy definition was checked as a whole, so it stays whole. */
+/**
+ * Returns the strategy for a name, given the one in the merge options. Policy definitions are validated as a whole, so
+ * they are never deep-merged.
+ */
 export function strategyOf(name: string, chosen: MergeStrategy | undefined): MergeStrategy {
   return chosen === undefined || kindOf(name) !== undefined ? 'whole' : chosen;
 }

@@ -6,7 +6,7 @@ import { type EstateView, planMerge } from './plan.ts';
 import { createCollectionTree } from './tree.ts';
 import { type Merged, mergeScopes } from './winners.ts';
 
-/** Few of each, so that scopes, names and ids meet often; some look like something else on purpose. */
+/** The pools are small so that scopes, names and IDs collide often. Some entries deliberately look like keywords. */
 const IDS = ['a', 'b', 'c', 'd', 'e', 'user', 'base', '__proto__'] as const;
 const SUBS = ['ann', 'bob'] as const;
 const NAMES = ['role', 'x', '', '__proto__', 'toString', '0', '💥', '{"$enc":1}'] as const;
@@ -39,7 +39,7 @@ const someEnv = fc.oneof(
 type Estate = { rows: PillarRecord[]; collections: CollectionRecord[] };
 
 const someEstate: fc.Arbitrary<Estate> = fc.record({
-  // The parent of each is one that came before it, or none: any forest, no cycle.
+  // Each parent is an earlier collection or none, which yields any forest but never a cycle.
   collections: fc.array(fc.nat(), { maxLength: IDS.length }).map((picks) =>
     picks.map((pick, i) => ({
       id: IDS[i] as string,
@@ -62,7 +62,7 @@ function pillar(pid: string, pillarenv: string, name: string): PillarRecord {
   return { pid, tgtType: 'root', tgtId: 'root', pillarenv, name, value: pid, isSecret: false, ...by };
 }
 
-/** The merge as Salt.Box documents it (get_merged); nothing of the service is used. */
+/** The merge as Salt.Box documents it (get_merged), written without any of our own code. */
 function getMerged(estate: Estate, pillarenv: string): Map<string, string> {
   const mergeResult = new Map<string, string>();
   const update = (env: string) => {
@@ -87,7 +87,7 @@ function getMerged(estate: Estate, pillarenv: string): Map<string, string> {
   return mergeResult;
 }
 
-/** include_self=True, root first. */
+/** Returns the ancestors root first, as with include_self=True. */
 function getAncestorsIds(estate: Estate, target: string): string[] {
   const self = estate.collections.find((c) => c.id === target);
   if (self === undefined) return [];
@@ -113,7 +113,7 @@ const someRequest = fc
   .map((envs) => envs.join(','))
   .filter((text) => text !== 'auto');
 
-test('the merge gives what Salt.Box gives, for any estate and any request', () => {
+test('merges like Salt.Box for any estate and request', () => {
   fc.assert(
     fc.property(someEstate, someRequest, (estate, pillarenv) => {
       const winners = [...merge(estate, pillarenv)].map(([name, { winner }]) => [name, winner.pid]);
@@ -123,7 +123,7 @@ test('the merge gives what Salt.Box gives, for any estate and any request', () =
   );
 });
 
-test('what was overridden is named nearest first: each would win if those before it were not there', () => {
+test('lists overridden values in the order in which they would win', () => {
   fc.assert(
     fc.property(someEstate, someRequest, (estate, pillarenv) => {
       for (const [name, { winner, overrode }] of merge(estate, pillarenv)) {

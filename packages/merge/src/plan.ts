@@ -11,7 +11,7 @@ import { resolveScopes } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
 import { type Merged, mergeScopes } from './winners.ts';
 
-/** The estate at one moment. */
+/** A snapshot of the estate. */
 export type EstateView = {
   master(id: string): MasterRecord | undefined;
   minion(master: string, id: string): MinionRecord | undefined;
@@ -26,18 +26,18 @@ type PlanRequest = {
   master: string;
   minionId: string;
   pillarenv: string;
-  /** The jti of the master's token. Undefined if a service asks with rights of its own. */
+  /** The jti of the master's token, or undefined if a service is asking with its own permissions. */
   tokenId: string | undefined;
 };
 
-/** What one moment of the estate says about a request. */
+/** The outcome of evaluating a request against one snapshot of the estate. */
 export type Plan =
   | { kind: 'merged'; envs: readonly string[]; scopes: readonly string[]; merged: Merged }
   | { kind: 'unknown_minion'; onUnknownMinion: MasterRecord['onUnknownMinion'] };
 
 /**
- * Checks a request and finds the records that make the minion's pillar. Secrets stay sealed.
- * @throws ColonnadeError `unknown_master`, `unauthorized` (token not valid any more), `forbidden`, `bad_request`
+ * Validates a request and finds the records that make up the minion's pillar. Secrets stay encrypted.
+ * @throws ColonnadeError `unknown_master`, `unauthorized` (the token is no longer valid), `forbidden`, `bad_request`
  */
 export function planMerge(
   view: EstateView,

@@ -12,11 +12,11 @@ const tree = createCollectionTree([
 ]);
 const OWN_SCOPE = 'minion_id:web-1;master:m1';
 
-test('a request is split at commas and nothing else', () => {
+test('splits a request only at commas', () => {
   assert.deepEqual(resolveScopes('base, prod,,base', minion, tree).envs, ['base', ' prod', '', 'base']);
 });
 
-test('too many environments are refused', () => {
+test('rejects too many environments', () => {
   const many = new Array(LIMITS.envsPerRequest + 1).fill('base').join(',');
   assert.throws(
     () => resolveScopes(many, minion, tree),
@@ -24,7 +24,7 @@ test('too many environments are refused', () => {
   );
 });
 
-test('a branch is read root first, the environment itself after it, the minion last when base is asked for', () => {
+test('reads a branch from the root down, and the minion last if base is requested', () => {
   assert.deepEqual(resolveScopes('base,collection:web;user:ann', minion, tree).scopes, [
     'base',
     'collection:eu;user:ann',
@@ -34,12 +34,12 @@ test('a branch is read root first, the environment itself after it, the minion l
   assert.deepEqual(resolveScopes('collection:web', minion, tree).scopes, ['collection:eu', 'collection:web']);
 });
 
-test('for auto a parent never overrides a child, whichever branch the child is in', () => {
+test('with auto, a parent never overrides a child in any branch', () => {
   const own = ['base', 'collection:eu;user:ann', 'collection:web;user:ann', 'collection:db;user:ann'];
   const ofBoth = (collections: string[]) => resolveScopes('auto', { ...minion, collections }, tree).scopes;
   assert.deepEqual(ofBoth(['web', 'db']), [...own, OWN_SCOPE]);
   assert.deepEqual(ofBoth(['web', 'db', 'eu']), [...own, OWN_SCOPE]);
-  // What is listed one by one keeps the order in which it is listed.
+  // Environments that are listed explicitly keep their order.
   assert.deepEqual(resolveScopes('collection:web;user:ann,collection:db;user:ann', minion, tree).scopes, [
     'collection:web;user:ann',
     'collection:eu;user:ann',
@@ -47,7 +47,7 @@ test('for auto a parent never overrides a child, whichever branch the child is i
   ]);
 });
 
-test("an environment beside auto adds to the minion's own, and one that the master does not have adds nothing", () => {
+test('an environment listed with auto is added only if the master has it', () => {
   const auto = resolveScopes('auto', minion, tree).scopes;
   const withDev = [...auto.slice(0, -1), 'dev', OWN_SCOPE];
   for (const asked of ['auto,dev', 'dev,auto', 'auto,base,dev', 'auto,staging,dev'])
@@ -56,7 +56,7 @@ test("an environment beside auto adds to the minion's own, and one that the mast
   assert.deepEqual(resolveScopes('auto,staging', minion, tree).envs.at(-1), 'staging');
 });
 
-test('a broken tree is a fault and never a shorter branch', () => {
+test('a broken tree causes an error rather than a shortened branch', () => {
   const cyclic = createCollectionTree([
     { id: 'a', name: 'a', parentId: 'b', owner: 'ann', tick: 1 },
     { id: 'b', name: 'b', parentId: 'a', owner: 'ann', tick: 1 },

@@ -2,23 +2,24 @@ import { ColonnadeError, collectionEnv, LIMITS, minionEnv, parseEnv } from '@col
 import type { MinionRecord } from '@colonnade/estate-store';
 import type { CollectionTree } from './tree.ts';
 
-/** A pillarenv that stands for what a minion gets when nobody chooses. */
+/** The pillarenv that stands for a minion's default scopes. */
 export const AUTO_ENV = 'auto';
-/** The environment whose presence brings the minion's own pillars in. */
+/** Requesting this environment also includes the minion's own pillars. */
 export const BASE_ENV = 'base';
 
-/** What a request asks for: its environments, and the scopes (canonical pillarenvs) to read and apply, in order. */
+/** The requested environments, and the scopes (canonical pillarenvs) to apply for them, in order. */
 type AskedScopes = { envs: readonly string[]; scopes: readonly string[] };
 
 /**
- * Turns the pillarenv of a request, a list of names separated by commas, into the scopes to merge.
+ * Turns a request's comma-separated pillarenv into the scopes to merge.
  *
- * A collection stands for its branch, root first. A scope that appears twice counts at its last place. The minion's own
- * scope comes last if `base` is asked for.
+ * A collection expands to its branch, root first. If a scope appears twice, its last position counts. The minion's own
+ * scope comes last if `base` is requested.
  *
- * `auto` stands for `base` and the minion's collections in their order. There a scope counts at its first place, so that
- * a parent never overrides a child in another branch. Other names beside `auto` come after these.
- * @param listed the plain environments of the master. Beside `auto`, other plain names are ignored. Undefined: any name counts
+ * `auto` expands to `base` and the minion's collections, in order. Within `auto`, a scope's first position counts, so
+ * that a parent never overrides a child in another branch. Any other names come after these.
+ * @param listed the master's plain environments. With `auto`, other plain names are ignored. If undefined, all names
+ * count.
  * @throws ColonnadeError `bad_request` for more names than LIMITS.envsPerRequest
  */
 export function resolveScopes(
@@ -44,7 +45,7 @@ export function resolveScopes(
   return { envs, scopes: keepLast(scopes) };
 }
 
-/** Salt sends the environment of a minion's states as its pillarenv too, whether or not there are pillars for it. */
+/** Salt also sends a minion's state environment as its pillarenv, whether or not that environment has any pillars. */
 function addsToAuto(env: string, listed: readonly string[] | undefined): boolean {
   if (env === BASE_ENV) return false;
   return listed === undefined || parseEnv(env).kind !== 'plain' || listed.includes(env);

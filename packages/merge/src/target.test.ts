@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import { targetOfEnv } from './target.ts';
 
-test('every target is found again from its pillarenv', () => {
+test('every target can be recovered from its pillarenv', () => {
   const targets = [
     rootTarget,
     { ...rootTarget, pillarenv: 'dev' },

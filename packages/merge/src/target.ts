@@ -1,6 +1,6 @@
 import { parseEnv, type ResolvedTarget, ROOT_TGT_ID } from '@colonnade/contracts';
 
-/** The target of the pillars that have this pillarenv. Undefined if it has none of the canonical forms. */
+/** Returns the target for a pillarenv, or undefined if the pillarenv is not in a canonical form. */
 export function targetOfEnv(pillarenv: string): ResolvedTarget | undefined {
   const env = parseEnv(pillarenv);
   switch (env.kind) {

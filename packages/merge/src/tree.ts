@@ -1,12 +1,12 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { CollectionRecord } from '@colonnade/estate-store';
 
-/** The collections of the estate, ready to be walked upwards. */
+/** The estate's collections, indexed for walking from child to parent. */
 export type CollectionTree = {
   get(id: string): CollectionRecord | undefined;
   /**
-   * The ids from the root down to the collection itself. Empty for an unknown collection.
-   * @throws ColonnadeError `internal` for a missing parent, a cycle, or a tree that is deeper than its limit
+   * Returns the IDs from the root down to the collection itself, or an empty list for an unknown collection.
+   * @throws ColonnadeError `internal` for a missing parent, a cycle, or a tree that exceeds the depth limit
    */
   branch(id: string): readonly string[];
 };

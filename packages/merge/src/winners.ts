@@ -5,8 +5,8 @@ export type MergedKey = { winner: PillarRecord; overrode: readonly PillarRecord[
 export type Merged = ReadonlyMap<string, MergedKey>;
 
 /**
- * Scopes are applied in order, and the value applied later wins. "Nearest first"
- * means: the first of `overrode` is the one that would win if the winner did not exist, and so on.
+ * Applies the scopes in order, so that later values win. The first entry of `overrode` is the record that would win if
+ * the winner didn't exist, and so on.
  */
 export function mergeScopes(
   scopes: readonly string[],

@@ -4,13 +4,16 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { orderedText, type Value } from '@colonnade/value';
 import { createResolver, factsOf, faultError, isHidden, type LayeredKey, neededKeys } from '../src/index.ts';
 
-/** One layer of a name. An outline's `!sealed` fields open as `secret ID`. */
+/** One layer of a name. An outline's `!sealed` fields decrypt to `secret ID`. */
 export type Layer = { plain: Value } | { whole: Value } | { outline: Value; hidden?: boolean };
 export type Names = Record<string, { strategy?: MergeStrategy; layers: readonly Layer[] }>;
 
 export const FIELD_IDS = ['00000000000a', '00000000000b'];
 
-/** The pillar of the minion `web-1.example`, as a merger makes it. @throws the error of its first fault */
+/**
+ * Builds the pillar of `web-1.example` as pillar-merger would.
+ * @throws the error for the first fault
+ */
 export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Record<string, Value> {
   const plaintexts = new Map<PillarRecord, Value>();
   const recordOf = (layer: Layer): PillarRecord => {
@@ -38,7 +41,7 @@ export function deliver(names: Names, mode: 'opened' | 'blind' = 'opened'): Reco
   const pillar = [...keys.values()]
     .filter((key) => !isHidden(key))
     .map(({ name }) => [name, resolve(name).value] as const);
-  // The merger's quick way must give the same.
+  // The merger's fast path must give the same result.
   const quick = createResolver((name) => keys.get(name), { facts, opened: plaintexts });
   const jsons = mode === 'blind' ? [] : pillar.map(([name]) => quick.resolveJson(name));
   if (faults[0] !== undefined) {

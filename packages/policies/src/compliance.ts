@@ -10,7 +10,7 @@ const zDelivered = z.array(
   }),
 );
 
-/** What should report for a compiled pillar, in the order in which it runs. */
+/** Lists the directives that should report a result for a compiled pillar, in run order. */
 export function listExpected(pillar: ValueObject): Expected[] {
   return (zDelivered.safeParse(pillar[POLICIES_KEY]).data ?? []).flatMap(
     ({ id: policy, directives, discarded }) => [
@@ -27,7 +27,7 @@ type Report = { id: string; status: 'applied' | 'failed' | 'missing' | 'discarde
 const SLS = 'colonnade.policies';
 const MARKER = 'policy ';
 
-/** Holds the states of a run, in the order in which they ran, against what was expected. */
+/** Compares the states of a run, given in execution order, with what was expected. */
 export function checkCompliance(expected: readonly Expected[], states: readonly StateReturn[]): Report[] {
   const byOwner = groupByOwner(expected, states);
   return expected.map(({ id, policy, digest = '', discarded }): Report => {
@@ -47,14 +47,14 @@ export function checkCompliance(expected: readonly Expected[], states: readonly 
     const pending = own.find(({ result }) => result === null);
     if (pending !== undefined)
       return { id, status: 'missing', detail: `${pending.id}: would change (test=True)` };
-    // With failhard, Salt ends a run in the middle of a merged policy.
+    // With failhard, Salt can stop in the middle of a merged policy.
     if (own.length === 1 && states.at(-1)?.result === false)
       return { id, status: 'missing', detail: 'none of its states ran' };
     return { id, status: 'applied', detail: '' };
   });
 }
 
-/** A state belongs to the policy or directive with which its ID begins, or else to the policy that began last. */
+/** A state belongs to the policy or directive that its ID starts with, or else to the most recently started policy. */
 function groupByOwner(expected: readonly Expected[], states: readonly StateReturn[]) {
   const owners = new Set(expected.flatMap(({ id, policy }) => [id, policy]));
   let current = '';

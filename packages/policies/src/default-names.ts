@@ -1,8 +1,8 @@
 const ESCAPES: Readonly<Record<string, string>> = { t: '\t', n: '\n', r: '\r', f: '\f' };
 
 /**
- * Reads default-directive-names.conf, a file of Java properties: names by `ID` or `ID/VERSION`.
- * It may be UTF-8 or, as Rudder has it, Latin-1.
+ * Reads default-directive-names.conf, a Java properties file that maps `ID` or `ID/VERSION` to a name. The file may be
+ * UTF-8 or, as in Rudder, Latin-1.
  */
 export function readDefaultNames(content: Uint8Array): ReadonlyMap<string, string> {
   const names = new Map<string, string>();

@@ -4,18 +4,18 @@ import { orderedText, type Value, type ValueObject } from '@colonnade/value';
 import { z } from 'zod';
 import { type Kind, kindOf, MAIN_FIELD } from './kinds.ts';
 
-/** Ids become parts of Salt's state IDs and of paths, so they need no quotes in either. */
+/** IDs become part of Salt state IDs and file paths, so they must be safe in both without quoting. */
 const ID = '[A-Za-z0-9_][A-Za-z0-9._-]{0,63}';
-const ID_RULE = '1 to 64 of A-Z a-z 0-9 . _ - (not . or - first)';
+const ID_RULE = '1 to 64 characters from A-Z a-z 0-9 . _ - (not starting with . or -)';
 const DEFAULT_PRIORITY = 5;
 
 const zId = z.string().regex(new RegExp(`^${ID}$`, 'u'), `must be an id: ${ID_RULE}`);
 const zTechniqueId = z
   .string()
   .regex(new RegExp(`^${ID}/${ID}$`, 'u'), `must be ID/VERSION, such as users/1.0, each ${ID_RULE}`);
-const zName = z.string('must be text: put it in quotes').min(1).max(256);
+const zName = z.string('must be a string; put it in quotes').min(1).max(256);
 const zMapping = zValue.refine(isMapping, 'must be a mapping');
-/** Salt reads `?`, `#`, `%` and `|` in a salt:// address as syntax. */
+/** Salt treats `?`, `#`, `%` and `|` in a salt:// URL as syntax. */
 const isFileName = (file: string) =>
   !/[\p{Cc}\\?#%|]/u.test(file) && file.split('/').every((part) => !['', '.', '..'].includes(part));
 
@@ -25,19 +25,19 @@ const common = {
   enabled: z.boolean().optional(),
 };
 
-/** What a person writes into technique.yaml. */
+/** The fields of a handwritten technique.yaml. */
 export const zTechniqueFile = z.strictObject({
   ...common,
   instances: zInstances,
-  /** A JSON Schema for the parameters of its directives. */
+  /** A JSON Schema for the parameters of the technique's directives. */
   parameters: zMapping.optional(),
 });
 
 const SCHEMAS = {
   technique: zTechniqueFile.extend({
-    /** Its folder on the master's file server. */
+    /** The technique's folder on the master's file server. */
     path: z.string().regex(new RegExp(`^${ID}(?:/${ID})*$`, 'u'), `each folder must be ${ID_RULE}`),
-    /** The SHA-256 of each file below `path`. A minion runs the technique only with these contents. */
+    /** The SHA-256 of each file under `path`. A minion runs the technique only if the files match. */
     files: z
       .record(z.string(), z.string().regex(/^[0-9a-f]{64}$/u, 'must be a SHA-256 in hex'))
       .refine((files) => 'init.sls' in files, 'init.sls is missing')
@@ -64,7 +64,7 @@ type Of<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
   /** The pillar's name without the kind. */
   id: string;
   name: string;
-  /** Changes with what the minion runs: a technique's files, a directive's parameters. */
+  /** A hash of what the minion runs: a technique's files or a directive's parameters. */
   digest: string;
 };
 export type Technique = Of<'technique'>;
@@ -72,16 +72,22 @@ export type Directive = Of<'directive'>;
 export type Rule = Of<'rule'>;
 export type Definition = Technique | Directive | Rule;
 
-/** Whether a pillar is meant as a definition, well-formed or not. An estate may hold other pillars with such names. */
+/**
+ * Whether a pillar is meant to be a definition, even a malformed one. An estate may have ordinary pillars with the same
+ * prefixes.
+ */
 export function claimsToDefine(name: string, value: Value): boolean {
   const kind = kindOf(name);
   return kind !== undefined && isMapping(value) && value[MAIN_FIELD[kind]] !== undefined;
 }
 
-/** Stored values do not change, so a merger checks each only once. */
+/** Stored values are immutable, so a merger validates each only once. */
 const known = new WeakMap<object, { name: string; found: Definition | string }>();
 
-/** The technique, directive or rule in a pillar; a text that says what is wrong with it; undefined for an ordinary name. */
+/**
+ * Parses the technique, directive or rule in a pillar. Returns an error message if it is malformed, or undefined for an
+ * ordinary name.
+ */
 export function readDefinition(name: string, value: Value): Definition | string | undefined {
   const kind = kindOf(name);
   if (kind === undefined) return undefined;
@@ -106,7 +112,7 @@ function decodeDefinition(kind: Kind, id: string, value: ValueObject): Definitio
   }
 }
 
-/** `users` for `users/1.0`. */
+/** Turns `users/1.0` into `users`. */
 export function withoutVersion(technique: string): string {
   return technique.split('/', 1)[0] ?? technique;
 }

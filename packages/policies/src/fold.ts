@@ -4,9 +4,9 @@ import { type Definition, readDefinition } from './definitions.ts';
 import { orderPolicies, type Policy } from './order.ts';
 
 /**
- * A merged pillar as the minion gets it: one ordered list in place of its techniques, directives and rules.
- * Secrets and malformed definitions stay ordinary pillars.
- * @param options `hasBase`: without the environment `base` the techniques are missing, so there is no list
+ * Replaces the techniques, directives and rules in a merged pillar with the one ordered list that the minion gets.
+ * Secrets and malformed definitions remain ordinary pillars.
+ * @param options if `hasBase` is false, the techniques (which live in `base`) are missing, so no list is produced
  */
 export function foldPolicies(
   pillar: ValueObject,
@@ -24,7 +24,7 @@ export function foldPolicies(
   return objectOf(kept);
 }
 
-/** No field is called `values`, `items` or `keys`: Jinja would find the method. */
+/** Don't name a field `values`, `items` or `keys`, because Jinja would find the dict method instead. */
 function forSalt(policy: Policy): Value {
   const { id, uses } = policy;
   const discarded = policy.discarded.map((use) => ({ id: use.id, reason: use.reason }));

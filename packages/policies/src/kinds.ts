@@ -5,7 +5,7 @@ export const MAIN_FIELD = { technique: 'instances', directive: 'technique', rule
 
 export type Kind = keyof typeof MAIN_FIELD;
 
-/** What a pillar of this name defines; undefined for an ordinary name. */
+/** Returns the kind of definition that a pillar name implies, or undefined for an ordinary name. */
 export function kindOf(name: string): Kind | undefined {
   if (name.startsWith('rule/')) return 'rule';
   if (name.startsWith('directive/')) return 'directive';

@@ -8,7 +8,7 @@ const folder = (path: string, more: Record<string, string | undefined> = {}) =>
     text === undefined ? [] : [[`techniques/${path}/${file}`, Buffer.from(text)] as const],
   );
 
-test('default names take every separator, comments, escapes and both encodings', () => {
+test('parses default names with any separator, comments, escapes and either encoding', () => {
   const text =
     '# a \\\r\n! b\r\na= Site <host>: <port>\r\na/2.0: Café\r\n  b   one \\\r\n   two\r\nc\\:d=\\u00e9\\\\\r\ne=\r\n';
   const expected = { a: 'Site <host>: <port>', 'a/2.0': 'Café', b: 'one two', 'c:d': 'é\\' };
@@ -17,7 +17,7 @@ test('default names take every separator, comments, escapes and both encodings',
   }
 });
 
-test('the default name of a version comes before that of its technique', () => {
+test("a version's default name takes precedence over its technique's", () => {
   const saved = { 'technique.yaml': '\ufeffinstances: many\r\n', 'resource/init.sls': '' };
   const names = ['techniques/default-directive-names.conf', Buffer.from('a/2: Two\na: Any')] as const;
   const entries = readLibrary(
@@ -29,7 +29,7 @@ test('the default name of a version comes before that of its technique', () => {
   );
 });
 
-test('a fault names its file', () => {
+test('an error names its file', () => {
   for (const [files, fault] of [
     [
       folder('c/a/1', { 'technique.yaml': 'name: A\ninstances: few' }),

@@ -4,16 +4,19 @@ import { createKeyFinder, objectOf, ValueError, type ValueObject, valueFromSaltY
 import { readDefaultNames } from './default-names.ts';
 import { readDefinition, withoutVersion, zTechniqueFile } from './definitions.ts';
 
-/** The files of a repository by their path. `link`: a symbolic link or a submodule. */
+/** A repository's files, by path. `link` marks a symbolic link or a submodule. */
 export type RepositoryFiles = ReadonlyMap<string, Buffer | 'link'>;
 
-/** A technique in a repository. `value` is its pillar, which may be loaded if there are no faults. */
+/** A technique in a repository. `value` is its pillar, which can be loaded only if `faults` is empty. */
 export type LibraryEntry = { id: string; path: string; value: ValueObject; faults: string[] };
 
 const DEFAULT_NAMES = 'techniques/default-directive-names.conf';
 const DESCRIPTION = 'technique.yaml';
 
-/** Every technique below `techniques/CATEGORY/ID/VERSION`, by path. A fault names its file, and its line if it has one. */
+/**
+ * Reads every technique under `techniques/CATEGORY/ID/VERSION`, sorted by path. Each fault names its file and, if
+ * known, its line.
+ */
 export function readLibrary(files: RepositoryFiles): LibraryEntry[] {
   const names = files.get(DEFAULT_NAMES);
   const defaults = readDefaultNames(typeof names === 'object' ? names : new Uint8Array());
@@ -25,7 +28,7 @@ export function readLibrary(files: RepositoryFiles): LibraryEntry[] {
   return entries;
 }
 
-/** Folders with a technique's description or state. What lies inside one of them belongs to it. */
+/** Finds the folders that contain a technique.yaml or init.sls. Nested folders belong to the outer technique. */
 function findFolders(paths: readonly string[]): string[] {
   const marked = paths.flatMap(
     (file) => /^(techniques\/.+)\/(?:technique\.ya?ml|init\.sls)$/iu.exec(file)?.[1] ?? [],
@@ -40,7 +43,7 @@ function readEntry(path: string, all: RepositoryFiles, defaults: ReadonlyMap<str
   const own = new Map<string, Buffer>();
   for (const [file, content] of all) {
     if (!file.startsWith(`${path}/`)) continue;
-    if (content === 'link') faults.push(`${file}: is a link or a submodule; put the file itself here`);
+    if (content === 'link') faults.push(`${file}: is a link or a submodule; replace it with the actual file`);
     else own.set(file.slice(path.length + 1), content);
   }
   faults.push(...faultsOfFolder(path, own));
@@ -60,7 +63,7 @@ function* faultsOfFolder(path: string, own: ReadonlyMap<string, Buffer>): Genera
   if (path.split('/').length < 4) yield `${path}: move it to techniques/CATEGORY/ID/VERSION`;
   const has = (folder: string) => [...own.keys()].some((file) => file.startsWith(folder));
   if (has('resource/') && has('resources/')) yield `${path}: has both resource/ and resources/; keep one`;
-  // All techniques of a minion become one SLS file, and these lines would break it.
+  // All of a minion's techniques are combined into one SLS file, which these lines would break.
   const lines = own.get('init.sls')?.toString().split('\n') ?? [];
   for (const [at, line] of lines.entries()) {
     const where = `${path}/init.sls:${at + 1}`;
@@ -72,7 +75,7 @@ function* faultsOfFolder(path: string, own: ReadonlyMap<string, Buffer>): Genera
   }
 }
 
-/** The fields of a technique.yaml, or its fault. */
+/** Returns the fields of a technique.yaml, or an error message. */
 function readDescription(file: string, content: Buffer | undefined): ValueObject | string {
   if (content === undefined) return `${file}: is missing`;
   // Salt never reads this file, so a byte order mark does no harm.

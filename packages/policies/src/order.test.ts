@@ -34,14 +34,14 @@ const THREE_RULES: Pillars = {
   'rule/R0': { directives: ['C1'] },
 };
 
-test('merged policies stand at their directive with the highest priority', () => {
+test('a merged policy takes the position of its highest-priority directive', () => {
   assert.deepEqual(order(THREE_RULES), ['C1+C2', 'A1+A2', 'B2+B1']);
   const urgent = { ...THREE_RULES, 'directive/C2': { technique: 'C/1', priority: 0 } };
   assert.deepEqual(order(urgent), ['A1+A2', 'B2+B1', 'C2+C1']);
   assert.deepEqual(order({ ...urgent, 'technique/C/1': technique('many') }), ['C1', 'A1+A2', 'B2+B1', 'C2']);
 });
 
-test('a technique with one instance runs once over all its versions, and says why', () => {
+test('a single-instance technique runs once across all its versions, and explains why', () => {
   const once = { ...THREE_RULES, 'technique/C/1': technique('one'), 'technique/C/2': technique('many') };
   assert.match(explain(once)[0]?.discarded[0]?.reason ?? '', /R0\/C1 has the same priority/);
   const newer = { ...once, 'directive/C2': { technique: 'C/2', priority: 1 } };
@@ -49,7 +49,7 @@ test('a technique with one instance runs once over all its versions, and says wh
   assert.match(explain(newer)[2]?.discarded[0]?.reason ?? '', /R2\/C2 has the higher priority \(1 against 5/);
 });
 
-test('a directive in two rules runs once, at the first', () => {
+test('a directive in two rules runs once, in the first rule', () => {
   for (const instances of ['one', 'merged', 'many']) {
     const found = explain({
       'technique/t/1': technique(instances),
@@ -64,7 +64,7 @@ test('a directive in two rules runs once, at the first', () => {
   }
 });
 
-test('what is disabled is left out, and what cannot run keeps its place', () => {
+test('disabled policies are omitted, and those that cannot run keep their position', () => {
   const disabled = {
     'rule/R0': { directives: ['C1'], enabled: false },
     'directive/A1': { technique: 'A/1', enabled: false },
@@ -81,7 +81,7 @@ test('what is disabled is left out, and what cannot run keeps its place', () => 
   assert.match(errors.join('\n'), /^.*directive gone.*\nA\/1 and A\/2 cannot be merged.*\nruns\n.*C\/9.*$/);
 });
 
-test('names compare by character, without case, numbers or language', () => {
+test('compares names by character, ignoring case, numeric value and locale', () => {
   const names = ['100', '50', '_x', 'a', 'A b', 'ab', 'Zebra', 'ß', 'Éclair', 'ασ', 'ΑΣ 1', 'ας 2'];
   const ids = names.map((_, at) => `d${99 - at}`);
   const directives = ids.map((id, at) => [`directive/${id}`, { name: names[at], technique: 't/1' }]);
@@ -94,7 +94,7 @@ function permutations<T>(items: readonly T[]): T[][] {
   return items.flatMap((item, at) => permutations(items.toSpliced(at, 1)).map((rest) => [item, ...rest]));
 }
 
-test('every permutation gives the same bytes, also where all names are equal', () => {
+test('every permutation gives the same bytes, even if all names are equal', () => {
   for (const instances of ['one', 'merged', 'many']) {
     const texts = permutations(['x', 'y', 'gone']).flatMap((directives) => {
       const pillars = Object.entries({
@@ -111,7 +111,7 @@ test('every permutation gives the same bytes, also where all names are equal', (
   }
 });
 
-test('other pillars stay as they are, whatever their names', () => {
+test('leaves other pillars unchanged, whatever their names', () => {
   const others = {
     z: 1,
     'rule/ssh': { port: 22 },
@@ -125,7 +125,7 @@ test('other pillars stay as they are, whatever their names', () => {
   assert.deepEqual(Object.keys(fold(THREE_RULES, { hasBase: false })), []);
 });
 
-test('a fault names its field', () => {
+test('an error names its field', () => {
   const files = { 'init.sls': '0'.repeat(64), '../x': '0'.repeat(64) };
   for (const [name, value, fault] of [
     ['rule/a b', { directives: [] }, /name after "rule\/"/],

@@ -1,21 +1,24 @@
 import { type Definition, type Directive, type Rule, type Technique, withoutVersion } from './definitions.ts';
 
-/** A directive as one rule applies it. `id` is `RULE/DIRECTIVE`. `directive` is undefined if the minion lacks it. */
+/**
+ * A directive as applied by one rule. `id` is `RULE/DIRECTIVE`, and `directive` is undefined if the minion doesn't have
+ * it.
+ */
 export type Use = { id: string; rule: Rule; directiveId: string; directive: Directive | undefined };
 type Runnable = Use & { directive: Directive; technique: Technique };
 
 /** One run of a technique, or the reason why it cannot run. */
 export type Policy = {
   id: string;
-  /** The first one gives the policy its place. */
+  /** The first use determines the policy's position. */
   uses: readonly Use[];
-  /** What does not run because this policy does. */
+  /** The uses that this policy supersedes. */
   discarded: readonly (Use & { reason: string })[];
 } & ({ technique: Technique } | { error: string });
 
 /**
- * The policies of a minion in the order in which they run, whatever the order of the definitions.
- * What cannot run stays in the list with an `error`, so that it fails visibly and the others run.
+ * Returns a minion's policies in run order, regardless of the order of the definitions. A policy that cannot run stays
+ * in the list with an `error`, so that it fails visibly while the others run.
  */
 export function orderPolicies(definitions: readonly Definition[]): Policy[] {
   const techniques = byId(definitions.filter((one) => one.kind === 'technique'));
@@ -36,7 +39,7 @@ export function orderPolicies(definitions: readonly Definition[]): Policy[] {
   return uses.flatMap(({ id }) => byFirstUse.get(id) ?? []);
 }
 
-/** By rule name, then directive name. Ids break ties. */
+/** Sorts by rule name and then directive name, with IDs breaking ties. */
 function listUses(definitions: readonly Definition[]): Use[] {
   const directives = byId(definitions.filter((one) => one.kind === 'directive'));
   const rules = definitions.filter((one) => one.kind === 'rule').filter(({ enabled }) => enabled !== false);
@@ -50,7 +53,10 @@ function listUses(definitions: readonly Definition[]): Use[] {
   return keyed.sort((a, b) => (a.key < b.key ? -1 : 1)).map(({ use }) => use);
 }
 
-/** Each character by itself, as in Rudder: no language, no numbers, and no special case for a final sigma. */
+/**
+ * Folds each character separately, as Rudder does: no locale, no numeric ordering, and no special case for a final
+ * sigma.
+ */
 function foldCase(name: string): string {
   if (/^[ -~]*$/u.test(name)) return name.toLowerCase();
   return Array.from(name, (char) => {
@@ -59,7 +65,7 @@ function foldCase(name: string): string {
   }).join('');
 }
 
-/** @param group the uses of all versions of one technique, by their place */
+/** @param group the uses of all versions of one technique, in run order */
 function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
   const each = [...Map.groupBy(group, ({ directiveId }) => directiveId).values()].map((same) => {
     const [use, ...again] = same as [Runnable, ...Runnable[]];
@@ -67,7 +73,7 @@ function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
     const discarded = again.map((other) => ({ ...other, reason }));
     return { id: use.id, technique: use.technique, uses: [use], discarded };
   });
-  // Where versions differ in their kind, the strictest counts.
+  // If the versions disagree on `instances`, the strictest setting applies.
   const kinds = new Set(group.map(({ technique }) => technique.instances));
   if (!kinds.has('one') && !kinds.has('merged')) return each;
   const uses = each.flatMap((one) => one.uses).sort((a, b) => a.directive.priority - b.directive.priority);

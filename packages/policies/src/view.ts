@@ -3,7 +3,7 @@ import type { Value } from '@colonnade/value';
 import { type Definition, readDefinition } from './definitions.ts';
 import { orderPolicies, type Use } from './order.ts';
 
-/** The section `policies` of an explanation with these keys; undefined if there is nothing to say. */
+/** Builds the `policies` section of an explanation, or returns undefined if it would be empty. */
 export function explainPolicies(
   keys: readonly { name: string; value: Value; is_secret: boolean }[],
 ): ExplainedPolicies | undefined {

@@ -4,7 +4,7 @@ import { canonicalBytes, canonicalText } from './canonical.ts';
 import type { ValueErrorCode } from './errors.ts';
 import type { Value } from './value.ts';
 
-// Every text on the right is what Python 3.11's json.dumps wrote.
+// Each expected string is the output of Python 3.11's json.dumps.
 const TEXTS: [value: Value, text: string][] = [
   [null, 'null'],
   [true, 'true'],
@@ -41,7 +41,7 @@ const TEXTS: [value: Value, text: string][] = [
   [{}, '{}'],
   [[1n, [2], 'x'], '[1,[2.0],"x"]'],
   [{ b: 1n, a: { d: null, c: [] }, B: 2n }, '{"B":2,"a":{"c":[],"d":null},"b":1}'],
-  // By code point U+E000 and U+FFFF come before U+1F600, by UTF-16 unit after it.
+  // U+E000 and U+FFFF sort before U+1F600 by code point, but after it by UTF-16 unit.
   [
     { '😀': 1n, '\uffff': 2n, '\ue000': 3n, é: 4n, '\ud7ff': 5n },
     '{"é":4,"\ud7ff":5,"\ue000":3,"\uffff":2,"😀":1}',
@@ -89,19 +89,19 @@ describe('canonicalText', () => {
   }
 
   for (const [name, x, code] of REFUSED) {
-    test(`refuses ${name}`, () => {
+    test(`rejects ${name}`, () => {
       assert.throws(() => canonicalText(x as Value), { name: 'ValueError', code, offset: undefined });
     });
   }
 
-  test('stops at the ceiling of depth and not before', () => {
+  test('allows nesting up to the depth ceiling and no further', () => {
     let value: Value = [];
     for (let depth = 1; depth < 512; depth++) value = depth % 2 === 0 ? [value] : { a: value };
     assert.ok(canonicalText(value).length > 512);
     assert.throws(() => canonicalText([value]), { code: 'too_deep' });
   });
 
-  test('leaves the order of the keys in the value alone', () => {
+  test("does not reorder the value's own keys", () => {
     const value = { b: 1n, a: 2n };
     canonicalText(value);
     assert.deepEqual(Object.keys(value), ['b', 'a']);

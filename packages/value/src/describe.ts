@@ -15,12 +15,12 @@ export function typeOfValue(value: Value): ValueType {
   return typeof value === 'boolean' ? 'boolean' : 'number';
 }
 
-/** A type as a sentence has it: `text`, `a mapping`. */
+/** Names a type for use in a sentence: `text`, `a mapping`. */
 export function nameType(type: ValueType): string {
   return type === 'text' || type === 'null' ? type : `a ${type}`;
 }
 
-/** Says what a value is without showing it: `text, 8 characters`, `mapping, 3 keys`. */
+/** Describes a value without revealing it: `text, 8 characters`, `mapping, 3 keys`. */
 export function describeValue(value: Value): string {
   if (typeof value === 'string') return describeText(value);
   if (Array.isArray(value)) return `list, ${count(value.length, 'item')}`;
@@ -37,15 +37,15 @@ function describeText(text: string): string {
   const unspaced = body.replaceAll(/\t|\r?\n/gu, '');
   return [
     `text, ${count([...text].length, 'character')}${shape}`,
-    lines === 1 && BLANK_AT_AN_END.test(body) && 'with a blank at an end',
-    escapeInvisible(unspaced) !== unspaced && 'holds an invisible character',
+    lines === 1 && BLANK_AT_AN_END.test(body) && 'with a leading or trailing space',
+    escapeInvisible(unspaced) !== unspaced && 'contains an invisible character',
     describeEnding(text.slice(end), lines),
   ]
     .filter(Boolean)
     .join(', ');
 }
 
-/** One line break after several lines is ordinary. */
+/** A single trailing line break is normal for multiline text, so it isn't reported. */
 function describeEnding(ending: string, lines: number): string | undefined {
   if (/\r(?!\n)/u.test(ending)) return 'ends with a carriage return';
   const breaks = ending.split('\n').length - 1;
@@ -58,8 +58,8 @@ function count(amount: number, thing: string): string {
 }
 
 /**
- * Points out a scalar that is stored otherwise than it was written. For a secret, it shows neither form.
- * @param isSecret `perhaps`: the column stands in for the two forms
+ * Describes a scalar that is stored differently from how it was written. For a secret, neither form is shown.
+ * @param isSecret with `perhaps`, the message gives the column instead of the two forms
  */
 export function describeRespelling(
   { written, value, column }: Respelling,
@@ -72,12 +72,12 @@ export function describeRespelling(
   return `${what}; to keep it as text, quote it`;
 }
 
-/** Points out what YAML may have left out of a secret, without showing it. */
+/** Describes what YAML may have dropped from a secret, without revealing it. */
 export function describeOmission({ kind }: Omission): string {
   const what = {
     empty: 'a field of the secret is empty or only a comment, and becomes null',
     comment: 'a comment after an unquoted value is left out of the secret',
     anchor: 'an unused anchor is left out of the secret',
   }[kind];
-  return `${what}; to keep all of the value, quote it`;
+  return `${what}; to keep the whole value, quote it`;
 }

@@ -4,17 +4,17 @@ import { entriesOf, valuesIdentical } from './order.ts';
 import type { Step } from './outline/paths.ts';
 import { isMapping, type Value } from './value.ts';
 
-/** What differs at one place. Without `before` it was added, and without `after` removed. */
+/** A difference at one path. An addition has no `before`, and a removal has no `after`. */
 export type Difference = { steps: readonly Step[]; before?: Value; after?: Value };
 export type IsLeaf = (value: Value) => boolean;
 
-/** Finding the common part takes square time. Beyond this many edits, lists are compared place by place. */
+/** Finding the common subsequence takes quadratic time. Beyond this many edits, lists are compared by position. */
 const MAX_EDITS = 200;
 
 /**
- * Where two values differ: mappings key by key, lists by their longest common part. A removed item has its old
- * position, and any other its new one. `1` and `1.0` differ.
- * @param isLeaf says which mappings are compared whole, such as markers
+ * Yields the differences between two values, comparing mappings by key and lists by their longest common subsequence. A
+ * removed item is reported at its old position, and any other item at its new one. `1` and `1.0` differ.
+ * @param isLeaf decides which mappings are compared whole, such as markers
  */
 export function* findDifferences(
   before: Value,
@@ -37,7 +37,7 @@ export function* findDifferences(
   for (const [key, value] of right) {
     if (!left.has(key)) yield { steps: [...steps, key], after: value };
   }
-  // A new order of keys is a change too, because a template may loop over the mapping.
+  // Reordering keys counts as a change, because a template may loop over the mapping.
   const stayed = [...left.keys()].filter((key) => right.has(key));
   const now = [...right.keys()].filter((key) => left.has(key));
   if (stayed.some((key, i) => key !== now[i])) yield { steps, before, after };
@@ -52,7 +52,10 @@ function* compareLists(
   const parts =
     diffArrays(before.map(orderedText), after.map(orderedText), { maxEditLength: MAX_EDITS }) ?? [];
   let [i, j] = [0, 0];
-  /** The items up to these ends differ. As many as both lists have there count as changed. */
+  /**
+   * Reports the items up to these indexes as different. Items that pair up count as changed, and the rest as added or
+   * removed.
+   */
   function* differUpTo(endBefore: number, endAfter: number): Generator<Difference> {
     for (; i < endBefore && j < endAfter; i++, j++)
       yield* findDifferences(before[i] as Value, after[j] as Value, isLeaf, [...steps, j]);

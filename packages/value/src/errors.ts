@@ -1,4 +1,7 @@
-/** Why a text or a value was refused. `not_a_value` is only for values in memory, the others for texts too. */
+/**
+ * The reason that input was rejected. `not_a_value` applies only to in-memory values; the other codes also apply to
+ * text.
+ */
 export type ValueErrorCode =
   | 'syntax'
   | 'duplicate_key'
@@ -10,17 +13,17 @@ export type ValueErrorCode =
   | 'not_a_value';
 
 export interface Position {
-  /** UTF-16 units from the start of the text: an index into the JavaScript string. */
+  /** The offset in UTF-16 units, which is an index into the JavaScript string. */
   readonly offset: number;
-  /** From 1; a line ends with LF, CR or CR LF. */
+  /** Starts at 1. Lines end with LF, CR or CRLF. */
   readonly line: number;
-  /** From 1, in characters (code points). */
+  /** Starts at 1 and counts code points. */
   readonly column: number;
 }
 
 /**
- * A text that is no value, or a value that cannot be written. The message and the fields never hold any of the
- * content, which may be a secret. The position is absent where there is no text or the text was not looked at.
+ * Thrown for text that cannot be parsed or a value that cannot be written. Neither the message nor the fields include
+ * any content, since it may be secret. There is no position if the input wasn't text or was rejected before parsing.
  */
 export class ValueError extends Error {
   override readonly name = 'ValueError';
@@ -38,7 +41,7 @@ export class ValueError extends Error {
   }
 }
 
-/** The error for a place in a text. Line and column are only counted here, off the fast path. */
+/** Builds the error for an offset in the text. The line and column are computed only here, off the fast path. */
 export function errorAt(code: ValueErrorCode, reason: string, text: string, offset: number): ValueError {
   const before = text.slice(0, offset).split(/\r\n|\r|\n/);
   const column = [...(before.at(-1) ?? '')].length + 1;

@@ -4,7 +4,7 @@ import { ValueError, type ValueErrorCode } from './errors.ts';
 import { parseValue } from './parse.ts';
 import type { Limits } from './value.ts';
 
-/** A text, the code it is refused with, and where: offset, line, column. */
+/** An input, the expected error code, and the expected offset, line and column. */
 type Refusal = [text: string, code: ValueErrorCode, offset: number, line: number, column: number];
 
 const SYNTAX: Refusal[] = [
@@ -90,7 +90,7 @@ const MEANING: Refusal[] = [
 
 describe('parseValue', () => {
   for (const [text, code, offset, line, column] of [...SYNTAX, ...MEANING]) {
-    test(`refuses ${JSON.stringify(text.slice(0, 40))}`, () => {
+    test(`rejects ${JSON.stringify(text.slice(0, 40))}`, () => {
       const expected = { name: 'ValueError', code, offset, line, column };
       assert.throws(() => parseValue(text), expected);
     });
@@ -105,13 +105,13 @@ describe('parseValue', () => {
     ['after an astral character', [0x22, 0xf0, 0x9f, 0x98, 0x80, 0x80], 3, 3],
   ];
   for (const [name, input, offset, column] of bytes) {
-    test(`refuses invalid UTF-8: ${name}`, () => {
+    test(`rejects invalid UTF-8: ${name}`, () => {
       const expected = { code: 'invalid_utf8', offset, line: 1, column };
       assert.throws(() => parseValue(Uint8Array.from(input)), expected);
     });
   }
 
-  test('refuses a byte order mark in bytes', () => {
+  test('rejects a byte order mark in bytes', () => {
     assert.throws(() => parseValue(Uint8Array.from([0xef, 0xbb, 0xbf, 0x31])), { code: 'syntax', offset: 0 });
   });
 
@@ -143,7 +143,7 @@ describe('parseValue', () => {
     });
   }
 
-  test('makes objects without a prototype, and __proto__ a key', () => {
+  test('creates objects without a prototype, so __proto__ is an ordinary key', () => {
     const value = parseValue('{"__proto__":{"a":1},"constructor":2}') as Record<string, unknown>;
     assert.equal(Object.getPrototypeOf(value), null);
     assert.deepEqual(Object.keys(value), ['__proto__', 'constructor']);
@@ -176,7 +176,7 @@ describe('parseValue', () => {
     });
   }
 
-  test('an error never holds the text', () => {
+  test('errors never include the input', () => {
     for (const text of ['{"password":hunter2}', '{"hunter2":1,"hunter2":2}', '"hunter2', '"hunter2\\q"']) {
       assert.throws(
         () => parseValue(text),
@@ -186,7 +186,7 @@ describe('parseValue', () => {
   });
 });
 
-test('a string is read alike wherever its first escape, control character or end stands', () => {
+test('parses a string the same way wherever its first escape, control character or end falls', () => {
   for (const length of [...Array.from({ length: 40 }, (_, i) => i), 20_000_000]) {
     const plain = 'ä'.repeat(length);
     assert.deepEqual(parseValue(`["${plain}","${plain}\\n."]`), [plain, `${plain}\n.`]);

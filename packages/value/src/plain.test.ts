@@ -18,15 +18,15 @@ describe('fromPlain', () => {
     [JSON.parse('{"__proto__":1}'), '{"__proto__":1}'],
   ];
   for (const [x, text] of cases) {
-    test(`makes ${text}`, () => assert.equal(canonicalText(fromPlain(x)), text));
+    test(`produces ${text}`, () => assert.equal(canonicalText(fromPlain(x)), text));
   }
 
   const refused: unknown[] = [undefined, { a: undefined }, new Array(2), Number.NaN, 2n ** 63n, '\ud800'];
   for (const x of [...refused, { '\ud800': 1 }, new Date(0), () => 1, new Map()]) {
-    test(`refuses ${typeof x} ${String(x)}`, () => assert.throws(() => fromPlain(x), { name: 'ValueError' }));
+    test(`rejects ${typeof x} ${String(x)}`, () => assert.throws(() => fromPlain(x), { name: 'ValueError' }));
   }
 
-  test('copies', () => {
+  test('copies its input', () => {
     const inner = [1];
     const value = fromPlain({ inner }) as { inner: Value[] };
     inner.push(2);
@@ -36,13 +36,13 @@ describe('fromPlain', () => {
 });
 
 describe('toPlain', () => {
-  test('makes ordinary data', () => {
+  test('returns ordinary JavaScript data', () => {
     const value = parseValue('{"a":1,"b":9007199254740993,"c":[-9007199254740992,1.0,"x"],"d":null}');
     const plain = { a: 1, b: '9007199254740993', c: ['-9007199254740992', 1, 'x'], d: null };
     assert.deepStrictEqual(toPlain(value), plain);
   });
 
-  test('keeps __proto__ a key', () => {
+  test('keeps __proto__ as an ordinary key', () => {
     const plain = toPlain(parseValue('{"__proto__":{"admin":true}}')) as Record<string, unknown>;
     assert.equal(plain.admin, undefined);
     assert.equal(JSON.stringify(plain), '{"__proto__":{"admin":true}}');
@@ -73,7 +73,7 @@ describe('valuesEqual', () => {
     });
   }
 
-  test('does not mind prototypes', () => {
+  test('ignores prototypes', () => {
     assert.equal(valuesEqual({ a: 1n }, parseValue('{"a":1}')), true);
   });
 });

@@ -2,8 +2,8 @@ import { errorAt, ValueError } from './errors.ts';
 import type { Limits } from './value.ts';
 
 /**
- * The text of an input: within `maxBytes`, strict UTF-8, no lone surrogate. A byte order mark is kept, for the
- * reader to refuse. Throws `ValueError`: `too_large`, `invalid_utf8` or `lone_surrogate`.
+ * Decodes input and checks that it is within `maxBytes`, is strict UTF-8 and has no lone surrogates. A byte order mark
+ * is kept so that the parser can reject it. Throws `ValueError`: `too_large`, `invalid_utf8` or `lone_surrogate`.
  */
 export function readText(input: string | Uint8Array, limits: Limits | undefined): string {
   const maxBytes = limits?.maxBytes ?? Number.POSITIVE_INFINITY;
@@ -19,12 +19,15 @@ export function readText(input: string | Uint8Array, limits: Limits | undefined)
 
 function exceeds(input: string | Uint8Array, maxBytes: number): boolean {
   if (typeof input !== 'string') return input.byteLength > maxBytes;
-  // A UTF-16 unit is one to three bytes of UTF-8, so most texts need no counting.
+  // A UTF-16 unit takes one to three bytes in UTF-8, so most strings don't need to be measured.
   if (input.length > maxBytes) return true;
   return input.length * 3 > maxBytes && Buffer.byteLength(input, 'utf8') > maxBytes;
 }
 
-/** Making a decoder costs more than decoding a request. This one never streams, so it keeps nothing between texts. */
+/**
+ * Shared because creating a decoder costs more than decoding a request. It never streams, so it keeps no state between
+ * calls.
+ */
 const wholeTexts = strictDecoder();
 
 function decodeUtf8(bytes: Uint8Array): string {
@@ -37,7 +40,7 @@ function decodeUtf8(bytes: Uint8Array): string {
   }
 }
 
-/** Whether bytes begin with the byte order mark of UTF-16, as files of Windows PowerShell do. */
+/** Whether the bytes start with a UTF-16 byte order mark, as files written by Windows PowerShell do. */
 export function isUtf16([first, second]: Uint8Array): boolean {
   return (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
 }
@@ -46,7 +49,10 @@ function strictDecoder() {
   return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 }
 
-/** The text before the first bad byte. The decoder does not say where it stopped, so the place is searched. */
+/**
+ * Returns the text before the first invalid byte. The decoder doesn't report where it stopped, so this uses a binary
+ * search.
+ */
 function validPrefix(bytes: Uint8Array): string {
   let good = 0;
   let bad = bytes.byteLength + 1;

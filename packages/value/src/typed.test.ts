@@ -10,7 +10,7 @@ import { valueToYaml } from './yaml-write.ts';
 const respelled = (text: string, format: Format) =>
   readTyped(text, format).respellings.map(({ line, written }) => `${line} ${written}`);
 
-test('several lines stay byte for byte, and one line loses its line end', () => {
+test('keeps multiline text byte for byte, and strips the line ending from a single line', () => {
   for (const format of [asText, asJsonOrText]) {
     for (const text of ['a\nb\n', 'a\r\nb\r\n', 'a\n\n', '\ufeffa\r\nb', ' a '])
       assert.equal(readTyped(Buffer.from(text), format).value, text);
@@ -19,7 +19,7 @@ test('several lines stay byte for byte, and one line loses its line end', () => 
   }
 });
 
-test('input without a value is empty, and an empty value that is written down is not', () => {
+test('blank input is empty, but an explicit empty value is not', () => {
   for (const text of ['', '\n', ' \r\n\n'])
     for (const format of [asText, asJsonOrText, asYaml]) assert.ok(readTyped(text, format).isEmpty);
   assert.ok(readTyped('# later\n---\n', asYaml).isEmpty);
@@ -27,7 +27,7 @@ test('input without a value is empty, and an empty value that is written down is
     for (const format of [asJsonOrText, asYaml]) assert.ok(!readTyped(text, format).isEmpty);
 });
 
-test('each scalar that is stored otherwise than it was written is found, with its line', () => {
+test('reports each respelled scalar with its line', () => {
   assert.deepEqual(respelled('[1.10, "\\"2.50", 1.5,\r\n1.0, 7, 1e3, -0]', asJson), [
     '1 1.10',
     '2 1e3',
@@ -42,12 +42,12 @@ test('each scalar that is stored otherwise than it was written is found, with it
   assert.doesNotMatch(describeRespelling(pin, true), /\d/u);
 });
 
-test('a value is described without its content', () => {
+test('describes a value without revealing it', () => {
   const values = ['hunter2😀', 'a\n', 'a ', 'a\r\nb\r\n', { a: 1n, b: 2n, c: 3n }, [null], 5n];
   assert.deepEqual(values.map(describeValue), [
     'text, 8 characters',
     'text, 2 characters, ends with a line break',
-    'text, 2 characters, with a blank at an end',
+    'text, 2 characters, with a leading or trailing space',
     'text, 6 characters in 2 lines with CRLF',
     'mapping, 3 keys',
     'list, 1 item',
@@ -55,17 +55,17 @@ test('a value is described without its content', () => {
   ]);
 });
 
-test('what nobody sees in a text is named', () => {
+test('points out invisible characters and trailing line breaks', () => {
   assert.deepEqual(['pw\n\n', 'pw\u200b', 'pw\r', 'a\nb\r\n\r\n', 'a\tb\nc\n'].map(describeValue), [
     'text, 4 characters, ends with 2 line breaks',
-    'text, 3 characters, holds an invisible character',
+    'text, 3 characters, contains an invisible character',
     'text, 3 characters, ends with a carriage return',
     'text, 7 characters in 2 lines with CRLF, ends with 2 line breaks',
     'text, 6 characters in 2 lines',
   ]);
 });
 
-test('each place where YAML may have cut a password is found, with its line', () => {
+test('reports each line where YAML may have truncated a password', () => {
   const cut = ['a: #Xy12', 'b: ab #cd', 'c: &Xy12 z', 'd: {e: ab,cd}', 'f:'];
   const whole = ['# note', 'g: "ab" # note', 'h: ab#cd', 'i: &used x', 'j: *used', 'k: # note', '  l: null'];
   const { omissions = [] } = readTyped([...cut, ...whole].join('\n'), asYaml);
@@ -75,13 +75,13 @@ test('each place where YAML may have cut a password is found, with its line', ()
   );
 });
 
-test('a name that looks like another is doubted', () => {
-  assert.equal(doubtName('pad '), 'the name "pad " begins or ends with a blank');
-  assert.equal(doubtName('a\u200bb'), 'the name a\\u200bb holds an invisible character');
+test('flags a name that could be mistaken for another', () => {
+  assert.equal(doubtName('pad '), 'the name "pad " begins or ends with a space');
+  assert.equal(doubtName('a\u200bb'), 'the name a\\u200bb contains an invisible character');
   assert.equal(doubtName('größe 1'), undefined);
 });
 
-test('the slips of handwritten files are named', () => {
+test('explains common mistakes in handwritten files', () => {
   assert.throws(() => parseValue('[ // note\n1]'), /JSON has no comments \(line 1, column 3\)/u);
   assert.throws(() => parseValue('[1,\n]'), /a comma before the closing bracket \(line 1, column 3\)/u);
   assert.throws(() => readTyped('a: 1\rb: 2', asYaml), /ends with CR alone/u);

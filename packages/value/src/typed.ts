@@ -4,46 +4,52 @@ import { parseValue } from './parse.ts';
 import { readText } from './text.ts';
 import type { Limits, Value } from './value.ts';
 
-/** A scalar that is stored otherwise than it was written, as `1.10` becomes `1.1`. Its fields may hold a secret. */
+/**
+ * A scalar that is stored differently from how it was written, such as `1.10` becoming `1.1`. Its fields may contain a
+ * secret.
+ */
 export type Respelling = {
-  /** From 1. */
+  /** Starts at 1. */
   line: number;
-  /** From 1, in UTF-16 units. */
+  /** Starts at 1 and counts UTF-16 units. */
   column: number;
   written: string;
   value: Value;
-  /** The keys and positions that lead to it. Only YAML has them. */
+  /** The keys and list positions that lead to the scalar. Set only for YAML. */
   path?: readonly (string | number)[];
 };
 
-/** A place where YAML may have taken a part of a password for its own syntax. */
+/** A place where YAML may have mistaken part of a password for syntax. */
 export type Omission = Pick<Respelling, 'line' | 'path'> & { kind: 'empty' | 'comment' | 'anchor' };
 
-/** What a person's input means. */
+/** The result of parsing user input. */
 export type Typed = {
   value: Value;
   respellings: readonly Respelling[];
-  /** Only YAML has them. They are ordinary in a plain value, so only those of a secret get a warning. */
+  /** Set only for YAML. Omissions are normal in a plain value, so only those in a secret get a warning. */
   omissions?: readonly Omission[];
-  /** The input holds no value: only blanks, or only comments of YAML. */
+  /** True if the input is only whitespace or YAML comments. */
   isEmpty: boolean;
 };
 
-/** A way to read input. The formats are functions, so that a browser loads only those that it uses. */
+/** A parser for input. Formats are functions so that the browser bundle includes only those it uses. */
 export type Format = (text: string, limits?: Limits) => Typed;
 
 /**
- * Reads what a person gave as a value: an option, a pipe, a file, a cell or a field.
- * @throws ValueError that says where
+ * Parses a value that a user supplied in an option, pipe, file, cell or form field.
+ * @throws ValueError with the position of the error
  */
 export function readTyped(input: string | Uint8Array, format: Format, limits?: Limits): Typed {
   return format(readText(input, limits), limits);
 }
 
-/** Text, byte for byte. */
+/** Reads the input as a string, byte for byte. */
 export const asExactText: Format = (text) => ({ value: text, respellings: [], isEmpty: text.trim() === '' });
 
-/** Text. Several lines stay byte for byte. A single line loses what editors and `echo` add: its line end and a byte order mark. */
+/**
+ * Reads the input as a string. Multiline input is kept byte for byte, but a single line loses the line ending and byte
+ * order mark that editors and `echo` add.
+ */
 export const asText: Format = (text) =>
   asExactText(/\n./su.test(text) ? text : text.replace(/^\ufeff|\r?\n$/gu, ''));
 
@@ -68,10 +74,13 @@ export const asJson: Format = (text, limits) => {
   return { value, respellings, isEmpty: false };
 };
 
-/** JSON, or text if it is plainly no JSON. */
+/** Reads the input as JSON, or as a string if it is clearly not JSON. */
 export const asJsonOrText: Format = (text, limits) => (isPlainText(text) ? asText : asJson)(text, limits);
 
-/** Whether input is plainly not meant as JSON. Input that begins like a JSON object, list or string is broken JSON. */
+/**
+ * Whether the input is clearly not meant as JSON. Input that starts like a JSON object, list or string counts as JSON
+ * even if it is malformed.
+ */
 export function isPlainText(text: string): boolean {
   if (/^\s*[{["]/u.test(text)) return false;
   try {
@@ -82,7 +91,7 @@ export function isPlainText(text: string): boolean {
   }
 }
 
-/** The value that a text spells in JSON. Undefined: it is no JSON. */
+/** Parses JSON, returning undefined if it is invalid. */
 export function tryJson(text: string): Typed | undefined {
   try {
     return asJson(text);

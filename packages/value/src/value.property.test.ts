@@ -11,7 +11,7 @@ import { valueToYaml } from './yaml-write.ts';
 
 const RUNS = { numRuns: 1000 };
 
-test('every value is one', () => {
+test('every generated value is valid', () => {
   fc.assert(
     fc.property(arbitraryValue(), (value) => isValue(value)),
     RUNS,
@@ -47,7 +47,7 @@ test('two values are equal exactly when their canonical texts are', () => {
   );
 });
 
-test('YAML keeps every value', () => {
+test('every value round-trips through YAML', () => {
   fc.assert(
     fc.property(arbitraryValue(), (value) => {
       assert.ok(valuesEqual(valueFromYaml(valueToYaml(value)), value));
@@ -56,7 +56,7 @@ test('YAML keeps every value', () => {
   );
 });
 
-test('a damaged text is refused with a place inside it, or is a value', () => {
+test('corrupted input either parses or is rejected with a position inside it', () => {
   const damaged = fc
     .tuple(
       arbitraryValue().map(canonicalText),
@@ -74,7 +74,7 @@ test('a damaged text is refused with a place inside it, or is a value', () => {
   );
 });
 
-// JSON.parse is the independent judge of what is JSON at all; we may only be stricter.
+// JSON.parse is the reference for what counts as JSON. We may be stricter, but never more lenient.
 function checkRefusalOrValue(text: string): void {
   let value: Value;
   try {

@@ -18,13 +18,13 @@ const REFUSED: [name: string, x: unknown, code: ValueErrorCode][] = [
 
 describe('checkValue', () => {
   for (const [name, x, code] of REFUSED) {
-    test(`refuses ${name}`, () => {
+    test(`rejects ${name}`, () => {
       assert.throws(() => checkValue(x), { name: 'ValueError', code });
       assert.equal(isValue(x), false);
     });
   }
 
-  test('accepts what can be written', () => {
+  test('accepts serializable values', () => {
     const shared = [1n];
     for (const x of [null, false, 0n, -0, '', '\ud83d\ude00', [], {}, { a: shared, b: shared }]) {
       checkValue(x);
@@ -40,7 +40,7 @@ describe('checkValue', () => {
     assert.throws(() => checkValue(cycle), { code: 'too_deep' });
   });
 
-  test('an error that is not about the value passes through', () => {
+  test('rethrows unrelated errors', () => {
     const broken = {
       get a(): never {
         throw new TypeError('broken');

@@ -1,47 +1,48 @@
 import { ValueError } from './errors.ts';
 
 /**
- * A JSON value with its kinds kept apart: `bigint` is a JSON integer (signed 64 bits), `number` is a JSON
- * float (finite, so `1` is the text `1.0`). Objects made by this package have no prototype, which makes
+ * A JSON value that keeps integers and floats apart: `bigint` is a JSON integer (signed 64 bits), and `number` is a
+ * finite JSON float, so `1` is written as `1.0`. Objects created by this package have no prototype, which makes
  * `__proto__` an ordinary key.
  */
 export type Value = null | boolean | bigint | number | string | Value[] | ValueObject;
 
-/** An object of {@link Value}s. */
 export type ValueObject = { [key: string]: Value };
 
-/** What a reader or a check allows. */
 export interface Limits {
-  /** Nested arrays and objects; 64 unless said, never above {@link DEPTH_CEILING}. A scalar has depth 0, `[]` has 1. */
+  /**
+   * The maximum nesting of arrays and objects. Defaults to 64 and is capped at {@link DEPTH_CEILING}. A scalar has
+   * depth 0, and `[]` has depth 1.
+   */
   readonly maxDepth?: number;
-  /** Bytes of the text in UTF-8; no limit unless said. A check of a value in memory does not look at it. */
+  /**
+   * The maximum size of the text in UTF-8 bytes. Unlimited by default, and ignored when checking an in-memory value.
+   */
   readonly maxBytes?: number;
 }
 
 const DEFAULT_DEPTH = 64;
 
 /**
- * The depth no limit goes beyond, and the one `canonicalText` stops at. It is far above the default so that a value
- * at its own limit still fits into the envelope that carries it, and far below what the stack can bear.
+ * The cap on every depth limit, and the limit for `canonicalText`. It is far above the default, so that a value at its
+ * own limit still fits inside a message envelope, and far below the depth that would overflow the stack.
  */
 export const DEPTH_CEILING = 512;
 
 const INT64_MIN = -(2n ** 63n);
 const INT64_MAX = 2n ** 63n - 1n;
 
-/** Whether an integer fits signed 64 bits. */
 export function fitsInt64(integer: bigint): boolean {
   return integer >= INT64_MIN && integer <= INT64_MAX;
 }
 
-/** The depth that applies: the caller's, or the default, never above the ceiling. */
 export function depthLimit(limits: Limits | undefined): number {
   return Math.min(limits?.maxDepth ?? DEFAULT_DEPTH, DEPTH_CEILING);
 }
 
 /**
- * An object without a prototype. Not `Object.create(null)`: V8 makes that one a hash table from the start, which is
- * larger, and about ten times slower to list the keys of.
+ * Creates an object without a prototype. `Object.create(null)` is avoided because V8 makes it a hash table from the
+ * start, which is larger and about ten times slower to enumerate.
  */
 export function emptyObject(): ValueObject {
   return Object.setPrototypeOf({}, null) as ValueObject;
@@ -49,13 +50,13 @@ export function emptyObject(): ValueObject {
 
 /** Returns the text if it is well formed; throws `lone_surrogate` otherwise. */
 export function checkText(text: string): string {
-  if (!text.isWellFormed()) throw new ValueError('lone_surrogate', 'a text with a lone surrogate');
+  if (!text.isWellFormed()) throw new ValueError('lone_surrogate', 'a string with a lone surrogate');
   return text;
 }
 
 /** Returns the integer if it fits signed 64 bits; throws `number_range` otherwise. */
 export function checkInteger(integer: bigint): bigint {
-  if (!fitsInt64(integer)) throw new ValueError('number_range', 'an integer past signed 64 bits');
+  if (!fitsInt64(integer)) throw new ValueError('number_range', 'an integer outside the signed 64-bit range');
   return integer;
 }
 
@@ -65,9 +66,7 @@ export function checkFloat(float: number): number {
   return float;
 }
 
-/**
- * Returns an object's keys if it is a plain one: no class instance, no symbol keys. Throws `not_a_value` otherwise.
- */
+/** Returns the keys of a plain object. Throws `not_a_value` for a class instance or an object with symbol keys. */
 export function checkKeys(object: object): string[] {
   const prototype: unknown = Object.getPrototypeOf(object);
   if (prototype !== null && prototype !== Object.prototype) {
@@ -79,22 +78,22 @@ export function checkKeys(object: object): string[] {
   return Object.keys(object as ValueObject);
 }
 
-/** The error for what is no value at all. Names its type, never its content. */
+/** Builds the error for an unsupported JavaScript type. It names the type, never the content. */
 export function notAValue(x: unknown): ValueError {
   return new ValueError('not_a_value', `${typeof x} is not a value`);
 }
 
-/** Throws `too_deep` if a container at this depth is one too many. A cycle ends here as well. */
+/** Throws `too_deep` if a container at this depth exceeds the limit. This also catches cycles. */
 export function checkDepth(depth: number, maxDepth: number): void {
   if (depth > maxDepth) throw new ValueError('too_deep', `nested deeper than ${maxDepth}`);
 }
 
-/** Throws `ValueError` if something is not a value that can be written, sent and read back the same. */
+/** Throws `ValueError` unless `x` is a value that can be serialized and read back unchanged. */
 export function checkValue(x: unknown, limits?: Limits): asserts x is Value {
   check(x, 0, depthLimit(limits));
 }
 
-/** Whether {@link checkValue} accepts it. */
+/** Whether {@link checkValue} accepts `x`. */
 export function isValue(x: unknown, limits?: Limits): x is Value {
   try {
     checkValue(x, limits);
@@ -129,7 +128,7 @@ function check(x: unknown, depth: number, maxDepth: number): void {
 function checkContainer(container: object, depth: number, maxDepth: number): void {
   checkDepth(depth, maxDepth);
   if (Array.isArray(container)) {
-    // Not forEach, which steps over holes: a hole reads as undefined and is refused.
+    // forEach would skip holes. Here a hole reads as undefined and is rejected.
     for (const item of container) check(item, depth, maxDepth);
     return;
   }
@@ -140,8 +139,8 @@ function checkContainer(container: object, depth: number, maxDepth: number): voi
 }
 
 /**
- * Whether two values are the same: same kinds, same texts, keys in any order. `1n` and `1` differ, and so do `0`
- * and `-0`, so that two values are equal exactly when their canonical texts are.
+ * Whether two values have the same types and contents, ignoring key order. `1n` and `1` differ, as do `0` and `-0`, so
+ * two values are equal exactly when their canonical texts are.
  */
 export function valuesEqual(a: Value, b: Value): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return Object.is(a, b);

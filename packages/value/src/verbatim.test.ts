@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { canonicalText, jsonOfParts, keepJson, orderedText, partsOfJson } from './index.ts';
 
-test('the parts of JSON keep their numbers, their order and their texts', () => {
+test('splitting and rejoining JSON preserves its numbers, key order and strings', () => {
   const json = String.raw` { "2": 1.10, "\u0061:,": [ 1E5, {"b": "\"]} \\"}, [] ], "1": -0, "": {} } `;
   assert.equal(
     jsonOfParts(partsOfJson(json)),
@@ -12,7 +12,7 @@ test('the parts of JSON keep their numbers, their order and their texts', () => 
   for (const empty of ['{}', '[]', '1.10', '"a"']) assert.equal(partsOfJson(empty).size, 0);
 });
 
-test('kept JSON is written in place of its object, but neither for a copy nor canonically', () => {
+test('kept JSON replaces its object in ordered text, but not in a copy or in canonical text', () => {
   const kept = keepJson({ a: 1.1 }, '{"a":1.10}');
   assert.equal(orderedText([kept, { ...kept }]), '[{"a":1.10},{"a":1.1}]');
   assert.equal(canonicalText(kept), '{"a":1.1}');

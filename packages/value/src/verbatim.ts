@@ -1,14 +1,14 @@
 import type { ValueObject } from './value.ts';
 
-/** JSON that is only passed on. Its numbers keep their digits, which a double would round. */
+/** Helpers for JSON that is only passed through. Its numbers keep their exact digits, which a double would round. */
 
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s"{}[\],:]+/gu;
 
 const texts = new WeakMap<object, string>();
 
 /**
- * The members of a JSON object, or the items of a list under their indexes, each as JSON text. Numbers stay as they are
- * written. White space and needless escapes are removed.
+ * Splits a JSON object into its members, or a list into its items keyed by index, each as JSON text. Numbers stay as
+ * written, while whitespace and unnecessary escapes are removed.
  * @param json text that `parseValue` accepts
  */
 export function partsOfJson(json: string): Map<string, string> {
@@ -30,18 +30,18 @@ export function partsOfJson(json: string): Map<string, string> {
   return parts;
 }
 
-/** The JSON of an object whose members are JSON already. */
+/** Joins already serialized members into a JSON object. */
 export function jsonOfParts(parts: Iterable<readonly [name: string, json: string]>): string {
   return `{${Array.from(parts, ([name, json]) => `${JSON.stringify(name)}:${json}`).join(',')}}`;
 }
 
-/** Freezes an object, and has `orderedText` write this JSON for it. A copy of the object is written as any other. */
+/** Freezes an object and makes `orderedText` write this JSON for it. Copies of the object are serialized normally. */
 export function keepJson(object: ValueObject, json: string): ValueObject {
   texts.set(object, json);
   return Object.freeze(object);
 }
 
-/** What `keepJson` was given for this object, if anything. */
+/** Returns the JSON that `keepJson` attached to this object, if any. */
 export function keptJsonOf(object: object): string | undefined {
   return Object.isFrozen(object) ? texts.get(object) : undefined;
 }

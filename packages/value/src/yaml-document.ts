@@ -2,22 +2,24 @@ import { type Document, isMap, isScalar, isSeq, parseDocument, Scalar } from 'ya
 import { errorAt } from './errors.ts';
 import { findPasteSlip } from './yaml-pasted.ts';
 
-/** Nodes and characters that all aliases and merges of a text together may add. */
+/** The total number of nodes and characters that a document's aliases and merges may add. */
 export const ALIAS_BUDGET = 100_000;
 
-/** Not printable, or (CR alone, NEL, LS, PS) a line break to YAML 1.1 or 1.2 and not to the other. */
+/**
+ * Unprintable characters, and those on which YAML 1.1 and 1.2 may disagree about line breaks (a lone CR, NEL, LS, PS).
+ */
 const REFUSED_CHARACTER = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]|\r(?!\n)/;
 
 const NAMED_CHARACTERS: Readonly<Record<string, string>> = {
-  '\r': 'a line that ends with CR alone; save the file with LF or CRLF line ends',
+  '\r': 'a line that ends with CR alone; save the file with LF or CRLF line endings',
   '\0': 'a NUL character; if the file is UTF-16, save it as UTF-8',
   '\ufeff': 'a byte order mark; save the file without it',
 };
 
 /**
- * The nodes of one YAML document, its scalars still text.
- * @param hasTags the caller reads tags itself
- * @throws ValueError that says where, and never what stands there
+ * Parses one YAML document into nodes, leaving its scalars as strings.
+ * @param hasTags the caller resolves tags itself
+ * @throws ValueError that gives the position, but never the content
  */
 export function parseDocumentOf(text: string, hasTags = false): Document.Parsed {
   const refused = text.search(REFUSED_CHARACTER);
@@ -53,7 +55,7 @@ export function parseDocumentOf(text: string, hasTags = false): Document.Parsed 
   return document;
 }
 
-/** In brackets, `?x` is a key `x` to libyaml (Salt's parser), and `:x` or `x:,` nothing it can read. */
+/** In a flow collection, libyaml (Salt's parser) reads `?x` as the key `x`, and can't read `:x` or `x:,` at all. */
 function checkBrackets(text: string, node: unknown, inBrackets: boolean): void {
   if (isMap(node)) {
     for (const { key, value } of node.items) {
@@ -65,25 +67,33 @@ function checkBrackets(text: string, node: unknown, inBrackets: boolean): void {
   } else if (inBrackets && isScalar(node) && node.type === Scalar.PLAIN) {
     const after = text.slice(node.range?.[1], (node.range?.[1] ?? 0) + 2);
     if (!/^[?:]|:\?/.test(node.source ?? '') && !/^:[,?[\]{}]/.test(after)) return;
-    throw errorAt('syntax', 'a text in brackets with "?" or ":" that has to be quoted', text, offsetOf(node));
+    throw errorAt(
+      'syntax',
+      'a string in brackets that contains "?" or ":" must be quoted',
+      text,
+      offsetOf(node),
+    );
   }
 }
 
-/** The text of a scalar that is not plain. */
+/** Returns the contents of a quoted or block scalar. */
 export function quotedText(source: string, scalar: Scalar): string {
   const text = String(scalar.value);
   return endsInsideBlock(source, scalar) ? text.replace(/\n$/, '') : text;
 }
 
-/** Whether a block scalar's last line has no line break, which the library adds; YAML 1.2.2 (8.1.1.2) and PyYAML don't. */
+/**
+ * Whether a block scalar's last line lacks a line break. The library adds one, but YAML 1.2.2 (8.1.1.2) and PyYAML
+ * don't.
+ */
 function endsInsideBlock(text: string, scalar: Scalar): boolean {
   if (scalar.type !== Scalar.BLOCK_LITERAL && scalar.type !== Scalar.BLOCK_FOLDED) return false;
   if (scalar.range?.[1] !== text.length || text.endsWith('\n')) return false;
   if (text.slice(text.lastIndexOf('\n') + 1).trim() !== '') return true;
-  throw errorAt('syntax', 'blanks at the end of a block, with no line break after them', text, text.length);
+  throw errorAt('syntax', 'spaces at the end of a block, with no line break after them', text, text.length);
 }
 
-/** Where a node begins; 0 for one that is nowhere. */
+/** Returns a node's start offset, or 0 if it has no position. */
 export function offsetOf(node: unknown): number {
   return (node as { range?: [number, number, number] | null } | null)?.range?.[0] ?? 0;
 }

@@ -11,7 +11,7 @@ import { outlineToFlowYaml, outlineToYaml } from './yaml-write.ts';
 
 const read = (text: string) => asOutlineYaml(text).value as ValueObject;
 
-/** Each text must become the second one, when only that one's value is known. */
+/** Given only the value of the second text, the editor must turn the first text into the second. */
 const EDITS: Readonly<Record<string, readonly [string, string]>> = {
   'a scalar keeps its comment': [
     '# top\na:\n    b: 8   # why\n    c: yes\n',
@@ -60,7 +60,7 @@ const { mapping } = fc.letrec<{ mapping: ValueObject; value: Value }>((tie) => (
     .map(([keys, values]) => objectOf(keys.map((key, i) => [key, values[i] as Value]))),
 }));
 
-test('an edited text says the wanted value, however it was written', () => {
+test('an edited document has the desired value, whatever its original style', () => {
   const commented = (value: Value) =>
     outlineToYaml(value).replaceAll(/(: (?:\d|x|null|!secret))\s*$/gmu, '$1 # c');
   const styles = [

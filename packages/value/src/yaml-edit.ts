@@ -6,16 +6,16 @@ import { offsetOf, parseDocumentOf } from './yaml-document.ts';
 import { asOutlineYaml } from './yaml-read.ts';
 import { outlineToFlowYaml, outlineToYaml } from './yaml-write.ts';
 
-/** Replaces a range of the text. Its lines end with LF. */
+/** A replacement for a range of the document. `text` uses LF line endings. */
 type Edit = { from: number; to: number; text: string };
 
-/** Where a node stands: behind the `:` of its key, or behind the `-` of its item. */
+/** A node's position, after the `:` of its key or the `-` of its list item. */
 type Slot = { node: Node | null; from: number; indicator: ':' | '-'; indent: number };
 
 /**
- * Changes a YAML mapping so that it says another outline. It replaces the smallest nodes that differ, and leaves all
- * other bytes alone. An alias of a changed node changes with it, so callers read the result again.
- * @throws ValueError for a text that is no YAML
+ * Edits a YAML mapping so that it represents `after`. Only the smallest differing nodes are replaced, and all other
+ * bytes are left alone. Aliases of a changed node change with it, so callers must parse the result to check it.
+ * @throws ValueError for invalid YAML
  */
 export function editOutlineYaml(text: string, after: ValueObject): string {
   const before = asOutlineYaml(text).value;
@@ -32,7 +32,7 @@ export function editOutlineYaml(text: string, after: ValueObject): string {
     at = edit.to;
   }
   const edited = pieces.join('') + text.slice(at);
-  // A block of text at the very end would lose its last line break.
+  // Without a final newline, a block scalar at the end of the file would lose its last line break.
   return edited.endsWith('\n') ? edited : edited + lineEnd;
 }
 
@@ -41,7 +41,7 @@ function editSlot(text: string, slot: Slot, before: Value, after: Value): Edit[]
   return editCollection(text, slot.node, before, after) ?? [replaceSlot(text, slot, after)];
 }
 
-/** Undefined: the node must be replaced whole. */
+/** Returns undefined if the whole node must be replaced. */
 function editCollection(text: string, node: Node | null, before: Value, after: Value): Edit[] | undefined {
   if (!isCollection(node) || node.tag !== undefined || isMarker(after)) return undefined;
   if (node.flow) return editBrackets(node, before, after);
@@ -56,7 +56,7 @@ function editMap(text: string, map: YAMLMap, before: ValueObject, after: ValueOb
   const stayed = keys.filter((key) => after[key] !== undefined);
   const now = keysOf(after).filter((key) => before[key] !== undefined);
   if (stayed.length === 0 || stayed.some((key, i) => key !== now[i])) return undefined;
-  // What a merge key (<<) brings comes first, and has no pair of its own.
+  // Keys inherited through a merge key (<<) come first and have no pair of their own.
   const pairs = (map.items as Pair<Node, Node | null>[]).filter(({ key }) => !isMergeKey(key));
   const merged = keys.slice(0, keys.length - pairs.length);
   const own = new Map(keys.slice(merged.length).map((key, i) => [key, pairs[i] as Pair<Node, Node | null>]));
@@ -91,7 +91,7 @@ function isMergeKey(key: Node): boolean {
   return isScalar(key) && key.type === 'PLAIN' && key.tag === undefined && key.source === '<<';
 }
 
-/** The new members, by the old key that they follow. */
+/** Groups the new members by the existing key that they follow. */
 function groupAdded(before: ValueObject, after: ValueObject): Map<string | undefined, ValueObject> {
   let last: string | undefined;
   const groups = Map.groupBy(entriesOf(after), ([key]) => {
@@ -103,7 +103,7 @@ function groupAdded(before: ValueObject, after: ValueObject): Map<string | undef
   return new Map([...groups].map(([key, members]) => [key ?? undefined, objectOf(members)]));
 }
 
-/** Keeps the items that both lists begin or end with. Edits the others in pairs, and adds or removes the rest. */
+/** Keeps the lists' common prefix and suffix, edits the items in between pairwise, and adds or removes the rest. */
 function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]): Edit[] | undefined {
   if (after.length === 0) return undefined;
   const shorter = Math.min(before.length, after.length);
@@ -135,7 +135,10 @@ function editList(text: string, list: YAMLSeq, before: Value[], after: Value[]):
 
 const NEXT_DASH = /^ *-/gmu;
 
-/** In brackets, only members change by themselves. With other keys or another length, all is written again. */
+/**
+ * Edits the members of a flow collection in place. Returns undefined if its keys or length changed, so that it is
+ * rewritten.
+ */
 function editBrackets(node: Node | null, before: Value, after: Value): Edit[] | undefined {
   if (valuesIdentical(before, after)) return [];
   if (node === null || node.tag !== undefined) return undefined;
@@ -163,7 +166,7 @@ function editBrackets(node: Node | null, before: Value, after: Value): Edit[] | 
   return edits.includes(undefined) ? undefined : (edits as Edit[][]).flat();
 }
 
-/** The node keeps its anchor, its brackets, and the comment on its first line. */
+/** Replaces a node, keeping its anchor, its flow style and the comment on its first line. */
 function replaceSlot(text: string, { node, from, indicator, indent }: Slot, after: Value): Edit {
   const end = Math.max(from, endOf(text, node));
   const to = lineEndOf(text, end);
@@ -180,7 +183,7 @@ function replaceSlot(text: string, { node, from, indicator, indent }: Slot, afte
   return { from, to, text: anchor + indented(lines.join('\n'), indent) };
 }
 
-/** The text of a value behind its `:` or `-`. */
+/** Serializes a value to follow a `:` or `-`. */
 function writeSlot(value: Value, indicator: Slot['indicator'], inBrackets: boolean): string {
   if (inBrackets && typeof value === 'object' && !isMarker(value)) return ` ${outlineToFlowYaml(value)}`;
   const whole = outlineToYaml(indicator === '-' ? [value] : objectOf([['k', value]]));
@@ -199,18 +202,18 @@ function writeMembers(members: Value, indent: number): string {
   return indented(outlineToYaml(members).trimEnd(), indent);
 }
 
-/** Indents all lines but the first, and but empty ones. */
+/** Indents every non-empty line except the first. */
 function indented(lines: string, indent: number): string {
   return lines.replaceAll(/\n(?=.)/gu, `\n${' '.repeat(indent)}`);
 }
 
-/** From a node that begins its line up to the next one. Comments above it stay. */
+/** Removes the lines of a node that starts its own line. Comments above it are kept. */
 function removeLines(text: string, start: number, lineEnd: number): Edit {
   const next = text.indexOf('\n', lineEnd);
   return { from: lineStartOf(text, start), to: next < 0 ? text.length : next + 1, text: '' };
 }
 
-/** Where the last character of a node's own text ends. The library counts comments and line ends in. */
+/** Returns the offset just past a node's own text. The library's ranges also include comments and line endings. */
 function endOf(text: string, node: unknown): number {
   if (isCollection(node) && !node.flow) {
     const last = node.items.at(-1);

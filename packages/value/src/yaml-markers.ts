@@ -3,11 +3,14 @@ import { objectOf } from './order.ts';
 import { isTag, markerOf, REFERENCE_TAGS } from './outline/markers.ts';
 import { isMapping, type Value } from './value.ts';
 
-/** The markers that YAML's tags stand for. */
+/** Converts YAML tags to markers. */
 
 export const BINARY_TAG = 'tag:yaml.org,2002:binary';
 
-/** The marker of a scalar with a tag. `text` is null for an empty `!secret`. @throws ValueError */
+/**
+ * Converts a tagged scalar to a marker. `text` is null for an empty `!secret`.
+ * @throws ValueError
+ */
 export function readTaggedScalar(tag: string, text: string | null): Value {
   if (tag === BINARY_TAG) return markerOf('!binary', (text ?? '').replaceAll(/\s/gu, ''));
   if (!isTag(tag)) throw unknownTag();
@@ -15,7 +18,10 @@ export function readTaggedScalar(tag: string, text: string | null): Value {
   return markerOf(tag, tag === '!generate' ? objectOf([['type', text]]) : text);
 }
 
-/** The marker of a mapping or list with a tag. `!secret {value: 5}` is a secret that is no text. @throws ValueError */
+/**
+ * Converts a tagged mapping or list to a marker. `!secret {value: 5}` is the syntax for a non-string secret.
+ * @throws ValueError
+ */
 export function readTaggedCollection(tag: string, collection: Value): Value {
   if (!isTag(tag)) throw unknownTag();
   if (tag === '!generate') return markerOf(tag, collection);
@@ -23,11 +29,14 @@ export function readTaggedCollection(tag: string, collection: Value): Value {
   if (tag !== '!secret') throw new ValueError('syntax', `${tag} takes text: put what follows it in quotes`);
   if (isMapping(collection) && Object.keys(collection).join() === 'value')
     return markerOf(tag, collection.value ?? null);
-  throw new ValueError('syntax', '!secret takes one text: quote it, or mark each field of a mapping or list');
+  throw new ValueError(
+    'syntax',
+    '!secret takes one string: quote it, or mark each field of a mapping or list',
+  );
 }
 
-/** It does not repeat the tag, which may be a password that begins with `!`. */
+/** The message omits the tag, because it may be a password that begins with `!`. */
 function unknownTag(): ValueError {
   const known = ['!secret', '!sealed', ...REFERENCE_TAGS, '!generate', '!remove', '!!binary'].join(', ');
-  return new ValueError('syntax', `a tag that is none of ${known}; quote a text that begins with "!"`);
+  return new ValueError('syntax', `a tag that is not one of ${known}; quote a string that begins with "!"`);
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { valueFromSaltYaml } from './yaml-read.ts';
 
-test('a Markdown fence and a no-break space after a key are named with their line', () => {
+test('reports the line of a Markdown fence or a no-break space after a key', () => {
   assert.throws(() => valueFromSaltYaml('```yaml\na: 1\n```\n'), /Markdown fence.*line 1/u);
   assert.throws(() => valueFromSaltYaml('a: 1\nb:\u00a02\nc: 3\n'), /no-break space.*line 2, column 3/u);
   assert.equal(valueFromSaltYaml('10\u00a0km'), '10\u00a0km');

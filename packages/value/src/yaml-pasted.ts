@@ -1,9 +1,12 @@
 const SLIPS: readonly (readonly [RegExp, string])[] = [
   [/^(?:```|~~~)/mu, 'a Markdown fence; remove this line'],
-  [/^[ -]*(?:\w[\w./-]*:)?[\u00a0\u2007\u202f]/mu, 'a no-break space; write a plain space'],
+  [/^[ -]*(?:\w[\w./-]*:)?[\u00a0\u2007\u202f]/mu, 'a no-break space; use a regular space'],
 ];
 
-/** What a web page or a chat left in a text that is no valid YAML. A parser notices it only lines later. */
+/**
+ * Looks for artifacts of pasting from a web page or chat in invalid YAML. The parser would report an error only several
+ * lines later.
+ */
 export function findPasteSlip(text: string): { offset: number; what: string } | undefined {
   for (const [pattern, what] of SLIPS) {
     const found = pattern.exec(text);

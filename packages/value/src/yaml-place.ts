@@ -3,8 +3,8 @@ import { errorAt } from './errors.ts';
 import { offsetOf, parseDocumentOf } from './yaml-document.ts';
 
 /**
- * Finds keys in a YAML text: the line, from 1, in which the key at the end of a path of keys stands; undefined where there is none.
- * @throws ValueError for a text that is no YAML
+ * Creates a function that returns the 1-based line of the key at a path, or undefined if there is no such key.
+ * @throws ValueError for invalid YAML
  */
 export function createKeyFinder(text: string): (path: readonly string[]) => number | undefined {
   const { contents } = parseDocumentOf(text, true);

@@ -1,18 +1,21 @@
 import { ValueError } from './errors.ts';
 import { checkFloat, checkInteger } from './value.ts';
 
-/** A plain (unquoted) scalar that YAML 1.1 and YAML 1.2 do not read alike. */
+/** Marks a plain (unquoted) scalar that YAML 1.1 and YAML 1.2 read differently. */
 export const AMBIGUOUS = Symbol('ambiguous');
 
 const NULL = /^(?:~|null|Null|NULL)?$/;
 const TRUE = /^(?:true|True|TRUE)$/;
 const FALSE = /^(?:false|False|FALSE)$/;
-// What both versions read as the same number. PyYAML, and so Salt, wants a point and a signed exponent in a float.
+// Numbers that both versions read the same way. PyYAML, and therefore Salt, requires a float to have a decimal point,
+// and its exponent to have a sign.
 const INTEGER = /^(?:[-+]?(?:0|[1-9][0-9]*)|0x[0-9a-fA-F]+)$/;
 const FLOAT = /^(?:[-+]?[0-9]+\.[0-9]*|\.[0-9]+)(?:[eE][-+][0-9]+)?$/;
 const NOT_FINITE = /^(?:[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$/;
 
-/** What at least one of the two takes for something other than text. Looked at after the patterns above. */
+/**
+ * Scalars that at least one version reads as something other than a string. These are tested after the patterns above.
+ */
 const AMBIGUOUS_PATTERNS = [
   /^(?:yes|Yes|YES|no|No|NO|on|On|ON|off|Off|OFF)$/,
   /^[-+]?(?:0b[01_]+|[0-9][0-9_]*|0x[0-9a-fA-F_]+|0o[0-7]+)$/,
@@ -23,8 +26,8 @@ const AMBIGUOUS_PATTERNS = [
 ];
 
 /**
- * The value of a plain scalar where YAML 1.2's core schema and the YAML 1.1 that Salt reads (PyYAML's) agree on it,
- * else {@link AMBIGUOUS}. Throws `number_range` for infinities, NaN and integers past 64 bits.
+ * Returns the value of a plain scalar if YAML 1.2's core schema and Salt's YAML 1.1 (PyYAML) agree on it, and {@link
+ * AMBIGUOUS} otherwise. Throws `number_range` for infinities, NaN and integers beyond 64 bits.
  */
 export function resolvePlain(text: string): null | boolean | bigint | number | string | typeof AMBIGUOUS {
   if (NULL.test(text)) return null;
@@ -39,12 +42,12 @@ export function resolvePlain(text: string): null | boolean | bigint | number | s
 const SAFE_TEXT = /^[A-Za-z_/][A-Za-z0-9_./@+-]*(?: [A-Za-z0-9_./@+-]+)*$/;
 const RESERVED_WORD = /^(?:y|n|yes|no|on|off|true|false|null)$/i;
 
-/** Whether a text can be written without quotes and is text to every reader. Errs towards quotes. */
+/** Whether every parser would still read a string as a string without quotes. When in doubt, returns false. */
 export function isPlainSafe(text: string): boolean {
   return SAFE_TEXT.test(text) && !RESERVED_WORD.test(text);
 }
 
-/** The plain scalar `<<`, which merges where it is a key, and `=`, which is text there; elsewhere Salt refuses both. */
+/** The plain scalars `<<` and `=`. As keys, `<<` merges and `=` is a string. Salt rejects both anywhere else. */
 export const MERGE = Symbol('<<');
 export const DEFAULT = Symbol('=');
 
@@ -60,9 +63,10 @@ const SALT_INT =
 const SALT_NULL = /^(?:~|null|Null|NULL|)$/;
 
 /**
- * The value of a plain scalar as Salt's loader (`salt.utils.yaml`) gives it: PyYAML's resolver, with Salt's two changes
- * that `0644` is the decimal 644 (a signed `-0644` stays octal) and that dates are text.
- * @throws ValueError `number_range` past 64 bits, for infinities and NaN; `syntax` for what Salt fails on (`0_`, `0x_`)
+ * Resolves a plain scalar as Salt's loader (`salt.utils.yaml`) does. That is PyYAML's resolver with two changes: `0644`
+ * is decimal 644 (although `-0644` stays octal), and dates are strings.
+ * @throws ValueError `number_range` for infinities, NaN and integers beyond 64 bits; `syntax` for input that Salt fails
+ * on (`0_`, `0x_`)
  */
 export function resolveSaltPlain(
   text: string,
@@ -75,7 +79,7 @@ export function resolveSaltPlain(
   return text === '=' ? DEFAULT : text;
 }
 
-/** The integer that Salt reads in a plain scalar, of any size. Undefined: it reads something else. */
+/** Returns the integer, of any size, that Salt reads from a plain scalar, or undefined if Salt reads another type. */
 export function resolveSaltInteger(text: string): bigint | undefined {
   return SALT_INT.test(text) ? integerOf(text) : undefined;
 }
@@ -86,7 +90,7 @@ function floatOf(text: string): number {
   return Number(sign) * (digits.includes(':') ? sexagesimalFloat(digits) : Number(digits));
 }
 
-/** From the last part to the first, as PyYAML adds them: floats do not add up alike in every order. */
+/** Adds the parts from last to first, as PyYAML does, because floating-point sums depend on the order. */
 function sexagesimalFloat(text: string): number {
   let base = 1n;
   let sum = 0;
@@ -110,7 +114,7 @@ function magnitudeOf(digits: string): bigint {
   return digits.split(':').reduce((sum, part) => sum * 60n + BigInt(part), 0n);
 }
 
-/** Salt takes the zeros from the front of an unsigned integer, so that `0644` is no octal number. */
+/** Salt strips leading zeros from an unsigned integer, so `0644` is not octal. */
 function unpadded(text: string): string {
   if (!text.startsWith('0') || /^0[bx]/.test(text)) return text;
   return text.replace(/^0+/, '') || '0';

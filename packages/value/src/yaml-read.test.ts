@@ -75,19 +75,19 @@ describe('valueFromYaml', () => {
   }
 
   for (const [yaml, code, line, column] of REFUSED) {
-    test(`refuses ${JSON.stringify(yaml)}`, () => {
+    test(`rejects ${JSON.stringify(yaml)}`, () => {
       assert.throws(() => valueFromYaml(yaml), { name: 'ValueError', code, line, column });
     });
   }
 
   for (const scalar of AMBIGUOUS) {
-    test(`refuses ${scalar} without quotes and takes it with quotes`, () => {
+    test(`rejects ${scalar} unless it is quoted`, () => {
       assert.throws(() => valueFromYaml(`- ${scalar}`), { code: 'syntax', offset: 2, message: /quote it/ });
       assert.deepEqual(valueFromYaml(`- "${scalar}"`), [scalar]);
     });
   }
 
-  test('bounds the depth, of brackets, of dashes and through aliases', () => {
+  test('limits nesting through brackets, dashes and aliases', () => {
     assert.doesNotThrow(() => valueFromYaml(`${'['.repeat(64)}${']'.repeat(64)}`));
     for (const text of ['['.repeat(65) + ']'.repeat(65), '['.repeat(50_000), '- '.repeat(50_000)]) {
       assert.throws(() => valueFromYaml(text), { code: 'too_deep' });
@@ -95,7 +95,7 @@ describe('valueFromYaml', () => {
     assert.throws(() => valueFromYaml('- &a [[1]]\n- [*a]', { maxDepth: 3 }), { code: 'too_deep', line: 2 });
   });
 
-  test('bounds what aliases make of a text', () => {
+  test('limits alias expansion', () => {
     const rows = ['a0: &a0 [x, x, x, x, x, x, x, x, x, x]'];
     for (let i = 1; i < 9; i++) rows.push(`a${i}: &a${i} [${`*a${i - 1}, `.repeat(10)}]`);
     assert.throws(() => valueFromYaml(rows.join('\n')), { code: 'too_large' });
@@ -109,12 +109,12 @@ describe('valueFromYaml', () => {
     assert.deepEqual(value.b, [1n]);
   });
 
-  test('bounds the bytes and refuses invalid UTF-8', () => {
+  test('limits the input size and rejects invalid UTF-8', () => {
     assert.throws(() => valueFromYaml('a: éé', { maxBytes: 6 }), { code: 'too_large' });
     assert.throws(() => valueFromYaml(Uint8Array.from([0x61, 0xff])), { code: 'invalid_utf8', offset: 1 });
   });
 
-  test('an error never holds the text', () => {
+  test('errors never include the input', () => {
     for (const text of ['a: "hunter2', 'a: !hunter2 x', 'a: *hunter2', 'hunter2: 1\nhunter2: 2']) {
       assert.throws(
         () => valueFromYaml(text),

@@ -4,7 +4,7 @@ import { canonicalText } from './canonical.ts';
 import { ValueError, type ValueErrorCode } from './errors.ts';
 import { valueFromSaltYaml } from './yaml-read.ts';
 
-// What Salt makes of these was asked of Salt: test/conformance/yaml.
+// These results were checked against Salt itself in test/conformance/yaml.
 const READ: [yaml: string, canonical: string][] = [
   ['', 'null'],
   ['[0644, -0644, +0644, 00, 0_7, -0_7, 08, 0o17]', '[644,-420,420,0,7,-7,"08","0o17"]'],
@@ -69,7 +69,7 @@ describe('valueFromSaltYaml', () => {
   }
 
   for (const [yaml, code, line, column, reason] of REFUSED) {
-    test(`refuses ${JSON.stringify(yaml)}`, () => {
+    test(`rejects ${JSON.stringify(yaml)}`, () => {
       const expected = { name: 'ValueError', code, line, column };
       assert.throws(
         () => valueFromSaltYaml(yaml),
@@ -78,7 +78,7 @@ describe('valueFromSaltYaml', () => {
     });
   }
 
-  test('bounds the depth, and what aliases and merges make of a text', () => {
+  test('limits nesting and the expansion of aliases and merges', () => {
     assert.throws(() => valueFromSaltYaml('['.repeat(65) + ']'.repeat(65)), { code: 'too_deep' });
     const rows = ['a0: &a0 [x, x, x, x, x, x, x, x, x, x]'];
     for (let i = 1; i < 9; i++) rows.push(`a${i}: &a${i} [${`*a${i - 1}, `.repeat(10)}]`);
@@ -93,7 +93,7 @@ describe('valueFromSaltYaml', () => {
     assert.throws(() => valueFromSaltYaml(chain.join('\n')), { code: 'too_deep' });
   });
 
-  test('an error never holds the text', () => {
+  test('errors never include the input', () => {
     for (const text of ['hunter2: 1\nhunter2: 2', 'a: !hunter2 x', 'a: *hunter2', '? {hunter2: 1}\n: 2']) {
       assert.throws(
         () => valueFromSaltYaml(text),

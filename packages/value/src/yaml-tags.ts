@@ -6,7 +6,7 @@ const TAG = /!(?:secret(?:-ref|-text)?|sealed|generate|remove|ref|text|!binary)(
 const TAG_AT_VALUE = new RegExp(String.raw`(?:^|[:?-]\s|[[{,])\s*(?:&[\w-]+\s+)?(${TAG.source})`, 'gu');
 const QUOTED_OR_COMMENT = /"[^"]*"|'[^']*'|(?:^|\s)#.*/gu;
 
-/** The tags of markers in a text, where YAML would read them. */
+/** Returns the marker tags in a text, counting only those that YAML would read as tags. */
 export function tagsIn(text: string): string[] {
   if (!TAG.test(text)) return [];
   try {
@@ -16,7 +16,7 @@ export function tagsIn(text: string): string[] {
     return [...new Set(tags)].filter((tag) => tag !== '!int');
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
-    // Jinja or a typing error must not hide a secret, so each line is judged by itself.
+    // Jinja or a typo must not hide a secret, so fall back to checking each line separately.
     const lines = text.split(/\r\n?|\n/u).map((line) => line.replaceAll(QUOTED_OR_COMMENT, '_'));
     return [...new Set(lines.flatMap((line) => [...line.matchAll(TAG_AT_VALUE)].map(([, tag = '']) => tag)))];
   }

@@ -80,22 +80,22 @@ describe('valueToYaml', () => {
     });
   }
 
-  test('writes a key past 1024 characters so that it can be read', () => {
+  test('round-trips a key longer than 1024 characters', () => {
     const key = 'k'.repeat(2000);
     assert.ok(valuesEqual(valueFromYaml(valueToYaml({ [key]: [1n] })), { [key]: [1n] }));
   });
 
-  test('writes long texts on one line', () => {
+  test('writes long strings on one line', () => {
     const value = { a: 'some words '.repeat(50) };
     assert.equal(valueToYaml(value).split('\n').length, 2);
   });
 
-  test('writes shared parts twice instead of anchors', () => {
+  test('repeats shared objects instead of using anchors', () => {
     const shared = { a: 1n };
     assert.equal(valueToYaml([shared, shared]), '- a: 1\n- a: 1\n');
   });
 
-  test('refuses what is not a value', () => {
+  test('rejects invalid values', () => {
     assert.throws(() => valueToYaml({ a: undefined } as unknown as Value), { code: 'not_a_value' });
     assert.throws(() => valueToYaml(['\ud800']), { code: 'lone_surrogate' });
     assert.throws(() => valueToYaml(Number.NaN), { code: 'number_range' });

@@ -1,4 +1,4 @@
-// The YAML of outlines. A browser loads it only for an editor.
+// YAML support for outlines. The browser loads this only when it opens an editor.
 export { createKeyFinder } from './yaml-place.ts';
 export { asOutlineYaml } from './yaml-read.ts';
 export { tagsIn } from './yaml-tags.ts';

@@ -35,13 +35,13 @@ const FLOAT_BORDERS = [
   123456789012345,
 ];
 
-/** Characters that writers of JSON and YAML treat in ways of their own. */
+/** Characters that JSON and YAML writers treat specially. */
 const SPECIAL_CHARACTERS = [
   ...'\0\b\t\n\v\f\r\x1b\x1f "\'\\/:#-?{}[],&*!|>%@`=~<',
   ...'\x7f\x85\xa0\xadé\u2028\u2029\ud7ff\ue000\ufeff\ufffd\uffff\u{10000}\u{1f600}\u{10ffff}',
 ];
 
-/** Texts that some reader of YAML takes for another type. */
+/** Strings that some YAML parsers read as another type. */
 const TYPED_TEXTS = [
   ...['yes', 'No', 'on', 'OFF', 'y', 'true', 'null', '~', '', '=', '<<', '---', '...', '-', '?'],
   ...['0644', '0o17', '0x1F', '0b1', '1_000', '1:30', '1:30.5', '1e5', '1.', '.5', '.inf', '.nan'],
@@ -68,7 +68,10 @@ const texts = fc.oneof(
   fc.constantFrom(...TYPED_TEXTS),
 );
 
-/** Any value: integers to the borders of 64 bits, floats of every exponent, any Unicode, nested up to `maxDepth`. */
+/**
+ * Generates any value: integers up to the 64-bit limits, floats of every exponent, any Unicode, and nesting up to
+ * `maxDepth`.
+ */
 export function arbitraryValue(maxDepth = 4): fc.Arbitrary<Value> {
   return fc.letrec<{ value: Value }>((tie) => ({
     value: fc.oneof(

@@ -13,14 +13,14 @@ const read = (files: Files) => readEstateFolder(new Map(Object.entries(files)));
 const recordsOf = (files: Files) => read(files).records.map(({ record }) => record);
 const linesOf = (files: Files) => recordsOf(files).map((record) => encodeOrdered(zFileRecord, record));
 
-/** The files that change when the estate is what `estate` says. */
+/** Returns the changes that a pull from `estate` makes to `files`. */
 function pull(files: Files, estate: Files) {
   const state = { repository: undefined, seen: 3, drifted: false };
   const { texts, problems } = pullInto(new Map(Object.entries(files)), read(files), recordsOf(estate), state);
   return problems.length > 0 ? problems : Object.fromEntries(texts);
 }
 
-test('CRLF, a byte order mark, a folder of files and other files beside them give the same records', () => {
+test('reads the same records despite CRLF, a byte order mark, a split scope or unrelated files', () => {
   for (const files of [
     { 'collections/web.yaml': `\ufeff${WEB.replaceAll('\n', '\r\n')}` },
     { 'collections/web.yaml': 'name: Web\n', 'collections/web/nginx.yaml': WEB.replace('name: Web\n', '') },
@@ -34,24 +34,24 @@ const WRONG: readonly (readonly [file: string, text: string, line: number | unde
   ['collections/web.yaml.txt', WEB, undefined, /must end in \.yaml/u],
   ['collections/Web.yaml', WEB, undefined, /rename it to collections\/web\.yaml/u],
   ['collections/web.YAML', WEB, undefined, /must end in \.yaml/u],
-  ['Base.yaml', 'pillars: {}', undefined, /no scope has such a file/u],
-  ['Collections/web.yaml', WEB, undefined, /no scope has such a file/u],
-  ['minions/web-1.yaml', 'pillars: {}', undefined, /no scope has such a file/u],
-  ['collections/db/more.yaml', 'pillars: {}', undefined, /needs the file collections\/db\.yaml/u],
+  ['Base.yaml', 'pillars: {}', undefined, /does not belong to any scope/u],
+  ['Collections/web.yaml', WEB, undefined, /does not belong to any scope/u],
+  ['minions/web-1.yaml', 'pillars: {}', undefined, /does not belong to any scope/u],
+  ['collections/db/more.yaml', 'pillars: {}', undefined, /needs the main file collections\/db\.yaml/u],
   ['base.yaml', '', undefined, /is empty/u],
   ['base.yaml', 'pillars:\n\ta: 1\n', 2, /tab/u],
   ['base.yaml', 'pillars:\n<<<<<<< HEAD\n  a: 1\n=======\n', 2, /conflict marker/u],
-  ['base.yaml', '# x\npilars:\n  a: 1\n', 2, /pilars is none of/u],
-  ['base.yaml', 'pillars:\n  a: 1\nhidden:\n  a: 2\n', 4, /a is in base\.yaml already/u],
-  ['base.yaml', 'schemas:\n  a: {type: string}\n', 2, /JSON Schema stands below "schema"/u],
+  ['base.yaml', '# x\npilars:\n  a: 1\n', 2, /pilars is not one of/u],
+  ['base.yaml', 'pillars:\n  a: 1\nhidden:\n  a: 2\n', 4, /a is already defined in base\.yaml/u],
+  ['base.yaml', 'schemas:\n  a: {type: string}\n', 2, /JSON Schema under "schema"/u],
   ['base.yaml', 'schemas:\n  a: {schema: !ref b}\n', 2, /schema of a: it has a tag/u],
   ['envs/dev.yaml', 'schemas:\n  a: {required: true}\n', 1, /only base and collections/u],
-  ['minions/m/a.yaml', 'schemas: {}\n', 1, /schemas is none of/u],
+  ['minions/m/a.yaml', 'schemas: {}\n', 1, /schemas is not one of/u],
   ['estate.yaml', 'version: 1\nmax_deletions: many\n', 2, /max_deletions/u],
 ];
 
 for (const [file, text, line, reason] of WRONG)
-  test(`${file} is refused: ${reason.source}`, () => {
+  test(`rejects ${file}: ${reason.source}`, () => {
     const [problem, ...others] = read({ [file]: text }).problems;
     assert.deepEqual([problem?.file, problem?.line, others], [file, line, []]);
     assert.match(problem?.reason ?? '', reason);
@@ -72,14 +72,14 @@ test('a pull changes only what differs, and keeps a byte order mark and CRLF', (
   });
 });
 
-test('the pull of an empty estate leaves a file that a plan accepts', () => {
+test('pulling an empty estate leaves a file that plan accepts', () => {
   const empty = { 'base.yaml': 'pillars: {}\n' };
   assert.deepEqual(pull(CLEAN, {}), { 'collections/web.yaml': undefined, ...empty });
   assert.equal((pull({}, {}) as Files)['base.yaml'], empty['base.yaml']);
   assert.deepEqual(pull({ 'estate.yaml': 'version: 1\nseen: 3\n', ...empty }, {}), {});
 });
 
-test('a pull keeps the order, the defaults and the comments of schemas', () => {
+test('a pull preserves the order, defaults and comments of schemas', () => {
   const base = (text: string) => ({ ...CLEAN, 'base.yaml': text });
   const text = 'schemas:\n  b: {required: false}\n  a:\n    schema: {maximum: 8}   # cores\n';
   const estateOf = (most: number) => base(`schemas: {a: {schema: {maximum: ${most}}}, b: {}}`);
@@ -91,7 +91,7 @@ test('a pull keeps the order, the defaults and the comments of schemas', () => {
   });
 });
 
-test('an alias keeps its value when its anchor changes, and a lost anchor names its pillar', () => {
+test('an alias keeps its value when its anchor changes, and losing an anchor is reported with the pillar name', () => {
   const files = { ...CLEAN, 'base.yaml': 'pillars:\n  a: &n 1\n  b: *n\n' };
   const estateOf = (pillars: string) => ({ ...CLEAN, 'base.yaml': `pillars: ${pillars}` });
   assert.deepEqual(pull(files, estateOf('{a: 2, b: 1}')), { 'base.yaml': 'pillars:\n  a: &n 2\n  b: 1\n' });

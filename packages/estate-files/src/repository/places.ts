@@ -2,14 +2,14 @@ import { hash } from 'node:crypto';
 import type { FileScope } from '@colonnade/contracts';
 import { SETTINGS_FILE } from './settings.ts';
 
-// Which file holds which scope. Paths are relative to the estate's folder, with `/`.
+// Maps scopes to files. Paths are relative to the estate folder and use `/` as the separator.
 
 const LONGEST_NAME = 100;
 const OWN_NAME = /^[a-z0-9_-](?:[a-z0-9._-]*[a-z0-9_-])?$/u;
 const DEVICE_OF_WINDOWS = /^(?:con|prn|aux|nul|com\d|lpt\d)(?:\.|$)/u;
 const DERIVED_NAME = /^[a-z0-9_-]+~[0-9a-f]{8}$/u;
 
-/** The name of an id's file or folder, without `.yaml`. It is the same on file systems that ignore letter case. */
+/** Returns the file or folder name for an ID, without `.yaml`. The name is safe on case-insensitive file systems. */
 function nameOf(id: string): string {
   const isOwn =
     id.length <= LONGEST_NAME && OWN_NAME.test(id) && !id.endsWith('.yaml') && !DEVICE_OF_WINDOWS.test(id);
@@ -18,22 +18,22 @@ function nameOf(id: string): string {
   return `${plain.slice(0, LONGEST_NAME)}~${hash('sha256', id).slice(0, 8)}`;
 }
 
-/** The path of a scope's file without `.yaml`. A folder of that name holds further files. */
+/** The path of a scope's main file, without `.yaml`. Additional files go in a folder of the same name. */
 export function stemOf(scope: FileScope): string {
   if (scope.kind === 'minion') return `minions/${nameOf(scope.master)}/${nameOf(scope.id)}`;
   if (scope.kind === 'collection') return `collections/${nameOf(scope.id)}`;
   return scope.id === 'base' ? 'base' : `envs/${nameOf(scope.id)}`;
 }
 
-/** What a file must say as `id`, because its path does not. */
+/** Returns the `id` that a file must declare, if the ID can't be derived from its path. */
 export function statedIdOf(scope: FileScope): string | undefined {
   if (!stemOf(scope).includes('~')) return undefined;
   return scope.kind === 'minion' ? `${scope.master}/${scope.id}` : scope.id;
 }
 
 /**
- * The scope of a stem. It is not checked.
- * @param stated the `id` in its file
+ * Returns the scope for a stem, without validating it.
+ * @param stated the `id` declared in the scope's file
  */
 export function scopeAt(stem: string, stated?: string): FileScope {
   const [top = '', ...names] = stem.split('/');
@@ -54,7 +54,7 @@ export type FilePlace =
   | { kind: 'scope'; stem: string; isMain: boolean }
   | { kind: 'wrong'; reason: string };
 
-/** How many names of a path make the stem, by the first of them. */
+/** The number of path segments in a stem, keyed by the first segment. */
 const STEM_NAMES: ReadonlyMap<string, number> = new Map([
   ['base', 1],
   ['envs', 2],
@@ -62,12 +62,15 @@ const STEM_NAMES: ReadonlyMap<string, number> = new Map([
   ['minions', 3],
 ]);
 const LIKE_YAML = /\.(?:ya?ml|sls)$/iu;
-/** What editors, merges and people leave beside the files. */
+/** Stray files that editors, merges and people leave in the folder. */
 const HARMLESS =
   /^(?:readme|codeowners|licen[cs]e|thumbs\.db$|desktop\.ini$)|(?:\.(?:md|orig|rej|bak)|~|#)$/iu;
 const LAYOUT = 'estate.yaml, base.yaml, envs/NAME.yaml, collections/ID.yaml and minions/MASTER/ID.yaml';
 
-/** What a file is. One that looks like a scope's file is never ignored, because the apply would delete its pillars. */
+/**
+ * Classifies a file by its path. Anything that looks like a scope file is never ignored, because an apply would then
+ * delete its pillars.
+ */
 export function placeOfFile(path: string): FilePlace {
   if (path === SETTINGS_FILE) return { kind: 'settings' };
   const names = path.split('/');
@@ -81,6 +84,6 @@ export function placeOfFile(path: string): FilePlace {
   const depth = STEM_NAMES.get(top);
   const bare = path.slice(0, -'.yaml'.length).split('/');
   if (depth === undefined || bare.length < depth || (top === 'base' && bare[0] !== top))
-    return wrong(`no scope has such a file; a folder has ${LAYOUT}`);
+    return wrong(`this path does not belong to any scope; the layout is ${LAYOUT}`);
   return { kind: 'scope', stem: bare.slice(0, depth).join('/'), isMain: bare.length === depth };
 }

@@ -29,16 +29,16 @@ import { FIRST_SETTINGS, FOLDER_VERSION, SETTINGS_FILE } from './settings.ts';
 type Section = (typeof SECTIONS)[number];
 type Members = Map<string, Value>;
 
-/** What the files of a scope are to say. Fields that have their default are left out. */
+/** The desired contents of a scope's files. Fields with default values are omitted. */
 type Wanted = { scope: FileScope; fields: Members } & Record<Section, Members>;
 
-/** The new text of each file that changes. Undefined: the file goes. */
+/** The new contents of each changed file, or undefined for a file to delete. */
 export type Pulled = { texts: Map<string, string | undefined>; problems: Problem[] };
 
 /**
- * Makes the files of a folder say what the estate has. A pillar stays in its file, and a new one goes to the end of
- * its scope's main file.
- * @param folder as read from `texts`, without problems
+ * Updates a folder's files to match the estate. Existing pillars stay in their files, and new ones are appended to the
+ * scope's main file.
+ * @param folder the result of reading `texts`, which must have no problems
  */
 export function pullInto(
   texts: ReadonlyMap<string, string>,
@@ -51,7 +51,7 @@ export function pullInto(
   for (const stem of new Set([...folder.scopes.keys(), ...wanted.keys()])) {
     const { files = [], scope } =
       folder.scopes.get(stem) ?? (wanted.get(stem) as Wanted & Partial<ScopeFiles>);
-    // A collection that is gone loses its files. Other scopes are always there, if only empty.
+    // Remove the files of a deleted collection. Other scopes always exist, even when empty.
     const want = wanted.get(stem) ?? (scope.kind === 'collection' ? undefined : nothingIn(scope));
     const contents = want && shareOut(stem, files, want);
     for (const file of new Set([...files.map((one) => one.file), ...(contents?.keys() ?? [])])) {
@@ -62,7 +62,7 @@ export function pullInto(
       else if (!valuesIdentical(before, after)) rewrite(pulled, file, texts.get(file) ?? '', after);
     }
   }
-  // A plan refuses a folder that has only its settings, because a failed checkout looks like that.
+  // A plan rejects a folder that contains only its settings, because that is what a failed checkout looks like.
   const isLeft = (file: string) => !pulled.texts.has(file) || pulled.texts.get(file) !== undefined;
   const present = [...folder.scopes.values()].flatMap(({ files }) => files.map(({ file }) => file));
   if (![...present, ...pulled.texts.keys()].some(isLeft)) pulled.texts.set('base.yaml', 'pillars: {}\n');
@@ -111,7 +111,9 @@ function groupByScope(records: readonly FileRecord[]): Map<string, Wanted> {
   return wanted;
 }
 
-/** The content of each file of a scope. A file that the pull has emptied is left out, unless the scope needs it. */
+/**
+ * Distributes a scope's contents among its files. A file that the pull empties is dropped, unless the scope needs it.
+ */
 function shareOut(stem: string, files: ScopeFiles['files'], want: Wanted): Map<string, ValueObject> {
   const left = { pillars: new Map(want.pillars), hidden: new Map(want.hidden) };
   const main = files.find((one) => isMainFile(stem, one));
@@ -137,7 +139,7 @@ function shareOut(stem: string, files: ScopeFiles['files'], want: Wanted): Map<s
   return contents;
 }
 
-/** The wanted pillars that a file has in a section, in its order. They are no longer left then. */
+/** Removes from `left` the pillars that this file's section already has, and returns them in the file's order. */
 function takeKept(content: ValueObject, left: Record<Section, Members>, section: Section): [string, Value][] {
   return sectionOf(content, section).flatMap(([key]) => {
     const form = left[section].get(key);
@@ -164,7 +166,7 @@ function withSections(
   return objectOf(members);
 }
 
-/** A field that means the same stays as it is written. New fields come before the pillars. */
+/** Keeps the spelling of fields whose meaning hasn't changed, and inserts new fields before the pillars. */
 function withFields(content: ValueObject, { scope, fields }: Wanted): ValueObject {
   const defaults: Readonly<Record<string, Value | undefined>> = {
     id: content.id,
@@ -186,7 +188,7 @@ function withFields(content: ValueObject, { scope, fields }: Wanted): ValueObjec
   return objectOf(members.toSpliced(pillarsAt < 0 ? members.length : pillarsAt, 0, ...added));
 }
 
-/** Aliases follow a changed anchor, so a second edit gives them their own value again. */
+/** Changing an anchor also changes its aliases, so a second edit is needed to restore their values. */
 function rewrite({ texts, problems }: Pulled, file: string, saved: string, after: ValueObject): void {
   const mark = saved.startsWith(BYTE_ORDER_MARK) ? BYTE_ORDER_MARK : '';
   const edited = editTwice(saved.slice(mark.length), after);
@@ -201,11 +203,11 @@ function rewrite({ texts, problems }: Pulled, file: string, saved: string, after
   const what = names.join(', ') || 'it';
   problems.push({
     file,
-    reason: `the pull cannot change ${what}, probably because of an anchor (&); write the values out in place of the aliases (*)`,
+    reason: `the pull cannot change ${what}, probably because of an anchor (&); replace the aliases (*) with their values`,
   });
 }
 
-/** Undefined: the edits do not give the wanted content. */
+/** Returns undefined if the edits don't produce the desired content. */
 function editTwice(text: string, after: ValueObject): string | undefined {
   try {
     const edited = editOutlineYaml(editOutlineYaml(text, after), after);

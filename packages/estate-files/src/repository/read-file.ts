@@ -13,26 +13,27 @@ import { hasKeys } from '../read-sls.ts';
 export const BYTE_ORDER_MARK = '\ufeff';
 const CONFLICT_MARKER = /^(?:<{7}|>{7})(?: |\r?$)/u;
 
-/** One YAML file of an estate's folder. */
+/** A parsed YAML file from an estate folder. */
 export type ReadFile = {
   file: string;
   content: ValueObject;
-  /** The line of the key at the end of a path, or of the nearest key above it. */
+  /** Returns the line of the key at `path`, or of its nearest ancestor. */
   lineOf(path: readonly string[]): number | undefined;
 };
 
 export type Findings = { problems: Problem[]; notes: Note[] };
 
-/** Undefined: the findings say what is wrong. None of them repeats a value. */
+/** Returns undefined after adding a problem if the file is invalid. Problems and notes never quote a value. */
 export function readFile(file: string, saved: string, { problems, notes }: Findings): ReadFile | undefined {
   const text = saved.startsWith(BYTE_ORDER_MARK) ? saved.slice(1) : saved;
   const refuse = (line: number | undefined, reason: string) => void problems.push({ file, line, reason });
   const marked = text.split('\n').findIndex((line) => CONFLICT_MARKER.test(line));
-  if (marked >= 0) return refuse(marked + 1, 'a conflict marker of git; finish the merge first');
+  if (marked >= 0) return refuse(marked + 1, 'found a git conflict marker; finish the merge first');
   try {
     const { value, respellings, isEmpty } = readTyped(text, asOutlineYaml, { maxDepth: LIMITS.messageDepth });
-    // An editor that crashed leaves an empty file, and its pillars must not go for that.
-    if (isEmpty) return refuse(undefined, 'it is empty; write "pillars: {}" if that is meant, or delete it');
+    // A crashed editor can leave an empty file, which must not delete the file's pillars.
+    if (isEmpty)
+      return refuse(undefined, 'it is empty; write "pillars: {}" if that is intended, or delete the file');
     if (!hasKeys(value)) return refuse(1, 'it must be a mapping, such as "pillars: {}"');
     for (const one of respellings)
       notes.push({ file, line: one.line, reason: `warning: ${describeRespelling(one, 'perhaps')}` });
@@ -43,7 +44,7 @@ export function readFile(file: string, saved: string, { problems, notes }: Findi
   }
 }
 
-/** Lines are needed only for messages, so the text is parsed again only then. */
+/** Line numbers are needed only for messages, so the second parse is deferred until one is requested. */
 function createLineFinder(text: string): ReadFile['lineOf'] {
   let find: ReturnType<typeof createKeyFinder> | undefined;
   const lineOf: ReadFile['lineOf'] = (path) => {
@@ -54,8 +55,8 @@ function createLineFinder(text: string): ReadFile['lineOf'] {
 }
 
 /**
- * Runs a check of a part of a file. Undefined: it has added a problem.
- * @param path of the part's key; by default the field that the check names
+ * Runs a check on part of a file. If the check fails, adds a problem and returns undefined.
+ * @param path the key to report; defaults to the field named in the error
  */
 export function checked<T>(
   { file, lineOf }: ReadFile,

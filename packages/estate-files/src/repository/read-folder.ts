@@ -19,29 +19,29 @@ import { type Settings, zSettings } from './settings.ts';
 
 export const SECTIONS = ['pillars', 'hidden'] as const;
 
-/** What the main file of a scope may say beside its pillars. */
+/** The fields that a scope's main file may have in addition to its pillars. */
 export const FIELDS: Readonly<Record<FileScope['kind'], readonly string[]>> = {
   env: ['id', 'schemas'],
   collection: ['id', 'name', 'parent', 'rule', 'schemas'],
   minion: ['id', 'collections'],
 };
 
-/** A record, and where it stands. */
+/** A record and its location in the folder. */
 export type PlacedRecord = { record: FileRecord; file: string; line(): number | undefined };
 
-/** The files of one scope. The main one is the first, if it exists. */
+/** The files of one scope. The main file, if there is one, comes first. */
 export type ScopeFiles = { scope: FileScope; files: ReadFile[] };
 
-/** With problems, the records are not all there are, and must not be sent. */
+/** If there are problems, the records are incomplete and must not be sent. */
 export type EstateFolder = Findings & {
-  /** Undefined: estate.yaml is missing, or wrong. */
+  /** Undefined if estate.yaml is missing or invalid. */
   settings: Settings | undefined;
-  /** By their stems. */
+  /** Keyed by stem. */
   scopes: ReadonlyMap<string, ScopeFiles>;
   records: PlacedRecord[];
 };
 
-/** Reads the texts of an estate's folder, by their paths. */
+/** Parses an estate folder, given the contents of its files by path. */
 export function readEstateFolder(texts: ReadonlyMap<string, string>): EstateFolder {
   const findings: Findings = { problems: [], notes: [] };
   const { problems } = findings;
@@ -81,20 +81,21 @@ export function isMainFile(stem: string, { file }: Pick<ReadFile, 'file'>): bool
 function findScope(stem: string, first: ReadFile): FileScope {
   const hasMain = isMainFile(stem, first);
   const stated = hasMain ? first.content.id : undefined;
-  if (stated !== undefined && typeof stated !== 'string') throw refuse('id: must be text; put it in quotes');
+  if (stated !== undefined && typeof stated !== 'string')
+    throw refuse('id: must be a string; put it in quotes');
   if (!hasMain && (isDerived(stem) || stem.startsWith('collections/')))
-    throw refuse(`its folder needs the file ${stem}.yaml beside it`);
+    throw refuse(`its folder needs the main file ${stem}.yaml`);
   if (stated === undefined && isDerived(stem))
-    throw refuse('its name does not tell whose file it is; add "id"');
+    throw refuse('the scope cannot be derived from the file name; add "id"');
   const scope = decodeTree(zFileScope, scopeAt(stem, stated));
   if (stemOf(scope) === stem) return scope;
-  const proper = `the file of ${nameScope(scope)} is ${stemOf(scope)}.yaml`;
+  const proper = `the file for ${nameScope(scope)} is ${stemOf(scope)}.yaml`;
   if (stated !== undefined || stem === 'envs/base') throw refuse(proper);
   const lower =
     stem.toLowerCase() === stem
       ? ''
-      : `names of files are lower case; rename it to ${stem.toLowerCase()}.yaml. Or else: `;
-  throw refuse(`${lower}${proper}, and states its "id"`);
+      : `file names must be lowercase; rename it to ${stem.toLowerCase()}.yaml. Otherwise, `;
+  throw refuse(`${lower}${proper}, and it must declare its "id"`);
 }
 
 function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Findings): PlacedRecord[] {
@@ -105,7 +106,7 @@ function recordsOf(stem: string, { scope, files }: ScopeFiles, { problems }: Fin
     const isMain = isMainFile(stem, read);
     const known = [...(isMain ? FIELDS[scope.kind] : []), ...SECTIONS];
     for (const key of keysOf(content).filter((one) => !known.includes(one))) {
-      const reason = `${showPath([key])} is none of ${known.join(', ')}; a pillar stands below "pillars"`;
+      const reason = `${showPath([key])} is not one of ${known.join(', ')}; put pillars under "pillars"`;
       problems.push({ file, line: lineOf([key]), reason });
     }
     const own =
@@ -138,7 +139,10 @@ function schemaRecordsOf(scope: FileScope, read: ReadFile, problems: Findings['p
   });
 }
 
-/** An environment has no record of its own. @throws ColonnadeError */
+/**
+ * Returns undefined for an environment, which has no record of its own.
+ * @throws ColonnadeError
+ */
 function recordOfScope(scope: FileScope, content: ValueObject): FileRecord | undefined {
   if (scope.kind === 'env') return undefined;
   const said = entriesOf(content).filter(
@@ -159,13 +163,17 @@ export function sectionOf(content: ValueObject, section: (typeof SECTIONS)[numbe
   throw refuse(`${section}: must be a mapping from names to values`);
 }
 
-/** @param holder the file that has this name already @returns the name @throws ColonnadeError */
+/**
+ * @param holder the file that already defines this name, if any
+ * @returns the pillar's name
+ * @throws ColonnadeError
+ */
 function checkPillar(key: string, form: Value, holder: string | undefined): string {
   const name = readKey(key);
   if (typeof name !== 'string') throw refuse(`the name ${name} is a number; put it in quotes`);
-  if (holder !== undefined) throw refuse(`${showPath([], name)} is in ${holder} already`);
+  if (holder !== undefined) throw refuse(`${showPath([], name)} is already defined in ${holder}`);
   if (canonicalBytes(form).length > LIMITS.valueBytes)
-    throw refuse(`${showPath([], name)} has more than ${LIMITS.valueBytes} bytes`);
+    throw refuse(`${showPath([], name)} is larger than ${LIMITS.valueBytes} bytes`);
   return decodeTree(zPillarName, name);
 }
 

@@ -11,17 +11,20 @@ import { entriesOf, objectOf, type Value, type ValueObject, valuesEqual } from '
 import { outlineOf, plainOf, readKey, showPath } from '@colonnade/value/outline';
 import { hasKeys } from '../read-sls.ts';
 
-// The field `schemas` in the main file of `base` or of a collection.
+// Reads and writes the `schemas` field in the main file of `base` or a collection.
 
 const DEFAULTS: Readonly<Record<string, Value>> = { required: false, schema: true };
 
-/** The members of the field, by their keys as they are written. @throws ColonnadeError */
+/**
+ * Returns the entries of `schemas`, with their keys as written.
+ * @throws ColonnadeError
+ */
 export function schemasIn(scope: FileScope, { schemas = null }: ValueObject): [string, Value][] {
   if (schemas === null) return [];
   if (scope.kind === 'env' && scope.id !== 'base')
-    throw refuse('schemas: only base and collections have schemas; those of base hold in every environment');
+    throw refuse('schemas: only base and collections have schemas; those in base apply to every environment');
   if (hasKeys(schemas)) return entriesOf(schemas);
-  throw refuse('schemas: must be a mapping from names of pillars to {required, schema}');
+  throw refuse('schemas: must be a mapping from pillar names to {required, schema}');
 }
 
 /** @throws ColonnadeError */
@@ -30,18 +33,18 @@ export function readSchema(scope: FileScope, key: string, written: Value): FileR
   if (typeof name !== 'string') throw refuse(`the name ${name} is a number; put it in quotes`);
   const wrong = (why: string) => refuse(`the schema of ${showPath([], name)}: ${why}`);
   const plain = plainOf(written);
-  if (plain === undefined) throw wrong('it has a tag, or a key that is a number; put that in quotes');
+  if (plain === undefined) throw wrong('it has a tag or a numeric key; put it in quotes');
   if (!hasKeys(plain) || Object.keys(plain).some((field) => !Object.hasOwn(DEFAULTS, field)))
-    throw wrong('it may have only "required" and "schema"; the JSON Schema stands below "schema"');
+    throw wrong('it may have only "required" and "schema"; put the JSON Schema under "schema"');
   return { kind: 'schema', scope, name: decodeTree(zPillarName, name), ...decodeTree(zSchemaDemands, plain) };
 }
 
-/** A member of the field. What has its default is left out. */
+/** Builds one entry of `schemas`, omitting default values. */
 export function writeSchema({ required = false, schema = true }: SchemaDemands): Value {
   return withoutDefaults(objectOf(Object.entries({ required, schema: outlineOf(schema) })));
 }
 
-/** The wanted field, in the order of the written one. A member that means the same stays as it is written. */
+/** Returns `wanted` in the key order of `written`, keeping the spelling of entries whose meaning hasn't changed. */
 export function keepWritten(written: Value, wanted: ValueObject): ValueObject {
   const kept = (hasKeys(written) ? entriesOf(written) : []).flatMap(([key, member]): [string, Value][] => {
     const meant = wanted[key];

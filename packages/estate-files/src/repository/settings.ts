@@ -6,7 +6,7 @@ export const FOLDER_VERSION = 1;
 
 const zPaths = z.array(z.string()).nullish();
 
-/** What estate.yaml says. Before the first pull it may hold only `not_secret`. */
+/** The contents of estate.yaml. Before the first pull, it might contain only `not_secret`. */
 export const zSettings = z.strictObject({
   version: int()
     .refine(
@@ -15,7 +15,7 @@ export const zSettings = z.strictObject({
     )
     .optional(),
   repository: zRepositoryId.optional(),
-  /** The clock of the last pull. */
+  /** The estate's clock at the last pull. */
   seen: int().optional(),
   max_deletions: int().optional(),
   not_secret: zPaths,

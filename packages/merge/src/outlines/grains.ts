@@ -6,7 +6,10 @@ import type { LayeredKey } from '../layers.ts';
 
 const NONE: readonly never[] = [];
 
-/** The paths of the grains that a pillar refers to. A damaged outline has none: it fails the merges in which it counts. */
+/**
+ * Returns the paths of the grains that a pillar refers to. A damaged outline yields none here, and fails any merge that
+ * uses it.
+ */
 export function grainPathsIn({
   isSecret,
   value,
@@ -19,19 +22,19 @@ export function grainPathsIn({
   }
 }
 
-/** The paths of the grains that these names refer to. A merge without any needs no inventory. */
+/** Returns the paths of the grains that these pillars refer to. If there are none, the merge needs no inventory. */
 export function grainPathsOf(keys: readonly LayeredKey[]): (readonly string[])[] {
   return keys.flatMap(({ layers }) => layers.flatMap(grainPathsIn));
 }
 
-/** The grains of a stored inventory, as an outline. A master sends them as `properties.grains`. */
+/** Returns the grains of a stored inventory as an outline. Masters send them in `properties.grains`. */
 export function grainsOf(inventory: { facts: Value } | undefined): ValueObject {
   const properties = isMapping(inventory?.facts) ? inventory.facts.properties : undefined;
   const grains = isMapping(properties) ? properties.grains : undefined;
   return isMapping(grains) ? (outlineOf(grains) as ValueObject) : objectOf([]);
 }
 
-/** Only the scalars at these paths, so that other grains can change without effect. */
+/** Keeps only the scalars at these paths, so that changes to other grains have no effect. */
 export function pickGrains(grains: ValueObject, paths: readonly (readonly string[])[]): ValueObject {
   let picked: Value = objectOf([]);
   for (const keys of paths) {

@@ -2,13 +2,16 @@ import { keysOf, orderedText, type Value, type ValueObject } from '@colonnade/va
 import { isMarker, memberOf } from '@colonnade/value/outline';
 import { measure } from './measure.ts';
 
-/** The JSON of a list or mapping: finished text, and between it the members that have markers. */
+/** The JSON of a list or mapping, as serialized fragments interleaved with the members that contain markers. */
 type Template = readonly (string | Value[] | ValueObject)[];
 
-/** Stored values do not change, so their plain parts are written once, not at each merge. */
+/** Stored values are immutable, so their plain parts are serialized once rather than on every merge. */
 const templates = new WeakMap<object, Template>();
 
-/** The JSON of an outline with each marker filled in. @param fill gets the number of levels above the marker */
+/**
+ * Serializes an outline as JSON, with each marker filled in.
+ * @param fill receives the marker and its nesting depth
+ */
 export function writeFilled(
   outline: Value,
   fill: (marker: ValueObject, depth: number) => string,

@@ -1,21 +1,21 @@
 import type { Value } from '@colonnade/value';
 import { contentOf, isScalarTag, tagOf } from '@colonnade/value/outline';
 
-/** What the resolver must know of a part of an outline before it copies that part. */
+/** The facts that the resolver needs about part of an outline before copying it. */
 export type Measure = {
-  /** About the length of its JSON. */
+  /** The approximate length of the JSON. */
   bytes: number;
   depth: number;
-  /** It has no marker to resolve. */
+  /** True if there are no markers to resolve. */
   isLiteral: boolean;
-  /** It has a doubled `!`, a number key, bytes or a large integer. */
+  /** True if there is a doubled `!`, a numeric key, bytes or a large integer. */
   isTagged: boolean;
 };
 
 const SCALAR: Measure = { bytes: 8, depth: 0, isLiteral: true, isTagged: false };
 const UNRESOLVED: Measure = { ...SCALAR, isLiteral: false };
 
-/** Stored values do not change, so each list and mapping is measured once. */
+/** Stored values are immutable, so each list and mapping is measured only once. */
 const measured = new WeakMap<object, Measure>();
 
 export function measure(value: Value): Measure {
@@ -36,7 +36,7 @@ export function measure(value: Value): Measure {
   return known;
 }
 
-/** The measure of a list or mapping, from its keys and the measures of its members. */
+/** Measures a list or mapping from its keys and the measures of its members. */
 export function measureContainer(keys: readonly string[], members: readonly Measure[]): Measure {
   const whole = { bytes: 2, depth: 1, isLiteral: true, isTagged: false };
   for (const key of keys) {

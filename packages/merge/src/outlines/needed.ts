@@ -2,22 +2,22 @@ import { hasOutline, readOutline } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { LayeredKey } from '../layers.ts';
 
-/** Whether a layer of a name has an outline. Other names are merged without the resolver. */
+/** Whether any layer of a name has an outline. Names without one bypass the resolver. */
 export function isOutlined({ layers }: LayeredKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && hasOutline(value));
 }
 
-/** A name is hidden if any layer that counts is hidden. */
+/** A name is hidden if any of its contributing layers is hidden. */
 export function isHidden({ layers }: LayeredKey): boolean {
   return layers.some(({ isSecret, value }) => isSecret && readOutline(value)?.hidden === true);
 }
 
-/** Whether crypto-kms must open a record. An outline without secret fields needs no key. */
+/** Whether crypto-kms must decrypt a record. An outline without secret fields needs no key. */
 export function holdsSecrets({ isSecret, value }: Pick<PillarRecord, 'isSecret' | 'value'>): boolean {
   return isSecret && readOutline(value)?.sealed.length !== 0;
 }
 
-/** The keys without the hidden names that no delivered name refers to, directly or through others. */
+/** Drops the hidden names that no delivered name refers to, directly or indirectly. */
 export function neededKeys(keys: readonly LayeredKey[]): readonly LayeredKey[] {
   const unneeded = new Map(keys.filter(isHidden).map((key) => [key.name, key]));
   if (unneeded.size === 0) return keys;

@@ -2,7 +2,7 @@ import { entriesOf, isMapping, objectOf, type Value } from '@colonnade/value';
 import { tagOf } from '@colonnade/value/outline';
 import { measure } from './measure.ts';
 
-/** A merged outline without the keys that ended up as `!remove`. Parts without one stay the same objects. */
+/** Drops the keys of a merged outline that ended up as `!remove`. Unaffected subtrees keep their identity. */
 export function applyRemovals(node: Value): Value {
   if (!isMapping(node) || tagOf(node) !== undefined || measure(node).isLiteral) return node;
   const members = entriesOf(node);

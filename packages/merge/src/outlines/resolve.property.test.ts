@@ -6,7 +6,7 @@ import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { deliver, FIELD_IDS, type Layer, type Names } from '../../test/outlines.ts';
 
-/** A second resolver, as plain as the manual's rules: no sizes, no memory of results, no shared code. */
+/** A reference resolver that follows the manual's rules literally, with no size limits, caching or shared code. */
 
 type Mapping = Record<string, Value>;
 class Refused extends Error {}
@@ -127,7 +127,7 @@ function outcome(run: () => Mapping, isRefusal: (thrown: unknown) => boolean): s
   }
 }
 
-test('the resolver agrees with a plain second one on overrides, deep merges, cycles and hidden pillars', () => {
+test('agrees with a reference resolver on overrides, deep merges, cycles and hidden pillars', () => {
   const seen = { refused: 0, resolved: 0 };
   const isInvalid = (thrown: unknown) => (thrown as { code?: string }).code === 'value_invalid';
   fc.assert(
@@ -142,7 +142,7 @@ test('the resolver agrees with a plain second one on overrides, deep merges, cyc
       );
       seen[expected === 'refused' ? 'refused' : 'resolved'] += 1;
 
-      // Without plaintext it shows no secret. Only a whole secret can hide a fault from it.
+      // Without plaintext, the resolver reveals no secrets, and only a whole secret can hide an error from it.
       const blind = outcome(() => deliver(names, 'blind'), isInvalid);
       assert.doesNotMatch(blind, /secret 0/u);
       if (expected !== 'refused' || !canonicalText(names as never).includes('"whole":'))

@@ -13,7 +13,7 @@ const names = (layers: Record<string, Layer>): Names =>
 const shown = (layers: Record<string, Layer>, name: string, mode?: 'blind') =>
   orderedText(deliver(names(layers), mode)[name] ?? null);
 
-test('facts, siblings and types; resolved text is not scanned again', () => {
+test('resolves facts and siblings, preserves types, and does not rescan resolved text', () => {
   const app = outline(
     `{port: !ref db:port, node: !text '\${colonnade:host}@\${colonnade:master}:\${app:port} \${db:note} $\${x}'}`,
   );
@@ -22,7 +22,7 @@ test('facts, siblings and types; resolved text is not scanned again', () => {
   assert.equal(shown({ app: outline('!ref db'), db }, 'app'), orderedText(db.plain));
 });
 
-test('a value with number keys or bytes keeps its markers, also through a reference', () => {
+test('a value with numeric keys or bytes keeps its markers, even through a reference', () => {
   const redis = outline('{6379: !!binary AAE=, "6379": text, "!a": 1}', true);
   assert.equal(shown({ redis, app: outline('[!ref redis:6379]') }, 'app'), '[{"!binary":"AAE="}]');
   assert.equal(shown({ redis, app: outline(`!ref redis:'6379'`) }, 'app'), '"text"');
@@ -32,14 +32,14 @@ test('a value with number keys or bytes keeps its markers, also through a refere
   );
 });
 
-test('a fault names both paths and what to do', () => {
+test('an error names both paths and suggests a fix', () => {
   const db = outline('{password: !sealed 00000000000a, list: [1], on: true}'.replace('on:', 'up:'));
   for (const [yaml, message] of [
     ['!ref db:host', 'app:x: the minion has no db:host'],
     ['!ref db', 'app:x: db holds a secret, so use !secret-ref instead of !ref'],
     [`!text '\${db:password}'`, 'app:x: db:password holds a secret, so use !secret-text instead of !text'],
-    [`!text '\${db:up}'`, 'app:x: db:up is neither text nor an integer, so !text cannot fill it in'],
-    ['!ref db:list:0', 'app:x: db:list:0 leads into a list'],
+    [`!text '\${db:up}'`, 'app:x: db:up is neither a string nor an integer, so it cannot be used in !text'],
+    ['!ref db:list:0', 'app:x: db:list:0 points into a list'],
     ['!ref rule/a', 'app:x: rule/a is a policy definition'],
     ['!ref app', 'app:x: its references form a cycle'],
   ]) {
@@ -51,13 +51,13 @@ test('a fault names both paths and what to do', () => {
   }
 });
 
-test('a plain reference cannot find out which keys a whole secret has', () => {
+test('a plain reference cannot discover the keys of a whole secret', () => {
   const rest = { vault: { whole: { known: 'x' } }, alias: outline('!secret-ref vault', true) };
   for (const path of ['vault:known', 'vault:unknown', 'alias:unknown'])
     assert.throws(() => deliver(names({ ...rest, app: outline(`!ref ${path}`) })), /holds a secret/u);
 });
 
-test('a stamp changes with what its secret draws on, and with nothing else', () => {
+test("a stamp changes only when its secret's inputs change", () => {
   const stamp = (db: string) =>
     shown({ db: outline(db), url: outline(`!secret-text '\${db:a}@\${db:host}'`) }, 'url', 'blind');
   const first = stamp('{a: !sealed 00000000000a, host: x, port: 1}');
@@ -77,7 +77,7 @@ test('the stamp of a reference into a whole secret follows the references in its
   assert.notEqual(stamp('x'), stamp('y'));
 });
 
-test('32 references may follow each other, in whichever order they are resolved', () => {
+test('allows a chain of 32 references, whatever order they are resolved in', () => {
   const chain = (length: number) =>
     Array.from({ length: length + 1 }, (_, i): [string, Value] => [
       `k${i}`,
@@ -86,11 +86,11 @@ test('32 references may follow each other, in whichever order they are resolved'
   for (const order of ['slice', 'toReversed'] as const) {
     const of = (length: number) => names({ c: { outline: Object.fromEntries(chain(length)[order]()) } });
     assert.equal((deliver(of(32)).c as { k32: string }).k32, 'secret 00000000000a');
-    assert.throws(() => deliver(of(33)), /more than 32 references follow each other/u);
+    assert.throws(() => deliver(of(33)), /more than 32 references are chained together/u);
   }
 });
 
-test('cycles, chains that double, many large texts and a reference 10,000 deep are refused under a cap on memory and time', () => {
+test('rejects cycles, doubling chains, many large strings and a 10,000-deep reference in bounded memory and time', () => {
   const script = `
     import { deliver } from ${JSON.stringify(new URL('../../test/outlines.ts', import.meta.url).href)};
     const chain = (length, step, end) => Object.fromEntries(
@@ -123,14 +123,14 @@ test('cycles, chains that double, many large texts and a reference 10,000 deep a
     'c:k0: its references form a cycle',
     "c:k0: references add more than 1048576 bytes to the minion's pillar",
     "c:k0:0: references add more than 1048576 bytes to the minion's pillar",
-    'c:k0: more than 32 references follow each other',
+    'c:k0: more than 32 references are chained together',
     'c: references nest it deeper than 32 levels',
     "app: references add more than 1048576 bytes to the minion's pillar",
     'app: c holds a secret, so use !secret-ref instead of !ref',
   ]);
 });
 
-test('!remove drops an inherited key, and a nearer layer starts it again', () => {
+test('!remove drops an inherited key, and a more specific layer can set it again', () => {
   const base = { plain: { port: 80n, tls: { on: true, old: 1n }, log: { level: 'info' } } };
   const removing = outline('port: !remove\ntls: {old: !remove }\nlog: !remove\nnever: !remove\n');
   const merged = (layers: Layer[], strategy: 'deep' | 'whole' = 'deep') =>

@@ -37,10 +37,10 @@ import { type Measure, measure, measureContainer } from './measure.ts';
 import { applyRemovals } from './removals.ts';
 import { isStandIn, standInFor, supposeMade } from './stand-ins.ts';
 
-/** The name under which references find the facts. */
+/** The reserved name through which references reach the facts. */
 const FACTS_NAME = 'colonnade';
 
-/** What `colonnade:minion`, `colonnade:host` and `colonnade:master` give. */
+/** The values of `colonnade:minion`, `colonnade:host` and `colonnade:master`. */
 export type Facts = { minion: string; host: string; master: string };
 
 export function factsOf(master: string, minion: string): Facts {
@@ -49,32 +49,34 @@ export function factsOf(master: string, minion: string): Facts {
 
 export type ResolveOptions = {
   facts: Facts;
-  /** From `grainsOf`. With `supposed`, each grain exists and is the text of its own placeholder. */
+  /**
+   * The result of `grainsOf`, or `supposed` to assume that every grain exists and resolves to its own placeholder text.
+   */
   grains?: ValueObject | 'supposed' | undefined;
   /** The plaintext of each needed record that holds secrets. Without it, secrets become stand-ins. */
   opened?: ReadonlyMap<PillarRecord, Value> | undefined;
-  /** Takes generated values for each minion as made, without reading them. Only without `opened`. */
+  /** Assumes that per-minion generated values exist instead of reading them. Valid only without `opened`. */
   supposesGenerated?: boolean;
-  /** After so many faults, markers are left as null. Default: 1. */
+  /** After this many faults, the remaining markers resolve to null. Defaults to 1. */
   mostFaults?: number;
 };
 
 /** The resolved value of one name. */
 export type Resolution = {
-  /** A marker with a fault gives null. */
+  /** Markers that could not be resolved are null. */
   value: Value;
-  /** It holds a secret, or a stand-in for one. */
+  /** True if the value contains a secret or a stand-in for one. */
   isSecret: boolean;
-  /** It has number keys, bytes or large integers. `value` is then an outline, with these as its only markers. */
+  /** True if the value has numeric keys, bytes or large integers. `value` is then an outline with no other markers. */
   isMarked: boolean;
 };
 
-/** A marker that cannot be resolved. It names paths, never values. */
+/** Describes a marker that cannot be resolved. It contains paths, never values. */
 export type Fault = {
   name: string;
   path: readonly Step[];
   reason: string;
-  /** The minion's own generated value is not made yet. */
+  /** True if the minion's own value hasn't been generated yet. */
   lacksGenerated: boolean;
 };
 
@@ -82,15 +84,14 @@ export type Resolver = {
   /** Merges the layers of a name that `find` knows, and resolves its markers. */
   resolve(name: string): Resolution;
   /**
-   * The JSON of `resolve(name).value`, made without building that value. It needs `opened`.
-   * @returns undefined if the name has a fault or a key with `!`; `resolve` says more then
+   * Returns the JSON of `resolve(name).value` without building that value. Requires `opened`.
+   * @returns undefined if the name has a fault or a key with `!`, in which case the caller should use `resolve`
    */
   resolveJson(name: string): string | undefined;
-  /** The faults of the names that were resolved so far. */
+  /** The faults found in the names resolved so far. */
   faults: readonly Fault[];
 };
 
-/** The error of a merge with this fault. */
 export function faultError({ name, path, reason }: Fault): ColonnadeError {
   return new ColonnadeError('value_invalid', `${showPath(path, name)}: ${reason}`);
 }
@@ -98,19 +99,19 @@ export function faultError({ name, path, reason }: Fault): ColonnadeError {
 /** A part of an outline with its markers resolved. */
 type Resolved = Measure & {
   value: Value;
-  /** The bytes that references put into it. */
+  /** The number of bytes that references added. */
   added: number;
-  /** The most references that follow each other in it. */
+  /** The length of the longest chain of references. */
   chain: number;
   isSecret: boolean;
-  /** A grain went into it, so the minion has chosen a part of it. */
+  /** True if the value includes a grain, which means that the minion controls part of it. */
   hasGrain: boolean;
 };
 
-/** A part of a merged outline. All of a name is secret if a whole secret is among its layers. */
+/** A node of a merged outline. If any layer of a name is a whole secret, all of its nodes are secret. */
 type Place = { node: Value; isSecret: boolean; chain: number; isGrain?: boolean };
 
-/** It is no Error, because a stack trace would cost more than the resolving. */
+/** Doesn't extend Error, because capturing a stack trace would cost more than resolving. */
 class Unresolvable {
   readonly reason: string;
   readonly lacksGenerated: boolean;
@@ -121,24 +122,30 @@ class Unresolvable {
   }
 }
 
-const TOO_LONG = `more than ${LIMITS.referenceChain} references follow each other`;
+const TOO_LONG = `more than ${LIMITS.referenceChain} references are chained together`;
 const TOO_LARGE = `references add more than ${LIMITS.referenceBytes} bytes to the minion's pillar`;
 const TOO_DEEP = `references nest it deeper than ${LIMITS.valueDepth} levels`;
 const CYCLE = 'its references form a cycle';
-const CONTROLS_SALT = 'it holds a grain, and minions must not choose what controls Salt';
+const CONTROLS_SALT = 'it contains a grain, and minions must not be able to choose values that control Salt';
 const NEEDS_RESOLVE = new Unresolvable('');
 const NOTHING = literal(null);
-/** The texts of a target are built before their sum is known. Each step of the longest chain may fill the limit. */
+/**
+ * Caps the strings that are built before their total size is known. Each step of the longest chain may use the full
+ * limit.
+ */
 const MOST_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 
-/** Whether a fault is a cycle or passes a limit. No further pillar mends that, as it would mend a missing target. */
+/**
+ * Whether a fault is a cycle or an exceeded limit. Unlike a missing target, these can't be fixed by adding a pillar.
+ */
 export function isRunaway({ reason }: Pick<Fault, 'reason'>): boolean {
   return [CYCLE, TOO_LONG, TOO_LARGE, TOO_DEEP].includes(reason);
 }
 
 /**
- * Resolves the outlines of one minion. Each marker is resolved once, and sizes are counted before anything is copied.
- * @param find the layers of a name, also of a hidden one
+ * Creates a resolver for one minion's outlines. Each marker is resolved once, and sizes are counted before anything is
+ * copied.
+ * @param find looks up the layers of a name, including hidden names
  */
 export function createResolver(
   find: (name: string) => LayeredKey | undefined,
@@ -164,7 +171,7 @@ export function createResolver(
     return merged.get(name);
   }
 
-  /** Without plaintext, whole secrets are left out. A stand-in takes the name's place then. */
+  /** Without plaintext, whole secrets are skipped here, and the name later resolves to a stand-in. */
   function mergeLayers({ layers, strategy }: LayeredKey): Value {
     const values = layers.flatMap((layer) => {
       if (!layer.isSecret) return [outlineOfPlain(layer.value)];
@@ -174,7 +181,7 @@ export function createResolver(
       return [outline.value];
     });
     const node = values.length === 0 ? null : mergeValues(values, strategy, isMarker);
-    // A removal may hit a key of a whole secret that was left out, so it stays and counts for the stamp.
+    // A removal may target a key of a skipped whole secret, so keep it and let it count toward the stamp.
     const isBlind = values.length < layers.length;
     return !isBlind && layers.some(hasRemovals) ? applyRemovals(node) : node;
   }
@@ -186,8 +193,9 @@ export function createResolver(
   }
 
   /**
-   * What references get for a name with a whole secret. Nobody knows what that secret overrides, so it covers all layers.
-   * It is made once: the name's own markers may refer to the name, and get the stand-in of what is written.
+   * Returns the stand-in that references get for a name with a whole secret. We can't tell what the secret overrides,
+   * so the stand-in covers all layers. It is cached early because the name's own markers may refer back to the name;
+   * they get a stand-in for the unresolved value.
    */
   function blindName(name: string, node: Value): ValueObject {
     const known = blindNames.get(name);
@@ -213,7 +221,7 @@ export function createResolver(
     const known = resolved.get(marker);
     if (known !== undefined) return known;
     if (underWay.has(marker)) throw new Unresolvable(CYCLE);
-    // A generated value, and the secret field in it, may end the longest chain.
+    // The longest chain may end in a generated value and the secret field inside it.
     if (underWay.size > LIMITS.referenceChain + 2) throw new Unresolvable(TOO_LONG);
     underWay.add(marker);
     try {
@@ -243,10 +251,12 @@ export function createResolver(
         );
       if (tag === '!secret-text' && target.hasGrain)
         throw new Unresolvable(
-          `${show(piece)} holds a grain, which the minion chooses, so ${tag} cannot fill it in`,
+          `${show(piece)} contains a grain, which the minion controls, so it cannot be used in ${tag}`,
         );
       if (isText && !isStandIn(target.value) && textOf(target.value) === undefined)
-        throw new Unresolvable(`${show(piece)} is neither text nor an integer, so ${tag} cannot fill it in`);
+        throw new Unresolvable(
+          `${show(piece)} is neither a string nor an integer, so it cannot be used in ${tag}`,
+        );
       target.added = target.bytes;
       target.chain += 1;
       return target;
@@ -283,11 +293,11 @@ export function createResolver(
     const isOurs = find(name)?.layers.every(({ value }) => readOutline(value)?.generated);
     const own = isOurs ? mergedName(name)?.node : undefined;
     const made = isMarker(own) ? madeBy(marker, stateOf(own)) : undefined;
-    if (made === undefined) throw new Unresolvable("the minion's own generated value is not made yet", true);
+    if (made === undefined) throw new Unresolvable("the minion's own value has not been generated yet", true);
     return made;
   }
 
-  /** A copy of the resolved target of a reference. */
+  /** Returns a copy of a reference's resolved target. */
   function follow({ node, isSecret, chain, isGrain = false }: Place): Resolved {
     const target = resolveNode(node);
     return {
@@ -298,7 +308,7 @@ export function createResolver(
     };
   }
 
-  /** @param isPlain the path ends at a whole secret, so that no fault tells which keys it has */
+  /** @param isPlain stop at a whole secret, so that errors can't reveal which keys it has */
   function locate(reference: Reference, isPlain = false): Place {
     const { name, keys } = reference;
     if (isGrainReference(reference))
@@ -312,7 +322,7 @@ export function createResolver(
       place = enter(place);
       if (isPlain && place.isSecret) return { ...place, node: null };
       if (isStandIn(place.node)) return { ...place, node: standInFor([place.node, key]) };
-      if (Array.isArray(place.node)) throw new Unresolvable(`${show(reference)} leads into a list`);
+      if (Array.isArray(place.node)) throw new Unresolvable(`${show(reference)} points into a list`);
       const step = findStep(place.node, key);
       if (step === undefined) throw missing(reference);
       place = { ...place, node: memberOf(place.node, step) };
@@ -320,15 +330,18 @@ export function createResolver(
     return place;
   }
 
-  /** Only a scalar, so that a minion can add no key, marker or stand-in to its pillar. */
+  /** Allows only scalars, so that a minion can't inject keys, markers or stand-ins into its pillar. */
   function grainAt(reference: Reference): Value {
     if (grains === 'supposed') return `\${${writeReference(reference.name, reference.keys)}}`;
     const { path = [], value = null } = findField(grains, reference.keys.slice(1)) ?? {};
     if (typeof value !== 'object' && path.every((step) => typeof step === 'string')) return value;
-    throw new Unresolvable(`the minion's inventory has no text, number or boolean at ${show(reference)}`);
+    throw new Unresolvable(`the minion's inventory has no string, number or boolean at ${show(reference)}`);
   }
 
-  /** What the other layers add to the stamp of a whole secret. Their faults may lie under what the secret overrides. */
+  /**
+   * Returns the other layers' contribution to the stamp of a whole secret. Their faults are ignored, because the secret
+   * may override those parts.
+   */
   function stampedPart(node: Value): Value {
     return build(node, (marker) => {
       try {
@@ -340,7 +353,7 @@ export function createResolver(
     }).value;
   }
 
-  /** Goes on from a marker to the part that it stands for. A reference on the way must itself be valid. */
+  /** Follows a marker to the node that it stands for. Every reference along the way must be valid itself. */
   function enter(place: Place): Place {
     const { node } = place;
     if (!isMarker(node)) return place;
@@ -412,7 +425,7 @@ export function createResolver(
   return { resolve, resolveJson, faults };
 }
 
-/** The markers of the layers that no whole secret can override. */
+/** Returns the markers in the layers that no whole secret can override. */
 function markersAboveSecrets(key: LayeredKey | undefined): Set<ValueObject> {
   const layers = key?.layers ?? [];
   const above = layers.slice(layers.findLastIndex(isWholeSecret) + 1);
@@ -447,7 +460,7 @@ function literal(value: Value): Resolved {
   };
 }
 
-/** Replaces the markers of a part. Parts without markers stay the same objects. */
+/** Replaces the markers in a node. Subtrees without markers keep their identity. */
 function build(node: Value, resolveMarker: (marker: ValueObject) => Resolved): Resolved {
   if (typeof node !== 'object' || node === null || measure(node).isLiteral) return literal(node);
   if (isMarker(node)) return resolveMarker(node);
@@ -471,13 +484,13 @@ function sumUp(parts: readonly Resolved[]): Pick<Resolved, 'added' | 'chain' | '
   return sum;
 }
 
-/** Undefined: a text cannot take this value. */
+/** Returns undefined if the value can't be interpolated into a string. */
 function textOf(value: Value): string | undefined {
   if (typeof value === 'string' || typeof value === 'bigint') return String(value);
   return isMarker(value) && tagOf(value) === '!int' ? String(contentOf(value)) : undefined;
 }
 
-/** Stored markers do not change, so each is parsed once. */
+/** Stored markers are immutable, so each is parsed only once. */
 const parsed = new WeakMap<ValueObject, readonly (string | Reference)[]>();
 
 function piecesOf(marker: ValueObject, isText: boolean): readonly (string | Reference)[] {

@@ -4,8 +4,9 @@ import { isMapping, objectOf, orderedText, type Value, type ValueObject } from '
 import { madeBy, markerOf, recipeOf, stateOf } from '@colonnade/value/outline';
 
 /**
- * What stands for a secret that is not opened: `{"$enc": {"stamp": …}}`. The stamp changes when the secret does.
- * @param drawsOn ids, ciphertexts and plain values, but never a secret's plaintext or the wrapping of its key
+ * Builds the placeholder for a secret that isn't decrypted: `{"$enc": {"stamp": …}}`. The stamp changes when the secret
+ * does.
+ * @param drawsOn IDs, ciphertexts and plain values, but never a secret's plaintext or its wrapped key
  */
 export function standInFor(drawsOn: Value): ValueObject {
   return objectOf([[ENC_MARKER, objectOf([['stamp', hash('sha256', orderedText(drawsOn)).slice(0, 32)]])]]);
@@ -15,10 +16,10 @@ export function isStandIn(value: Value | undefined): boolean {
   return isMapping(value) && Object.hasOwn(value, ENC_MARKER);
 }
 
-/** What stands for a public part of a generated value that is not read. */
+/** The placeholder for a public part of a generated value that isn't read. */
 export const GENERATED_TEXT = '(generated)';
 
-/** An outline in the shape of what a `!generate` will make. */
+/** Returns an outline with the same shape as the value that a `!generate` marker will produce. */
 export function supposeMade(marker: ValueObject): Value {
   const parts = GENERATED_PARTS[recipeOf(marker).type as keyof typeof GENERATED_PARTS];
   const secret = markerOf('!sealed', orderedText(stateOf(marker) ?? null));

@@ -8,8 +8,9 @@ const STATE_DEPTH = 4;
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/u;
 
 /**
- * Checks the markers and keys of an outline. A marker counts as a scalar for the depth. Recipes are checked elsewhere.
- * @throws ValueError that names the path, and never a value
+ * Validates the markers and keys of an outline. A marker counts as a scalar toward the depth limit. Recipes are
+ * validated elsewhere.
+ * @throws ValueError that names the path, but never a value
  */
 export function checkOutline(outline: Value, maxDepth: number): void {
   const path: Step[] = [];
@@ -35,7 +36,7 @@ export function checkOutline(outline: Value, maxDepth: number): void {
 function faultOfContainer(container: Value[] | ValueObject): string | undefined {
   if (Array.isArray(container) || Object.keys(container).every((key) => readKey(key) !== undefined))
     return undefined;
-  return `a key begins with "!" and is none of ${TAGS.join(', ')}; double the "!" of an ordinary key`;
+  return `a key begins with "!" but is not one of ${TAGS.join(', ')}; double the "!" for an ordinary key`;
 }
 
 function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): string | undefined {
@@ -46,7 +47,7 @@ function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): st
       if (typeof content !== 'object' || content === null) return undefined;
       return isScalarTag(tagOf(content))
         ? faultOfMarker(content as ValueObject, tagOf(content) as Tag, path)
-        : '!secret takes one text, number or boolean; mark each field of a mapping or list';
+        : '!secret takes one string, number or boolean; mark each field of a mapping or list';
     case '!sealed':
       return typeof content === 'string' && FIELD_ID.test(content)
         ? undefined
@@ -55,7 +56,7 @@ function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): st
       if (!isMapping(content)) return '!generate takes a recipe, such as {type: password}';
       checkOutline(content.state ?? null, STATE_DEPTH);
       return path.some((step) => typeof step === 'number')
-        ? '!generate cannot stand in a list; generate the value in a mapping, and refer to it with !secret-ref'
+        ? '!generate cannot appear in a list; generate the value in a mapping, and refer to it with !secret-ref'
         : undefined;
     case '!remove':
       if (content !== null) return '!remove takes no value';
@@ -69,7 +70,7 @@ function faultOfMarker(marker: ValueObject, tag: Tag, path: readonly Step[]): st
     case '!int': {
       const integer = typeof content === 'string' ? readInteger(content) : undefined;
       return integer === undefined || fitsInt64(integer)
-        ? '!int takes the digits of an integer from 2^63 to 2^64-1, as text'
+        ? '!int takes the digits of an integer from 2^63 to 2^64-1, as a string'
         : undefined;
     }
     default:

@@ -13,10 +13,10 @@ import {
 } from './markers.ts';
 import { findStep, parseReference, parseText, type Reference, type Step, showPath } from './paths.ts';
 
-/** A marker and its place in an outline. */
+/** A marker and its path in an outline. */
 export type Found = { path: readonly Step[]; tag: Tag; marker: ValueObject };
 
-/** The markers of an outline in their order, without those inside markers. */
+/** Lists an outline's markers in order, excluding those nested inside other markers. */
 export function markersIn(outline: Value): Found[] {
   const found: Found[] = [];
   mapMarkers(outline, (one) => {
@@ -26,7 +26,7 @@ export function markersIn(outline: Value): Found[] {
   return found;
 }
 
-/** The outline with each marker replaced. What does not change stays the same object. */
+/** Replaces each marker in an outline. Unchanged subtrees keep their identity. */
 export function mapMarkers(outline: Value, replace: (found: Found) => Value): Value {
   const path: Step[] = [];
   const visit = (step: Step, value: Value): Value => {
@@ -49,7 +49,10 @@ export function mapMarkers(outline: Value, replace: (found: Found) => Value): Va
   return map(outline);
 }
 
-/** What a reference marker refers to. Other markers refer to nothing. @throws ValueError */
+/**
+ * Returns the targets of a reference marker, or an empty list for any other marker.
+ * @throws ValueError
+ */
 export function referencesOf(marker: ValueObject): Reference[] {
   const tag = tagOf(marker);
   if (!isReferenceTag(tag)) return [];
@@ -58,7 +61,7 @@ export function referencesOf(marker: ValueObject): Reference[] {
   return parseText(written).filter((piece) => typeof piece !== 'string');
 }
 
-/** The field at a parsed path. Undefined: there is none. A path does not lead into a marker. */
+/** Returns the field at a parsed path, or undefined if there is none. Paths can't reach inside a marker. */
 export function findField(
   outline: Value,
   keys: readonly string[],
@@ -74,14 +77,15 @@ export function findField(
   return { path, value };
 }
 
-/** A member that `findStep` has found. */
+/** Returns the member at a step that `findStep` returned. */
 export function memberOf(container: Value, step: Step): Value {
   return (container as Record<Step, Value>)[step] as Value;
 }
 
 /**
- * The outline with a field set. Missing mappings on the way are created. The position after a list's last item appends.
- * @throws ValueError if the path leads through something that is no mapping, or to a later position
+ * Returns a copy of the outline with one field set, creating any missing mappings along the path. The position just
+ * after a list's last item appends to the list.
+ * @throws ValueError if the path runs through a scalar or a marker, or further past the end of a list
  */
 export function setField(outline: Value, keys: readonly string[], field: Value): Value {
   const set = (container: Value, depth: number): Value => {
@@ -96,14 +100,14 @@ export function setField(outline: Value, keys: readonly string[], field: Value):
     if (isMapping(container) && !isMarker(container))
       return objectOf([...entriesOf(container), [String(step ?? key), set(member, depth + 1)]]);
     const what = Array.isArray(container)
-      ? `a list without the position ${showPath([key])}; positions count from 0, and ${container.length} appends an item`
-      : `${isMarker(container) ? `a ${tagOf(container)}` : 'no mapping'}, so it has no fields`;
+      ? `a list with no position ${showPath([key])}; positions count from 0, and ${container.length} appends an item`
+      : `${isMarker(container) ? `a ${tagOf(container)}` : 'not a mapping'}, so it has no fields`;
     throw new ValueError('syntax', `${showPath(keys.slice(0, depth))} is ${what}`);
   };
   return set(outline, 0);
 }
 
-/** The outline with each plain scalar as a new secret field. Nulls and other markers stay. */
+/** Turns each plain scalar into a new secret field. Nulls and other markers are left alone. */
 export function sealScalars(outline: Value): Value {
   if (outline === null) return null;
   if (typeof outline !== 'object' || isScalarTag(tagOf(outline))) return markerOf('!secret', outline);
@@ -112,7 +116,7 @@ export function sealScalars(outline: Value): Value {
   return objectOf(entriesOf(outline).map(([key, value]) => [key, sealScalars(value)]));
 }
 
-/** Whether a path of the YAML reader leads to a `!secret`, or into one. */
+/** Whether a path from the YAML reader points at or inside a `!secret`. */
 export function isInSecret(outline: Value, path: readonly Step[] = []): boolean {
   if (isMarker(outline)) return tagOf(outline) === '!secret';
   const [step, ...rest] = path;

@@ -4,15 +4,15 @@ import { type Found, mapMarkers, markersIn } from './fields.ts';
 import { contentOf, FIELD_ID, markerOf } from './markers.ts';
 
 /**
- * A `!generate` holds a recipe. Once stored, it also holds `state`, which only Colonnade writes. `state.id` names the
- * recipe. `state.current` and `state.previous` are outlines of what was made, with the private parts as `!sealed`.
- * With `per: minion` they are in the minion's own pillar `generated/ID` instead.
+ * A `!generate` marker contains a recipe. Once stored, it also has a `state`, which only Colonnade writes. `state.id`
+ * identifies the recipe. `state.current` and `state.previous` are outlines of the generated values, with the private
+ * parts as `!sealed`. With `per: minion`, they are kept in the minion's own pillar `generated/ID` instead.
  */
 
-/** Names that begin like this belong to Colonnade. */
+/** Pillar names with this prefix are reserved for Colonnade. */
 export const GENERATED_PREFIX = 'generated/';
 
-/** Whether a name is that of a minion's own generated value. */
+/** Whether a pillar name belongs to a per-minion generated value. */
 export function isGeneratedName(name: string): boolean {
   return name.startsWith(GENERATED_PREFIX) && FIELD_ID.test(name.slice(GENERATED_PREFIX.length));
 }
@@ -22,7 +22,7 @@ export function recipeOf(marker: ValueObject): ValueObject {
   return objectOf(entriesOf(contentOf(marker) as ValueObject).filter(([key]) => key !== 'state'));
 }
 
-/** Undefined: the marker is not stored yet. */
+/** Returns undefined if the marker hasn't been stored yet. */
 export function stateOf(marker: ValueObject): ValueObject | undefined {
   const { state } = contentOf(marker) as ValueObject;
   return isMapping(state) ? state : undefined;
@@ -32,14 +32,17 @@ export function withState(recipe: ValueObject, state: ValueObject): ValueObject 
   return markerOf('!generate', objectOf([...entriesOf(recipe), ['state', state]]));
 }
 
-/** The outline as people write it: each `!generate` has only its recipe. */
+/** Strips the state from each `!generate`, leaving the outline as a user would write it. */
 export function withoutState(outline: Value): Value {
   return mapMarkers(outline, ({ tag, marker }) =>
     tag === '!generate' ? markerOf(tag, recipeOf(marker)) : marker,
   );
 }
 
-/** The name of the pillar that holds a minion's own value. Undefined: the value is shared, or not stored yet. */
+/**
+ * Returns the name of the pillar that holds a minion's own value, or undefined if the value is shared or not stored
+ * yet.
+ */
 export function generatedNameOf(marker: ValueObject): string | undefined {
   const id = stateOf(marker)?.id;
   return (contentOf(marker) as ValueObject).per === 'minion' && typeof id === 'string'
@@ -48,8 +51,8 @@ export function generatedNameOf(marker: ValueObject): string | undefined {
 }
 
 /**
- * The outline that a minion gets for a `!generate`. Undefined: nothing is made yet.
- * @param state of this marker, or of the minion's own value
+ * Returns the outline that a minion gets for a `!generate`, or undefined if nothing has been generated yet.
+ * @param state the state of this marker, or of the minion's own value
  */
 export function madeBy(marker: ValueObject, state = stateOf(marker)): Value | undefined {
   const current = state?.current;
@@ -60,7 +63,7 @@ export function madeBy(marker: ValueObject, state = stateOf(marker)): Value | un
   ]);
 }
 
-/** Each `!sealed` of an outline with its id, also those of generated values. */
+/** Lists every `!sealed` in an outline with its ID, including those inside generated values. */
 export function sealedIn(outline: Value): (Found & { id: string })[] {
   return markersIn(outline).flatMap((found) => {
     if (found.tag === '!sealed') return [{ ...found, id: contentOf(found.marker) as string }];

@@ -1,4 +1,4 @@
-// Outlines. This part also runs in a browser.
+// This entry point also runs in the browser.
 export { checkOutline } from './check.ts';
 export {
   type Found,

@@ -9,7 +9,7 @@ import { isMapping, type Value, type ValueObject } from '../value.ts';
 export const REFERENCE_TAGS = ['!ref', '!text', '!secret-ref', '!secret-text'] as const;
 export type ReferenceTag = (typeof REFERENCE_TAGS)[number];
 
-/** Scalars that JSON lacks: bytes in base64, and the digits of an integer from 2^63 to 2^64-1. */
+/** Scalars that JSON lacks: bytes (as base64) and integers from 2^63 to 2^64-1 (as digits). */
 const SCALAR_TAGS = ['!binary', '!int'] as const;
 
 export const TAGS = [
@@ -22,16 +22,17 @@ export const TAGS = [
 ] as const;
 export type Tag = (typeof TAGS)[number];
 
-/** The id of a secret field, and of a recipe. */
+/** The ID format for secret fields and recipes. */
 export const FIELD_ID = /^[0-9a-f]{12}$/u;
 
 const NUMBER_KEY = '!int ';
 const KNOWN_TAGS: ReadonlySet<string> = new Set(TAGS);
 
-/** The tag of a marker. Undefined for every other value. */
+/** Returns a marker's tag, or undefined for any other value. */
 export function tagOf(value: Value | undefined): Tag | undefined {
   if (!isMapping(value)) return undefined;
-  // A checked outline has nothing beside a tag. Asking for the first key would list all keys of a large mapping.
+  // In a validated outline, a tag is its mapping's only key. Probe for each tag, because reading the first key would
+  // list all keys of a large mapping.
   for (const tag of TAGS) if (Object.hasOwn(value, tag)) return tag;
   return undefined;
 }
@@ -56,32 +57,32 @@ export function markerOf(tag: Tag, content: Value): ValueObject {
   return objectOf([[tag, content]]);
 }
 
-/** What stands behind the tag of a marker. */
+/** Returns the value under a marker's tag. */
 export function contentOf(marker: ValueObject): Value {
   return marker[tagOf(marker) ?? ''] ?? null;
 }
 
-/** The key of an outline for a text or a number. */
+/** Encodes a string or number as an outline key. */
 export function writeKey(key: string | bigint): string {
   if (typeof key === 'bigint') return `${NUMBER_KEY}${key}`;
   return key.startsWith('!') ? `!${key}` : key;
 }
 
-/** The text or number that a key of an outline stands for. Undefined: it is a tag, or is not allowed. */
+/** Decodes an outline key to a string or number. Returns undefined for a tag or an invalid key. */
 export function readKey(key: string): string | bigint | undefined {
   if (!key.startsWith('!')) return key;
   if (key.startsWith('!!')) return key.slice(1);
   return key.startsWith(NUMBER_KEY) ? readInteger(key.slice(NUMBER_KEY.length)) : undefined;
 }
 
-/** The integer that Salt can deliver and that these digits spell, without a plus or leading zeros. */
+/** Parses an integer in the range that Salt can deliver. A plus sign or leading zeros are not allowed. */
 export function readInteger(digits: string): bigint | undefined {
   if (!/^(?:0|-?[1-9][0-9]{0,19})$/u.test(digits)) return undefined;
   const integer = BigInt(digits);
   return integer >= -(2n ** 63n) && integer < 2n ** 64n ? integer : undefined;
 }
 
-/** The outline of a plain value. It is the same object unless a key begins with `!`. */
+/** Converts a plain value to an outline. Returns the same object unless a key begins with `!`. */
 export function outlineOf(plain: Value): Value {
   if (typeof plain !== 'object' || plain === null) return plain;
   if (Array.isArray(plain)) {
@@ -94,7 +95,7 @@ export function outlineOf(plain: Value): Value {
     : objectOf(members);
 }
 
-/** The plain value of an outline. Undefined: it has a marker or a number key. */
+/** Converts an outline to a plain value. Returns undefined if it has a marker or a numeric key. */
 export function plainOf(outline: Value): Value | undefined {
   if (typeof outline !== 'object' || outline === null) return outline;
   if (Array.isArray(outline)) {

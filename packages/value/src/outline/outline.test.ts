@@ -39,13 +39,13 @@ const JSON_FORM =
   '"admin":{"!generate":{"type":"password","previous":true}},"!int 6379":"number","6379":"text","!!ref":"ordinary",' +
   '"key":{"!binary":"i/8AAQ=="},"mask":{"!int":"18446744073709551615"}}';
 
-test('tags, number keys, bytes and large integers become markers, and are written back', () => {
+test('tags, numeric keys, bytes and large integers round-trip as markers', () => {
   assert.equal(orderedText(read(YAML)), JSON_FORM);
   checkOutline(read(YAML), 32);
   assert.equal(outlineToYaml(read(YAML)), YAML);
 });
 
-test('any text comes back from behind a tag', () => {
+test('any string round-trips after a tag', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (text) => {
       const outline = { a: [{ '!secret': text }], b: { '!text': text } };
@@ -55,23 +55,23 @@ test('any text comes back from behind a tag', () => {
   );
 });
 
-test('an unknown tag is refused with its line, and is not repeated', () => {
+test('rejects an unknown tag by line without echoing it', () => {
   assert.throws(
     () => read('a: 1\npassword: !hunter2\n'),
-    ({ message }: Error) => /none of !secret.*line 2/u.test(message) && !message.includes('hunter2'),
+    ({ message }: Error) => /not one of !secret.*line 2/u.test(message) && !message.includes('hunter2'),
   );
-  assert.throws(() => read('a: !secret {b: 1}'), /!secret takes one text/u);
-  assert.throws(() => read('a: 18446744073709551616'), /past signed 64 bits/u);
+  assert.throws(() => read('a: !secret {b: 1}'), /!secret takes one string/u);
+  assert.throws(() => read('a: 18446744073709551616'), /outside the signed 64-bit range/u);
 });
 
-test('a wrong marker is refused with its path', () => {
+test('rejects an invalid marker and names its path', () => {
   for (const [json, message] of [
     ['{"a":{"!nope":1}}', /^a: a key begins with "!"/u],
     ['{"a":[{"!ref":"x","b":1}]}', /^a:0: !ref must be the only key/u],
     ['{"a":{"!ref":"x::y"}}', /^a: a path has an empty part/u],
     [`{"a":{"!text":"\${x"}}`, /is not closed/u],
-    ['{"a":{"!secret":[1]}}', /one text, number or boolean/u],
-    ['[{"!generate":{"type":"password"}}]', /cannot stand in a list/u],
+    ['{"a":{"!secret":[1]}}', /one string, number or boolean/u],
+    ['[{"!generate":{"type":"password"}}]', /cannot appear in a list/u],
     ['{"!int":"5"}', /from 2\^63/u],
     ['{"!binary":"a"}', /base64/u],
   ] as const) {
@@ -79,14 +79,14 @@ test('a wrong marker is refused with its path', () => {
   }
 });
 
-test('a plain value keeps its keys that begin with "!"', () => {
+test('a plain value keeps keys that begin with "!"', () => {
   const plain = parseValue('{"!ref":"x","l":[{"!!":null}],"!int 5":1}');
   checkOutline(outlineOf(plain), 32);
   assert.deepEqual(plainOf(outlineOf(plain)), plain);
   assert.equal(plainOf(read('5: a')), undefined);
 });
 
-test('a path names every key, and tells 6379 from its text', () => {
+test('a path can name any key, and distinguishes 6379 from "6379"', () => {
   const key = fc.oneof(
     fc.bigInt(-5n, 5n),
     fc.string({ unit: fc.constantFrom(...":\\'}!-01a "), maxLength: 4 }),
@@ -101,7 +101,7 @@ test('a path names every key, and tells 6379 from its text', () => {
   assert.deepEqual(parseText(`$\${a} \${b\\:c:d}$`), ['${', 'a} ', { name: 'b:c', keys: ['d'] }, '$']);
 });
 
-test('a field is set in place, and sealing marks each scalar', () => {
+test('sets a field in place, and marks each scalar as secret', () => {
   const users = read('users: [{name: a, pin: 1, note: null, host: !ref h}]');
   assert.equal(
     orderedText(sealScalars(setField(users, parsePath('users:0:name'), 'b'))),
@@ -109,13 +109,13 @@ test('a field is set in place, and sealing marks each scalar', () => {
   );
   assert.throws(
     () => setField(users, parsePath('users:2:name'), 'b'),
-    /users is a list without the position 2; .* 1 appends/u,
+    /users is a list with no position 2; .* 1 appends/u,
   );
   assert.equal(orderedText(setField(read('[a]'), parsePath('1:name'), 'b')), '["a",{"name":"b"}]');
   assert.throws(() => setField(users, parsePath('users:0:host:x'), 'b'), /users:0:host is a !ref/u);
 });
 
-test('only the markers of secrets may give a secret', () => {
+test('only secret markers can yield a secret', () => {
   const gives = (tag: string) => mayGiveSecret({ a: [{ [tag]: 'x' }] });
   for (const tag of ['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text'])
     assert.ok(gives(tag), tag);

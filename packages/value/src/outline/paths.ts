@@ -4,14 +4,14 @@ import { isMapping, type Value } from '../value.ts';
 import { isMarker, readInteger, readKey, writeKey } from './markers.ts';
 
 /**
- * A path joins keys with colons, as in Salt. `6379` is a number key or a list position, and `'6379'` is a text key.
+ * A path joins keys with colons, as in Salt. `6379` is a numeric key or a list position, and `'6379'` is a string key.
  * A backslash escapes `:`, `\`, `'` and `}`.
  */
 
 /** A key of an outline, or a list position. */
 export type Step = string | number;
 
-/** A pillar's name, and keys of an outline below it. */
+/** A pillar name and a path of outline keys within it. */
 export type Reference = { name: string; keys: readonly string[] };
 
 /** Whether a reference names one of the minion's grains, as `colonnade:grains:site` does. */
@@ -22,7 +22,10 @@ export function isGrainReference({ name, keys }: Reference): boolean {
 const PART = /((?:[^:\\]|\\[:\\'}])*)(:|$)/uy;
 const QUOTED = /^'(-?[0-9]*)'$/u;
 
-/** The keys of a field's path. The empty path is the whole value. @throws ValueError */
+/**
+ * Splits a field's path into keys. The empty path means the whole value.
+ * @throws ValueError
+ */
 export function parsePath(path: string): string[] {
   return path === '' ? [] : splitPath(path).map(keyOfPart);
 }
@@ -54,17 +57,17 @@ function unescapePart(part: string): string {
   return part.replaceAll(/\\(.)/gu, '$1');
 }
 
-/** The path as people write it. */
+/** Formats a path as a user would write it. */
 export function writePath(steps: readonly Step[]): string {
   return steps.map(writeStep).join(':');
 }
 
-/** The path of a field in a pillar, as a reference has it. */
+/** Formats the path of a pillar's field as it appears in a reference. */
 export function writeReference(name: string, steps: readonly Step[] = []): string {
   return [escapePart(name), ...steps.map(writeStep)].join(':');
 }
 
-/** A path for a message. */
+/** Formats a path for a message, escaping and truncating it. */
 export function showPath(steps: readonly Step[], name?: string): string {
   const path = name === undefined ? writePath(steps) : writeReference(name, steps);
   return path === ''
@@ -84,8 +87,8 @@ function escapePart(text: string): string {
 }
 
 /**
- * The member that a key of a path names. A number also names a text key of the same digits if there is no such number
- * key, because JSON has only text keys.
+ * Finds the member that a path key names. Because JSON has only string keys, a number falls back to the string key with
+ * the same digits.
  */
 export function findStep(container: Value, key: string): Step | undefined {
   const read = readKey(key);
@@ -98,7 +101,10 @@ export function findStep(container: Value, key: string): Step | undefined {
 
 const PLACEHOLDER = /\$\$\{|\$\{((?:[^}\\]|\\.)*)(\}?)/gsu;
 
-/** The pieces of a `!text`: literal text, and a reference for each `${PATH}`. `$${` gives `${`. @throws ValueError */
+/**
+ * Splits a `!text` into literal strings and a reference for each `${PATH}`. `$${` is an escaped `${`.
+ * @throws ValueError
+ */
 export function parseText(text: string): (string | Reference)[] {
   const pieces: (string | Reference)[] = [];
   let end = 0;

@@ -13,7 +13,7 @@ function read(yaml: string) {
   return value;
 }
 
-test('!remove survives YAML in both styles', () => {
+test('!remove round-trips through block and flow YAML', () => {
   const yaml = 'a: !remove\nb:\n  c: !remove # why\n';
   const json = '{"a":{"!remove":null},"b":{"c":{"!remove":null}}}';
   assert.equal(orderedText(read(yaml)), json);

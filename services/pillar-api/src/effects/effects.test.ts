@@ -226,7 +226,7 @@ test('a cycle, a doubling chain and a long chain are refused, also where no mini
           chain(10_000, (to) => to),
         ),
       ),
-      /follow each other/u,
+      /are chained together/u,
     );
   }
 });
