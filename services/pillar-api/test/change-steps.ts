@@ -9,7 +9,7 @@ import {
   SECRET_MASK,
 } from '@colonnade/contracts';
 import type { ApiClient } from '@colonnade/embedded';
-import { generatedCases } from '../../../test/support/generated-cases.ts';
+import { generatedCases, isSoakTest } from '../../../test/support/generated-cases.ts';
 import { fc } from '../../../test/support/property.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import {
@@ -156,11 +156,17 @@ export async function checkRandomChanges(
     }
     assert.deepEqual(await readEvents(world, first, await scene.end()), new Set(expected));
   };
-  await fc.assert(fc.asyncProperty(fc.array(anyStep, { minLength: 20, maxLength: 30 }), run), {
-    examples: [[[...BANNERS, ...DOORS]]],
-    numRuns: 1 + generatedCases(20),
-    endOnFailure: true,
-  });
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(anyStep, isSoakTest ? { minLength: 20, maxLength: 30 } : { minLength: 10, maxLength: 10 }),
+      run,
+    ),
+    {
+      examples: [[[...BANNERS, ...DOORS]]],
+      numRuns: 1 + generatedCases(20),
+      endOnFailure: true,
+    },
+  );
 }
 
 /** Fails unless the effects are the model's difference. */
