@@ -155,9 +155,9 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   test('only a signed-in admin with the root key retires it', async () => {
     await describeWith({ retire_bootstrap_token: true });
     await operator.refused(FILES, /nothing was changed: only a signed-in admin.*colonnade login/u);
-    await operator.refused(`COLONNADE_TOKEN_FILE= COLONNADE_TOKEN=${bootstrap} ${FILES}`, /is no person/u);
+    await operator.refused(`COLONNADE_TOKEN_FILE= COLONNADE_TOKEN=${bootstrap} ${FILES}`, /is not a person/u);
     await signInAs(operator, issuer, 'viewer');
-    await operator.refused(FILES, /ann is no admin/u);
+    await operator.refused(FILES, /ann is not an admin/u);
     await signInAs(operator, issuer, 'admin');
     await operator.refused(FILES, /add --recovery-key FILE once/u);
     await operator.run(`diff -r earlier out; ${FILES} --recovery-key recovery; [ ! -e secrets/admin-token ]`);

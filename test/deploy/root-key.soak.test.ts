@@ -65,7 +65,7 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     const old = await keyNow();
     await operator.run(`colonnade backup create before; ${RENAME}`);
     await operator.refused('colonnade deploy apply --recovery-key recovery', /replace root-key.*--yes/su);
-    assert.match(await operator.run(`${APPLY} 2>&1`), /old root key still opens/u);
+    assert.match(await operator.run(`${APPLY} 2>&1`), /old root key can still decrypt/u);
     await operator.run('colonnade backup drill before --recovery-key recovery');
     await operator.run('rm secrets/old-root-key.*; colonnade deploy apply');
     assert.notEqual(await keyNow(), old);
@@ -161,7 +161,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       await operator.describe({ ...described, sign_in: { people } });
       token = (await operator.run('colonnade deploy apply >&2; cat secrets/admin-token')).trim();
       await operator.describe({ ...described, sign_in: { people, retire_bootstrap_token: true } });
-      await operator.refused(`${WITH_PASS} ${APPLY}`, /only a signed-in admin retires/u);
+      await operator.refused(`${WITH_PASS} ${APPLY}`, /only a signed-in admin can retire/u);
       await signInAs(operator, issuer, 'admin');
       await writeFile(operator.at('path/ssh'), KILLING_ONCE_BEGUN, { mode: 0o755 });
       const { code } = await operator.attempt(

@@ -70,7 +70,7 @@ test('deploy refuses an archive that differs from its checksum, and warns of one
   appendFileSync(at('SHA256SUMS'), `${'0'.repeat(64)} *other.tar.gz\n`);
   await assert.rejects(open('other.tar.gz'), {
     code: 'misconfigured',
-    message: /does not have the checksum/u,
+    message: /does not match its checksum/u,
   });
 });
 

@@ -1,8 +1,8 @@
-/** The metadata of every service. It tells a process of this release from an earlier one. */
+/** Advertised in every service's metadata, to tell processes of this release from those of earlier ones. */
 export const ABILITIES = {
-  /** It opens an estate with reviews. */
+  /** The service can open an estate that has reviews. */
   review: '1',
-  /** It reads the markers and rule operators of 0.4.0. */
+  /** The service understands the markers and rule operators added in 0.4.0. */
   markers: '1',
 } as const;
 

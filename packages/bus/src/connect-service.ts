@@ -2,7 +2,7 @@ import type { BusUser } from '@colonnade/contracts';
 import { type Bus, connectBus } from './bus.ts';
 import type { BusLogger } from './logger.ts';
 
-/** As `busSettings` of `packages/service-kit` reads it. */
+/** The settings parsed by `busSettings` in `packages/service-kit`. */
 export type BusConfig = {
   natsUrl: string;
   natsNkeySeed: { reveal(): string };
@@ -11,8 +11,8 @@ export type BusConfig = {
 };
 
 /**
- * Connects a service under its own NATS user. If the connection ends for good, the process ends too, with exit code 1: its
- * supervisor starts it again.
+ * Connects a service as its own NATS user. If the connection closes permanently, the process exits with code 1 so that
+ * its supervisor restarts it.
  * @throws ColonnadeError `bus_unavailable`
  */
 export function connectService(user: BusUser, config: BusConfig, logger: BusLogger): Promise<Bus> {

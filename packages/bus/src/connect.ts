@@ -7,33 +7,33 @@ import { PINGS } from './pings.ts';
 import { orderServers, parseServer } from './server-order.ts';
 
 export type BusOptions = {
-  /** One or several `nats://host:port`, separated by commas. Other hosts are reached only over TLS. */
+  /** A comma-separated list of `nats://host:port` addresses. Remote hosts require TLS. */
   servers: string;
   user: BusUser;
   /** Seed of the user's nkey, `SU…`. */
   nkeySeed: string;
   /** Shown in the server's connection list. */
   name: string;
-  /** CA of the servers, PEM; read anew at each connection. Without it the authorities the system knows count. */
+  /** A PEM file with the servers' CA, reread on every connection. Defaults to the system's trusted CAs. */
   caFile?: string | undefined;
-  /** The host that the vitals name. Default: the system's host name. */
+  /** The host name to report in the vitals. Defaults to the system's host name. */
   hostName?: string | undefined;
-  /** How long each server may take to let us in. */
+  /** The connection timeout for each server. */
   limitMs?: number;
   logger: BusLogger;
-  /** Called when the connection has ended for good, and nobody has disposed of the bus. */
+  /** Called when the connection closes permanently, unless the bus was disposed of. */
   onClosed?: (error: ColonnadeError) => void;
 };
 
 const LIMIT_MS = 20_000;
-/** With several servers, a silent one must not keep the client from the others for long. */
+/** With several servers, the client should move on quickly from one that does not respond. */
 const CLUSTER_LIMIT_MS = 5000;
-/** A lone server on this host can only be slow, and reconnecting would lose the messages in flight. */
+/** A single local server that misses pings is just slow, and reconnecting would lose the messages in flight. */
 const LOCAL_PING_MS = 10_000;
 
 /**
- * Opens one connection that reconnects for ever, with the user's own inbox prefix.
- * @throws ColonnadeError `bus_unavailable` when no server answers, knows the key or can be trusted, `misconfigured` when the seed is none
+ * Opens a connection that reconnects indefinitely and uses the user's own inbox prefix.
+ * @throws ColonnadeError `bus_unavailable` if no trusted server accepts the key, `misconfigured` if the seed is invalid
  */
 export async function openConnection(options: BusOptions): Promise<NatsConnection> {
   const servers = options.servers.split(',').map((s) => s.trim());
@@ -65,7 +65,7 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
   }
 }
 
-/** Says whether the server hangs, refuses or is absent, because each needs a different fix. */
+/** Distinguishes a hung server, a rejected login and an unreachable server, because each needs a different fix. */
 function whyNot(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
   if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
   const message = thrown instanceof Error ? thrown.message : String(thrown);
@@ -76,7 +76,7 @@ function whyNot(thrown: unknown, { servers, user }: BusOptions, limitMs: number)
     : `NATS at ${servers} cannot be reached: ${message}`;
 }
 
-/** With these options, a server without TLS is refused, so that an attacker cannot strip it. */
+/** These options reject a server without TLS, so that an attacker cannot downgrade the connection. */
 function tlsOf(servers: readonly string[], caFile: string | undefined) {
   if (caFile !== undefined) return { tls: { caFile } };
   return servers.every(isOnThisHost) ? {} : { tls: {} };
@@ -89,11 +89,11 @@ function isOnThisHost(server: string): boolean {
 
 type ConnectionWatch = {
   isConnected(): boolean;
-  /** From now on the connection may end. */
+  /** Marks the upcoming close as intentional. */
   expectEnd(): void;
 };
 
-/** Logs what becomes of a connection, and tells whether it stands now. An end that nobody expects is told to `onClosed`. */
+/** Logs status changes and tracks whether the connection is up. Calls `onClosed` if it closes unexpectedly. */
 export function watchConnection(
   connection: NatsConnection,
   { logger, onClosed }: Pick<BusOptions, 'logger' | 'onClosed'>,

@@ -8,21 +8,20 @@ import { type Delivery, openPullReader, type PullOptions, type PullReader } from
 import { fromNatsError } from './wire-error.ts';
 
 /**
- * What became of one message. `poison` is only for what can be proven never to succeed; its dead letter is stored before
- * the message is given up. Anything not known is `retry`.
+ * The outcome of handling a message. Use `poison` only if the message provably can never succeed; its dead letter is
+ * stored before the message is dropped. When in doubt, use `retry`.
  */
 export type Verdict =
   | { kind: 'done' }
   | { kind: 'poison'; publishDeadLetter: () => Promise<void> }
-  /** Not its turn yet: it comes again, and nothing is wrong. */
+  /** The message is not due yet and will be redelivered. This is not an error. */
   | { kind: 'later'; delayMs: number }
   | { kind: 'retry'; error: unknown };
 
 export const DONE: Verdict = { kind: 'done' };
 
-/** Where a consumer and its stream stand. */
 export type ConsumerState = {
-  /** Everything up to here is acknowledged. */
+  /** Every message up to this sequence number is acknowledged. */
   ackedSeq: number;
   /** Messages not delivered yet, and those delivered but not acknowledged. */
   waiting: number;
@@ -30,7 +29,7 @@ export type ConsumerState = {
     created: string;
     firstSeq: number;
     lastSeq: number;
-    /** Those it still holds: from the first to the last there may be holes. */
+    /** The number of messages still stored. The sequence may have holes. */
     messages: number;
     bytes: number;
     maxBytes: number;
@@ -38,16 +37,19 @@ export type ConsumerState = {
 };
 
 export type ConsumeOptions = {
-  /** How much the next batch may be; asked before each one. */
+  /** Returns the limits for the next batch. Called before each pull. */
   pull: () => PullOptions;
-  /** The server confirms the acknowledgement of each batch, while the next one is handled and before that is acknowledged. */
+  /**
+   * Whether the server must confirm each batch's acknowledgement. The next batch is handled in the meantime, but is not
+   * acknowledged until then.
+   */
   confirm: boolean;
   /**
-   * Handles one batch, in the order of the stream. One verdict per message, in the same order; a throw is a retry of all of
-   * them. The messages are held for as long as it takes: the server is told that work goes on.
+   * Handles a batch in stream order and returns one verdict per message, in the same order. Throwing retries the whole
+   * batch. There is no time limit, because the reader keeps telling the server that the messages are in progress.
    */
   handle: (batch: readonly Delivery[], signal: AbortSignal) => Promise<readonly Verdict[]>;
-  /** The alert: a batch failed and comes again, or the bus cannot be read. */
+  /** Called when a batch fails and will be redelivered, or when the bus cannot be read. */
   onFailure: (error: ColonnadeError, attempt: number) => void;
 };
 
@@ -56,8 +58,8 @@ const ACK = Buffer.from('+ACK');
 const TERM = Buffer.from('+TERM');
 
 /**
- * Reads a durable consumer until the signal: the next batch is fetched while one is handled. A batch that is here at the
- * signal is still handled, the one that was being fetched is given back for the next reader.
+ * Reads a durable consumer until the signal is aborted, prefetching the next batch while the current one is handled. On
+ * abort, the current batch is finished and the prefetched one is returned to the server for the next reader.
  */
 export async function consume(
   connection: NatsConnection,
@@ -95,7 +97,7 @@ export async function consume(
   await next;
 }
 
-/** A pull never rejects: one is always under way beside the work, and its batch must not be lost with another's failure. */
+/** Never rejects, because the pull runs in the background while the previous batch is being handled. */
 function prefetch(
   reader: PullReader,
   options: ConsumeOptions,
@@ -107,7 +109,7 @@ function prefetch(
   );
 }
 
-/** @returns what is to be acknowledged, and the error, when something of the batch comes again */
+/** @returns the messages to acknowledge, and the error if part of the batch must be retried */
 async function handleBatch(
   reader: PullReader,
   consumer: ConsumerDefinition,
@@ -124,12 +126,12 @@ async function handleBatch(
   let blocked: Verdict | undefined;
   let firstError: unknown;
   for (const [i, delivery] of batch.entries()) {
-    // One acknowledgement for all would cover a message before it that has to come again.
+    // A cumulative acknowledgement would also cover an earlier message that must be redelivered.
     const verdict: Verdict = blocked ?? (await settlePoison(verdicts[i] ?? missing()));
     if (verdict.kind === 'done') {
       done.push(delivery);
     } else if (verdict.kind === 'poison') {
-      // With one acknowledgement for all, a later one covers this message as well.
+      // With cumulative acknowledgements, a later one covers this message too.
       if (consumer.ack === 'explicit') reader.answer([delivery], TERM);
       else done.push(delivery);
     } else {
@@ -143,7 +145,7 @@ async function handleBatch(
   return { done, error: firstError };
 }
 
-/** A dead letter that is not stored makes poison a retry. */
+/** Turns a poison verdict into a retry if the dead letter cannot be stored. */
 async function settlePoison(verdict: Verdict): Promise<Verdict> {
   if (verdict.kind !== 'poison') return verdict;
   try {
@@ -179,7 +181,7 @@ function nakBody(delayMs: number): Uint8Array {
   return Buffer.from(`-NAK ${JSON.stringify({ delay: delayMs * 1_000_000 })}`);
 }
 
-/** Where a consumer and its stream stand now. @throws ColonnadeError `bus_unavailable`, `not_found` (not provisioned) */
+/** @throws ColonnadeError `bus_unavailable`, `not_found` (not provisioned) */
 export async function consumerState(
   connection: NatsConnection,
   { stream, durable }: ConsumerDefinition,
@@ -209,7 +211,10 @@ export async function consumerState(
   };
 }
 
-/** The open requests for a consumer's messages. An idle reader always has one. @throws ColonnadeError `unavailable`, `bus_unavailable` */
+/**
+ * Counts a consumer's pending pull requests. An idle reader always has one.
+ * @throws ColonnadeError `unavailable`, `bus_unavailable`
+ */
 export async function countPulls(
   connection: NatsConnection,
   { stream, durable }: ConsumerDefinition,

@@ -1,10 +1,12 @@
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { millis } from '@nats-io/transport-node';
 
-/** The servers of a stream hear from each other every second. */
+/** A stream's servers exchange heartbeats every second. */
 const SILENT_MS = 3000;
 
-/** The servers that should have a copy of a stream, and are unreachable. A copy that only lags is not among them. */
+/**
+ * Lists the unreachable servers that should hold a copy of the stream. A copy that is merely lagging does not count.
+ */
 export function findUnreachable({ cluster }: StreamInfo): string[] {
   const isUnreachable = ({ offline, current, active }: PeerInfo) =>
     offline || (!current && (active === 0 || millis(active) > SILENT_MS));

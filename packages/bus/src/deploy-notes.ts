@@ -1,4 +1,5 @@
-// What only `colonnade deploy` knows is kept as metadata of one stream, where pillar-api can read it from any host.
+// Facts that only `colonnade deploy` knows are stored in a stream's metadata, where pillar-api can read them from any
+// host.
 import { AUDIT_ANCHOR_STREAM, decode, encodeOrdered, type Vitals, zVitals } from '@colonnade/contracts';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
@@ -13,22 +14,28 @@ const NEVER = 'never';
 
 const zPlacement = z.array(z.object({ service: z.string(), host: z.string() }));
 
-/** One entry for each process of a service. The audit-sink of the first log comes before that of the copy. */
+/**
+ * One entry for each service process. The audit-sink that writes the primary log is listed before the one that writes
+ * the copy.
+ */
 export type Placement = z.infer<typeof zPlacement>;
 
-/** `sinceMs` is the moment of the last backup. Before the first, it is the moment of the installation. */
+/** `sinceMs` is the time of the last backup, or of the installation if there is no backup yet. */
 export type LastBackup = { exists: boolean; sinceMs: number };
 
 export type DeployNotes = {
-  /** The moment of a backup, RFC 3339 in UTC. A later one that is noted stays. */
+  /** The time of a backup, as RFC 3339 in UTC. Ignored if a later backup is already recorded. */
   backupAt?: string | undefined;
-  /** The certificates that no service sees. They replace those that are noted. */
+  /** The certificates that no service can see. Replaces the recorded list. */
   certificates?: Vitals['certificates'];
-  /** Replaces the placement that is noted. */
+  /** Replaces the recorded placement. */
   placement?: Placement;
 };
 
-/** From the first call on, backups are expected. Only the user `provisioner` may. @throws Error of the server */
+/**
+ * After the first call, backups are expected. Requires the `provisioner` user.
+ * @throws the server's error
+ */
 export async function writeDeployNotes(
   connection: NatsConnection,
   { backupAt, certificates, placement }: DeployNotes,
@@ -45,7 +52,10 @@ export async function writeDeployNotes(
   await streams.update(AUDIT_ANCHOR_STREAM, { metadata: { ...metadata, ...notes } });
 }
 
-/** `lastBackup` is undefined where nobody expects backups. @throws ColonnadeError `bus_unavailable`, `unavailable` */
+/**
+ * `lastBackup` is undefined if the installation does not expect backups.
+ * @throws ColonnadeError `bus_unavailable`, `unavailable`
+ */
 export async function readDeployNotes(connection: NatsConnection): Promise<{
   lastBackup: LastBackup | undefined;
   certificates: Vitals['certificates'];

@@ -4,15 +4,16 @@ import { isNoResponders } from './wire-error.ts';
 
 /** When a hook-runner stops, its last hooks get three seconds before the standby takes over. */
 const HANDOVER_MS = 5000;
-/** After this long without a request, a hook-runner may have come and gone unseen. */
+/** After this long without a request, another hook-runner may have started and stopped unnoticed. */
 const FORGET_MS = 60_000;
-/** The caller keeps this much of its time, to report that nobody took over. */
+/** Leave the caller this much of its time budget to report that no standby took over. */
 const RESERVE_MS = 1000;
 const AGAIN_MS = 100;
 
 /**
- * Only the leading hook-runner answers. The returned function repeats a request that reached none, while a standby may be
- * taking over. Once none has answered for five seconds, requests fail at once, so that an outage holds up no other work.
+ * Only the leading hook-runner answers requests. The returned function retries a request that found no responder, in
+ * case a standby is taking over. After five seconds without a responder, requests fail immediately so that an outage
+ * does not hold up other work.
  */
 export function createHandoverWait(): <T>(ask: () => Promise<T>, call: Call) => Promise<T> {
   let firstMissMs = 0;

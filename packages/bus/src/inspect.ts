@@ -29,7 +29,7 @@ import { findUnstored } from './unanswered.ts';
 import { collectVitals } from './vitals.ts';
 import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 
-/** One process of a NATS micro service, as PING, INFO and STATS tell it. */
+/** One process of a NATS micro service, as reported by PING, INFO and STATS. */
 export type ServiceInstance = {
   name: string;
   id: string;
@@ -37,7 +37,7 @@ export type ServiceInstance = {
   description: string;
   started: string;
   abilities: readonly Ability[];
-  /** Round trip of the PING it was first heard by, milliseconds. */
+  /** The round-trip time of the PING that discovered the process. */
   rttMs: number;
   requests: number;
   endpoints: { name: string; subject: string; requests: number; averageMs: number }[];
@@ -50,11 +50,11 @@ export type StreamFill = {
   maxBytes: number;
   firstSeq: number;
   lastSeq: number;
-  /** When it stored the oldest message that it still holds, milliseconds since 1970. */
+  /** The Unix time at which the oldest remaining message was stored. */
   firstAtMs: number;
-  /** When it stored its last message, milliseconds since 1970. */
+  /** The Unix time at which the last message was stored. */
   lastAtMs: number;
-  /** How many servers should have it, and the names of those that are unreachable. */
+  /** `copies` is the number of servers that should hold the stream, and `behind` names the unreachable ones. */
   copies: number;
   behind: string[];
 };
@@ -62,7 +62,10 @@ export type StreamFill = {
 export type ConsumerLag = {
   stream: string;
   name: string;
-  /** Not delivered yet; delivered and not acknowledged; requests of readers that wait for more. */
+  /**
+   * `pending` counts undelivered messages, `unacknowledged` counts delivered ones, and `readers` counts waiting pull
+   * requests.
+   */
   pending: number;
   unacknowledged: number;
   readers: number;
@@ -76,36 +79,40 @@ type DeadLetterStream = typeof AUDIT_DEAD_STREAM | typeof EVENTS_DEAD_STREAM;
 export type StoredDeadLetter = {
   letter: DeadLetter;
   /**
-   * For an audit record, the backend that could not take it: `file`, `webhook` or `ingest`. For an event, its service.
+   * For an audit record, the backend that rejected it: `file`, `webhook` or `ingest`. For an event, the service that
+   * sent it.
    */
   of: string;
   /** RFC 3339. */
   storedAt: string;
-  /** The letter reports no failure: the hooks of its event have succeeded at last. */
+  /** True if the letter records that its event's hooks eventually succeeded, rather than a failure. */
   hooksSucceeded: boolean;
 };
 
-/** What an operator may look at: services, streams, consumers, the anchors of the audit log and its dead letters. Changes nothing. */
+/** Gives an operator read-only access to services, streams, consumers, audit anchors and dead letters. */
 export type Inspector = AsyncDisposable & {
-  /** Those that answer within `waitMs`, a second by default. */
+  /** Lists the services that answer within `waitMs`, which defaults to one second. */
   services(waitMs?: number): Promise<ServiceInstance[]>;
-  /** The streams, and the names of those in which NATS stores nothing. It takes a second. */
+  /** Lists the streams, and names those that NATS has stopped writing to. Takes one second. */
   storage(): Promise<{ streams: StreamFill[]; unstored: string[] }>;
-  /** Those that are there, of all there should be. */
+  /** Lists the expected streams that exist. */
   streams(): Promise<StreamFill[]>;
   consumers(): Promise<ConsumerLag[]>;
   anchors(): Promise<AuditAnchor[]>;
-  /** Asks an endpoint that the operator may ask. @throws ColonnadeError as `request` of a bus */
+  /**
+   * Calls an endpoint that the operator has access to.
+   * @throws ColonnadeError, like `Bus.request`
+   */
   ask<Req extends z.ZodType, Res extends z.ZodType>(
     endpoint: Endpoint<Req, Res>,
     message: z.output<Req>,
     call: Call,
   ): Promise<z.output<Res>>;
-  /** What a backend of the audit could never take, or what of services' events was refused; oldest first. */
+  /** Yields rejected audit records or rejected service events, oldest first. */
   deadLetters(stream: DeadLetterStream): AsyncIterable<StoredDeadLetter>;
 };
 
-/** A service that takes longer to answer is not seen. */
+/** A service that takes longer than this to answer is not listed. */
 const WAIT_MS = 1000;
 const CONNECT_MS = 5000;
 const READ_AT_ONCE = 64;
@@ -114,7 +121,10 @@ const NS_PER_MS = 1e6;
 const LOOKS = 10;
 const LOOK_AGAIN_MS = 80;
 
-/** Connects as `operator`; a person waits for it, so for a server that hangs it waits `limitMs`, five seconds by default. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Connects as `operator`. Someone is waiting for the result, so `limitMs` defaults to just five seconds.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function connectInspector(options: Omit<BusOptions, 'user'>): Promise<Inspector> {
   const { limitMs = CONNECT_MS } = options;
   const connection = await openConnection({ ...options, limitMs, user: 'operator' });
@@ -134,7 +144,10 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
   };
 }
 
-/** Services with their vitals, streams and readers at one moment. It takes a second. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Takes a snapshot of the services, their vitals, the streams and their readers. Takes one second.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function survey(connection: NatsConnection) {
   const [services, vitals, before, consumers, notes] = await Promise.all([
     listServices(connection),
@@ -143,7 +156,8 @@ export async function survey(connection: NatsConnection) {
     listConsumers(connection),
     readDeployNotes(connection),
   ]);
-  // A new leader has not heard from the others yet, so a copy is lost only if it is so a second later too.
+  // A new leader has not heard from its peers yet, so a copy only counts as lost if it is still unreachable a second
+  // later.
   const wasBehind = (name: string) => before.find((one) => one.name === name)?.behind ?? [];
   const streams = (await listStreams(connection)).map((one) => ({
     ...one,
@@ -243,7 +257,7 @@ async function lookAtConsumers(connection: NatsConnection, timeout: number): Pro
   return (await Promise.all(found)).flat();
 }
 
-/** "Not found" is an answer. A failure of the bus is not. */
+/** Turns "not found" into undefined, and rethrows any other failure. */
 function whenMissing(what: string): (thrown: unknown) => undefined {
   return (thrown) => {
     if (isNotFound(thrown)) return undefined;
@@ -270,7 +284,7 @@ async function* readDeadLetters(
   }
 }
 
-/** What a stream holds, oldest first; nothing where there is no such stream. */
+/** Yields a stream's messages, oldest first, or nothing if the stream does not exist. */
 async function* readStream(connection: NatsConnection, stream: string): AsyncGenerator<StoredMsg> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const info = await manager.streams.info(stream).catch(whenMissing(stream));

@@ -1,4 +1,3 @@
-/** The part of a logger the bus uses. */
 export type BusLogger = {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;

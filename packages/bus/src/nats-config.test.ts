@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { renderProductionNatsConfig } from './nats-config.ts';
 
-test('infra/nats/colonnade.conf is what the contracts say today', () => {
+test('infra/nats/colonnade.conf matches the current contracts', () => {
   const file = new URL('../../../infra/nats/colonnade.conf', import.meta.url);
   assert.equal(
     readFileSync(file, 'utf8'),

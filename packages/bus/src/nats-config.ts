@@ -4,32 +4,36 @@ import { SERVER_PINGS } from './pings.ts';
 type NatsUser = { name: string; publicKey: string; rights: ReturnType<typeof busRights> };
 
 export type NatsConfigOptions = {
-  /** A file of variables beside the configuration. */
+  /** A file of variables in the same folder as the configuration. */
   include?: string;
-  /** Each server of a cluster needs its own. */
+  /** Must be unique within a cluster. */
   serverName?: string;
   host: string;
-  /** -1: any free port. */
+  /** Use -1 for any free port. */
   port: number;
   /** Left out when the server is started with `--store_dir`. */
   storeDir?: string;
   /** Public key of each user's nkey (`U…`), or `$NAME` for a variable that an included file sets. */
   publicKeys: Readonly<Record<BusUser, string>>;
-  /** Users beside those of every installation. */
+  /** Users in addition to the standard ones. */
   moreUsers?: readonly NatsUser[];
   /** A user of the system account. Without one, nobody can use that account. */
   systemUser?: NatsUser;
   /** `sync_interval: always`: an acknowledged message survives a power cut of a single server. */
   syncAlways: boolean;
-  /** Paths of the server's certificate and key. Without them everything, opened secrets included, crosses in clear. */
+  /**
+   * Paths of the server's certificate and key. Without them, all traffic is sent in the clear, including decrypted
+   * secrets.
+   */
   tls?: { certFile: string; keyFile: string };
-  /** Bytes JetStream may use on disk; at least the sum of both streams' reservations. */
+  /** The disk space that JetStream may use. Must cover the space that the streams reserve. */
   maxFileBytes: number;
 };
 
 /**
- * The configuration of a nats-server with every user and exactly its rights. No `allow_responses`, no anonymous user,
- * no default permissions: a user who is not here cannot connect, a subject that is not here cannot be used.
+ * Renders a nats-server configuration that gives each user exactly the permissions it needs. There is no
+ * `allow_responses`, anonymous user or default permission, so unlisted users cannot connect and unlisted subjects
+ * cannot be used.
  */
 export function renderNatsConfig(options: NatsConfigOptions): string {
   const usual = BUS_USERS.map((name) => ({
@@ -59,7 +63,10 @@ ${renderSystemAccount(options.systemUser)}}
 `;
 }
 
-/** The configuration of infra/nats; `nkeys.conf` beside it, which `colonnade bus creds` writes, holds the public keys. */
+/**
+ * Renders the configuration in infra/nats. The public keys come from the adjacent `nkeys.conf`, which `colonnade bus
+ * creds` writes.
+ */
 export function renderProductionNatsConfig(): string {
   const publicKeys = Object.fromEntries(BUS_USERS.map((user) => [user, `$${variableOf(user)}`])) as Record<
     BusUser,
@@ -79,13 +86,13 @@ export function renderProductionNatsConfig(): string {
   return config + SERVER_PINGS;
 }
 
-/** The text of `nkeys.conf`. Users without a key cannot connect: the server refuses a configuration that lacks one of them. */
+/** Renders `nkeys.conf`. Every user needs a key, because the server rejects a configuration that lacks one. */
 export function publicKeysText(publicKeys: Readonly<Partial<Record<BusUser, string>>>): string {
   const lines = Object.entries(publicKeys).map(([user, key]) => `${variableOf(user)}: ${key}\n`);
   return `# Public keys of the NATS users, written by "colonnade bus creds".\n${lines.join('')}`;
 }
 
-/** A configuration of `renderNatsConfig` without the subjects that its users may use. */
+/** Strips the users' allowed subjects from the output of `renderNatsConfig`. */
 export function withoutRights(config: string): string {
   return config.replaceAll(/^ {12}".*"\n/gmu, '');
 }

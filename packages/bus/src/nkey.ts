@@ -7,15 +7,15 @@ import type { Authenticator } from '@nats-io/transport-node';
 
 /** An Ed25519 key of one NATS user. The server knows only the public key, so its configuration holds no secret. */
 export type UserNkey = {
-  /** `SU…`, base32: what the user keeps in a file of mode 0600. */
+  /** `SU…` in base32. The user keeps this in a file with mode 0600. */
   seed: string;
-  /** `U…`, base32: what the server's configuration names. */
+  /** `U…` in base32. This goes into the server's configuration. */
   publicKey: string;
 };
 
 /**
- * The keys of an nkey seed, computed by OpenSSL: the library of nkeys does it in JavaScript, far more slowly.
- * @throws Error for a text that is not an nkey seed
+ * Derives the keys from an nkey seed with OpenSSL, because the pure JavaScript nkeys library is much slower.
+ * @throws Error if the string is not an nkey seed
  */
 export function openSeed(seed: string): { privateKey: KeyObject; publicKey: string } {
   const { prefix, buf } = Codec.decodeSeed(Buffer.from(seed));
@@ -28,7 +28,7 @@ export function createUserNkey(): UserNkey {
   return readUserNkey(Buffer.from(Codec.encodeSeed(Prefix.User, randomBytes(32))).toString());
 }
 
-/** @throws ColonnadeError `misconfigured` when it is no seed of a user nkey; the text of the seed is not in the error */
+/** @throws ColonnadeError `misconfigured` if this is not a user's nkey seed; the error never includes the seed */
 export function readUserNkey(seed: string): UserNkey {
   return { seed, publicKey: openUserSeed(seed).publicKey };
 }
@@ -48,7 +48,7 @@ function openUserSeed(seed: string): ReturnType<typeof openSeed> {
 
 /** Signs the server's nonce; the seed never leaves the process. @throws ColonnadeError `misconfigured` */
 export function authenticateWith(seed: string): Authenticator {
-  // A variable from a Kubernetes Secret keeps the line end of its file.
+  // A variable from a Kubernetes Secret keeps its file's trailing newline.
   const { privateKey, publicKey } = openUserSeed(seed.trim());
   return (nonce) => ({
     nkey: publicKey,
@@ -56,7 +56,6 @@ export function authenticateWith(seed: string): Authenticator {
   });
 }
 
-/** What `renderNatsConfig` takes. */
 export function publicKeysOf(nkeys: Readonly<Record<BusUser, UserNkey>>): Record<BusUser, string> {
   const entries = Object.entries(nkeys).map(([user, { publicKey }]) => [user, publicKey]);
   return Object.fromEntries(entries) as Record<BusUser, string>;

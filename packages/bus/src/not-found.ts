@@ -7,14 +7,14 @@ const CODES: ReadonlySet<number> = new Set([
 ]);
 
 /**
- * Whether the server said that a stream, a consumer or a message does not exist. Other failures (no rights, a timeout,
- * JetStream still starting) must not count, or the caller would create again what exists.
+ * Whether the server reported a missing stream, consumer or message. Other failures (permissions, a timeout, JetStream
+ * still starting) must not count, or the caller would try to recreate something that exists.
  */
 export function isNotFound(thrown: unknown): boolean {
   return thrown instanceof JetStreamApiError && CODES.has(thrown.code);
 }
 
-/** For `catch`: what is not there is undefined, anything else is thrown on. */
+/** A `catch` handler that turns "not found" into undefined and rethrows everything else. */
 export function undefinedIfNotFound(thrown: unknown): undefined {
   if (!isNotFound(thrown)) throw thrown;
 }

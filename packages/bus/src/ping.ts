@@ -4,8 +4,8 @@ import type { NatsConnection } from '@nats-io/transport-node';
 const PING_LIMIT_MS = 1000;
 
 /**
- * A round trip to the server, since the socket to a hanging server looks open for half a minute. At most one PING is
- * under way. Callers share its answer, and none waits longer than a second.
+ * Checks the server with a round trip, because the socket to a hung server looks open for half a minute. Concurrent
+ * callers share one PING, and none waits longer than a second.
  */
 export function createPing(connection: Pick<NatsConnection, 'rtt'>): () => Promise<void> {
   let underWay: Promise<number> | undefined;

@@ -2,13 +2,16 @@
 // then, NATS keeps sending a share of all requests to that host's services.
 
 /**
- * A peer may be silent for six seconds, so that a busy one is not taken for lost. Clients and routes give up within
- * eight seconds, and a server drops a client within ten.
+ * A peer may stay silent for six seconds, so that a busy one is not mistaken for a lost one. Clients and routes give up
+ * within eight seconds, and a server drops a client within ten.
  */
 export const PINGS = { everyMs: 2000, unanswered: 3 } as const;
 
 /** The lines of a nats-server's configuration that make it ping its clients and routes. */
 export const SERVER_PINGS = `ping_interval: "${PINGS.everyMs / 1000}s"\nping_max: ${PINGS.unanswered}\n`;
 
-/** The same for the exchange. A handler may block its client for the 30 seconds that it has to acknowledge an event. */
+/**
+ * The exchange pings less often, because a handler may block its client for the 30 seconds it has to acknowledge an
+ * event.
+ */
 export const EXCHANGE_PINGS = 'ping_interval: "10s"\nping_max: 3\n';

@@ -28,28 +28,31 @@ import {
 } from './streams.ts';
 import { untilLed } from './until-led.ts';
 
-/** One difference between what is there and what should be. */
+/** One difference between the actual and the desired configuration. */
 export type StreamChange = {
-  /** What changes, for an operator: `AUDIT: num_replicas 3 -> 1`. */
+  /** A description for the operator, such as `AUDIT: num_replicas 3 -> 1`. */
   text: string;
-  /** The setting that takes copies, space or a reader away; undefined where nothing is lost. */
+  /** The setting that removes copies, space or a reader. Undefined if nothing is lost. */
   removedBy?: keyof StreamSettings | undefined;
 };
 
 export type ProvisioningPlan = {
   changes: readonly StreamChange[];
-  /** Makes the changes, in their order. @throws Error of the server; what was done until then stays */
+  /**
+   * Applies the changes in order.
+   * @throws the server's error; earlier changes are not rolled back
+   */
   apply(): Promise<void>;
 };
 
-/** A cluster may drop a request, so a step is repeated unless it `runsOnce`. */
+/** A cluster may drop a request, so a step is retried unless `runsOnce` is set. */
 type Step = {
   changes: readonly StreamChange[];
   run(manager: JetStreamManager): Promise<unknown>;
   runsOnce?: true;
 };
 
-/** No record is lost: the reader of the first log keeps those that it lacks. */
+/** This loses no records, because the stream keeps them until the primary log's reader has them. */
 const REMOVE_AUDIT_COPY: Step = {
   changes: [{ text: `${AUDIT_STREAM} ${auditCopyConsumer.durable}: removed` }],
   run: (manager) =>
@@ -57,12 +60,12 @@ const REMOVE_AUDIT_COPY: Step = {
 };
 
 /**
- * Compares the streams and their durable consumers with what they should be, and changes nothing yet. Only the user
- * `provisioner` may.
+ * Compares the streams and their durable consumers with the settings, without changing anything. Requires the
+ * `provisioner` user.
  *
- * AUDIT drops a message once every consumer has acknowledged it (interest). A stream without any consumer would
- * acknowledge and drop at once, so it becomes one of that kind only after its consumers are there.
- * @throws Error of the server
+ * AUDIT uses interest retention, which drops a message once every consumer has acknowledged it. Without consumers it
+ * would drop messages immediately, so that policy is only set after they exist.
+ * @throws the server's error
  */
 export async function planStreams(
   connection: NatsConnection,
@@ -78,7 +81,8 @@ export async function planStreams(
     if (isWanted) steps.push(stepForConsumer(consumer, there));
     else if (there !== undefined) steps.push(stepForRemoval(connection, consumer, there));
   }
-  // A cluster's backup brings this reader to a single host. Nobody reads it there, so AUDIT would fill up.
+  // Restoring a cluster's backup on a single host brings this consumer along. Nothing reads it there, so AUDIT would
+  // fill up.
   if (settings.auditCopy === false && present.has(AUDIT_STREAM) && (await infoOf(manager, auditCopyConsumer)))
     steps.push(REMOVE_AUDIT_COPY);
   steps.push(stepForInterest(present.get(AUDIT_STREAM)));
@@ -91,10 +95,11 @@ export async function planStreams(
   };
 }
 
-/** The server says neither how much space is needed nor what sets it. */
+/** The server's error says neither how much space is needed nor which setting controls it. */
 function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never {
   return (cause) => {
-    // A cluster says "insufficient resources" while a stream gains copies. That passes, so it is no wrong setting.
+    // A cluster reports "insufficient resources" while a stream gains copies. That is temporary, not a
+    // misconfiguration.
     if (!/insufficient storage/u.test(cause.message)) throw cause;
     const mib = Math.ceil(streams.reduce((sum, { max_bytes = 0 }) => sum + max_bytes, 0) / 1024 ** 2);
     const fix = 'raise max_file_store in its configuration, or lower AUDIT_MAX_MIB or EVENTS_MAX_MIB';
@@ -152,7 +157,7 @@ function stepForConsumer(consumer: ConsumerDefinition, there: ConsumerInfo | und
   };
 }
 
-/** The server takes a change of retention between limits and interest, though the client's type does not list it. */
+/** The server allows switching retention between limits and interest, although the client's type does not. */
 function stepForInterest(there: StreamConfig | undefined): Step {
   const config: Partial<StreamConfig> = { retention: RetentionPolicy.Interest };
   return {
@@ -170,14 +175,14 @@ function stepForRemoval(connection: NatsConnection, consumer: ConsumerDefinition
   return {
     changes: [{ text, removedBy: 'auditWebhook' }],
     run: (manager) => removeWebhookReader(connection, manager),
-    // A second try could lose the gap record, or write another.
+    // A retry could lose the gap record or duplicate it.
     runsOnce: true,
   };
 }
 
 type Difference = { field: string; text: string; isLess: boolean };
 
-/** The fields of `wanted` that are otherwise now. The server leaves out what is 0 or false. */
+/** Lists the fields of `wanted` that differ from the current values. The server omits fields that are 0 or false. */
 function differences(name: string, there: object, wanted: object): readonly Difference[] {
   const now = new Map<string, unknown>(Object.entries(there));
   return Object.entries(wanted).flatMap(([field, next]: [string, unknown]) => {

@@ -12,17 +12,18 @@ export type BatchedMessage = {
 const SMALLEST_BATCH = 16;
 
 /**
- * Whether atomic batches are of use, as with nats-server 2.15 and later. Earlier ones sync each message of a batch, and
- * some of them acknowledge a batch of which they have failed to store a message.
+ * Whether the server is nats-server 2.15 or later, where atomic batches pay off. Earlier versions sync each message
+ * separately, and some acknowledge a batch even if they failed to store part of it.
  */
 export function takesBatches({ info }: NatsConnection): boolean {
   return (info?.api_lvl ?? 0) >= 5;
 }
 
 /**
- * Stores messages of one stream in their order, all or none, with one sync.
- * @returns false if they must be published singly: they are few, the stream takes no batches, or it knows one of the ids
- * @throws Error of NATS
+ * Stores messages in one stream atomically and in order, with a single sync.
+ * @returns false if they must be published one by one: there are too few, the stream does not accept batches, or an ID
+ * is a duplicate
+ * @throws the NATS client's error
  */
 export async function publishBatch(
   connection: NatsConnection,
@@ -33,8 +34,8 @@ export async function publishBatch(
 }
 
 /**
- * As `publishBatch`.
- * @returns the acknowledgement, with the sequence of the last message; undefined if none was stored
+ * Like `publishBatch`.
+ * @returns the acknowledgement with the last message's sequence number, or undefined if nothing was stored
  */
 export async function appendBatch(
   connection: NatsConnection,

@@ -6,7 +6,7 @@ import { publishUntilAnswered } from './publish-until-answered.ts';
 
 const STORED = { stream: 'S', seq: 1, duplicate: false } as PubAck;
 const inFlight = Object.assign(new Error('wrong last sequence'), { code: 10164 });
-/** As the client throws it. */
+/** The error exactly as the NATS client throws it. */
 const noLeader = new Error('jetstream is not enabled', {
   cause: new errors.RequestError('no responders', { cause: new errors.NoRespondersError('S') }),
 });
@@ -22,7 +22,7 @@ function answering(...answers: (PubAck | Error)[]) {
   return { tries, publish };
 }
 
-test('a stream that cannot decide now is asked again, within the budget', async () => {
+test('retries within the budget while the stream is temporarily unavailable', async () => {
   const { tries, publish } = answering(noLeader, inFlight, STORED);
   const { ack, isRepeated } = await publishUntilAnswered(publish, 60_000, { hasId: false });
   assert.deepEqual([ack, isRepeated], [STORED, false]);
@@ -30,14 +30,14 @@ test('a stream that cannot decide now is asked again, within the budget', async 
   assert.ok((tries[2] ?? 0) <= 60_000 - 200, `${tries[2]} ms were left for the third try`);
 });
 
-test('a refusal is final, and so is the end of the budget', async () => {
+test('gives up on a rejection or when the budget runs out', async () => {
   const refused = answering(Object.assign(new Error('full'), { code: 10077 }));
   await assert.rejects(publishUntilAnswered(refused.publish, 5000, { hasId: true }), /full/u);
   assert.equal(refused.tries.length, 1);
   await assert.rejects(publishUntilAnswered(answering(noLeader).publish, 150, { hasId: true }), noLeader);
 });
 
-test('an answer that is lost is asked for again only where the message has an id', async () => {
+test('retries after a lost acknowledgement only if the message has an ID', async () => {
   const lost = new errors.TimeoutError();
   const { tries, publish } = answering(lost, STORED);
   assert.equal((await publishUntilAnswered(publish, 5000, { hasId: true })).isRepeated, true);

@@ -2,27 +2,27 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { PubAck } from '@nats-io/jetstream';
 import { isNoResponders, isTimeout } from './wire-error.ts';
 
-/** A cluster takes seconds to choose another leader of a stream. */
+/** A cluster takes a few seconds to elect a new stream leader. */
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 250;
-/** The server's code for: another message for this subject is on its way through the cluster. */
+/** The server's error code when another message for the same subject is still being replicated. */
 const SUBJECT_IN_FLIGHT = 10164;
 
-/** An acknowledgement is lost with the server that was to send it. */
+/** Assume after this long that the acknowledgement was lost along with its server. */
 const LOST_MS = 2000;
 
 export type Answered = {
   ack: PubAck;
-  /** An earlier try got no answer: it may be what the stream calls a duplicate. */
+  /** True if an earlier attempt got no answer, which would explain a reported duplicate. */
   isRepeated: boolean;
 };
 
 /**
- * Publishes again, after 100 to 250 ms each time, while the stream has no leader or is about to decide on another message
- * of the same subject.
- * @param publish one try that waits for the acknowledgement for so many milliseconds at most
- * @param options `hasId`: the message has an id, so a try without an answer is repeated after two seconds too
- * @throws what `publish` throws last
+ * Retries every 100 to 250 ms while the stream has no leader or is still replicating another message for the same
+ * subject.
+ * @param publish makes one attempt, and waits up to `timeoutMs` for the acknowledgement
+ * @param options if `hasId` is set, an unanswered attempt is also retried after two seconds
+ * @throws the last error from `publish`
  */
 export async function publishUntilAnswered(
   publish: (timeoutMs: number) => Promise<PubAck>,

@@ -7,21 +7,21 @@ import { fromNatsError } from './wire-error.ts';
 
 export type DurableMessage = {
   subject: string;
-  /** `Nats-Msg-Id`: the same for every try of one message, different for every two messages. */
+  /** The `Nats-Msg-Id`. It must be unique to the message, and the same on every retry. */
   msgId: string;
   payload: Uint8Array;
   headers?: Readonly<Record<string, string>>;
   /**
-   * Only for a sender that may have lost an acknowledgement and sends again (the outbox relay). For everyone else a
-   * duplicate means that a message id was used twice, so that this message was dropped.
+   * Only for a sender that resends after a lost acknowledgement (the outbox relay). For any other sender, a duplicate
+   * means that an ID was reused and this message was dropped.
    */
   allowDuplicate?: boolean;
 };
 
 /**
- * Publishes to a stream and waits for the server's acknowledgement that it is stored, for as long as the call has time. While the
- * stream has no leader, or the acknowledgement is lost, the same message is published again.
- * @throws ColonnadeError `bus_unavailable` (not stored, or not known to be), `too_large`, `duplicate` (the id was used before)
+ * Publishes to a stream and waits for the acknowledgement, within the call's time budget. Retries if the stream has no
+ * leader or the acknowledgement is lost.
+ * @throws ColonnadeError `bus_unavailable` (possibly not stored), `too_large`, `duplicate` (the ID was used before)
  */
 export async function publishDurable(
   stream: JetStreamClient,
@@ -63,7 +63,7 @@ async function publishWithin(
     );
   } catch (thrown) {
     const error = fromNatsError(thrown, message.subject);
-    // Full, missing, or refused by the stream: for the caller it is one thing, "not stored".
+    // The caller does not need to know whether the stream was full, missing or rejected the message.
     throw new ColonnadeError('bus_unavailable', `${message.subject}: not stored by the stream`, {
       cause: error.cause ?? error,
     });

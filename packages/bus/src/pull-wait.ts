@@ -1,44 +1,47 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Msg } from '@nats-io/transport-node';
 
-/** Why a pull is over: full, nothing more in time, the next message would not fit, or given up by us. */
+/** Why a pull ended: the batch is full, time ran out, the next message would not fit, or the reader stopped. */
 type PullEnd = 'full' | 'time' | 'bytes' | 'stopped';
 
 export type PullResult<T> = { messages: T[]; end: PullEnd };
 
-/** A consumer that is not there answers nothing: the server says 503, as while it starts. Only the provisioner can make one. */
+/**
+ * The server answers 503 both for a missing consumer and while it is starting. Only the provisioner can create a
+ * consumer.
+ */
 function faultText(what: string, code: number, description: string): string {
   const said = `${what} cannot be read: ${code} ${description}`.trim();
   if (code !== 503 && !/deleted/iu.test(description)) return said;
   return `${said}; if JetStream runs, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
 }
 
-/** One request for messages that is under way. */
+/** A pull request in progress. */
 export type PullWait<T> = {
   take(message: T): void;
   status(message: Msg): void;
   fail(error: ColonnadeError): void;
-  /** Nothing more will come. */
+  /** Ends the wait because no more messages will arrive. */
   giveUp(): void;
   ended: Promise<PullResult<T>>;
 };
 
-/** More than a server needs to say that a pull is over. */
+/** Extra time for the server to report that a pull has expired. */
 const GRACE_MS = 2000;
 
 export function createPullWait<T>(options: {
-  /** The reply subject of this pull; a status of an earlier one is none of ours. */
+  /** This pull's reply subject, used to ignore status messages for earlier pulls. */
   token: string;
   room: number;
   waitMs: number;
   signal: AbortSignal | undefined;
-  /** The consumer's name in error texts. */
+  /** The consumer's name, for error messages. */
   what: string;
 }): PullWait<T> {
   const messages: T[] = [];
   const { promise, resolve, reject } = Promise.withResolvers<PullResult<T>>();
   const finish = (end: PullEnd) => resolve({ messages, end });
-  // What came before the fault is not lost: the next pull meets the fault again.
+  // Keep the messages that arrived before the error. The next pull will hit the error again.
   const fail = (error: ColonnadeError) => (messages.length > 0 ? finish('time') : reject(error));
   const timer = setTimeout(() => finish('time'), options.waitMs + GRACE_MS);
   const stop = () => finish('stopped');

@@ -10,57 +10,70 @@ import { createInbox, type Msg, type NatsConnection, nanos } from '@nats-io/tran
 import { createPullWait, type PullResult, type PullWait } from './pull-wait.ts';
 import { fromNatsError } from './wire-error.ts';
 
-/** One message of a stream, as a durable consumer got it. */
+/** A message delivered to a durable consumer. */
 export type Delivery = {
-  /** Its place in the stream. */
   readonly seq: number;
-  /** When the stream stored it, nanoseconds since 1970. */
+  /** The Unix time at which the stream stored the message. */
   readonly storedAtNs: bigint;
-  /** 1: the first time. */
+  /** The delivery count, starting at 1. */
   readonly tries: number;
   readonly subject: string;
-  /** `Nats-Msg-Id`: the same for every try of one message. Read from the headers only where somebody asks. */
+  /** The `Nats-Msg-Id`, which is the same on every delivery. Read lazily from the headers. */
   readonly msgId?: string | undefined;
-  /** The trace of its publisher. */
+  /** The publisher's trace context. */
   readonly traceparent?: string | undefined;
   readonly payload: Uint8Array;
 };
 
 export type PullOptions = {
   maxMessages: number;
-  /** At least the largest message, or that one would never come. */
+  /** Must be at least as large as the largest message, or that message would never be delivered. */
   maxBytes: number;
   /** How long to wait for a first message. */
   waitMs: number;
-  /** From then on: how long to wait for a full batch. 0: what is there at once. */
+  /** How long to wait for a full batch after the first message. With 0, take only what is already available. */
   fillMs: number;
-  /** The batch also fills until this long after the pull began. So a lone message comes at once, and a flood in few batches. */
+  /**
+   * Also keep filling the batch until this long after the pull began. That way a lone message arrives immediately,
+   * while a flood arrives in a few large batches.
+   */
   spacingMs?: number;
 };
 
-/** The reader's side of a durable consumer: one pull at a time; what it took is held until it is answered. */
+/** Reads a durable consumer one pull at a time, and holds each message until it is answered. */
 export type PullReader = AsyncDisposable & {
-  /** Messages in the order the server gave them; none when none came in time. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Returns messages in delivery order, or an empty list on timeout.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   pull(options: PullOptions, signal: AbortSignal): Promise<Delivery[]>;
-  /** Sends the server one answer about each of these, and lets go of them. */
+  /** Sends the server the same answer for each message, and releases them. */
   answer(deliveries: readonly Delivery[], body: Uint8Array): void;
-  /** As answer, for one message, and waits until the server has it. @throws ColonnadeError */
+  /**
+   * Like `answer` for a single message, but waits for the server to confirm.
+   * @throws ColonnadeError
+   */
   answerAndWait(delivery: Delivery, body: Uint8Array): Promise<void>;
-  /** Lets go of messages without an answer: one about a later message covers them. */
+  /** Releases messages without answering, because a later cumulative acknowledgement covers them. */
   release(deliveries: readonly Delivery[]): void;
 };
 
 const ANSWER_MS = 5000;
-/** A server that is started anew has forgotten a pull; it is asked again after this long at the latest. */
+/** A restarted server forgets pending pulls, so repeat the pull at least this often. */
 const LONGEST_PULL_MS = 5000;
-/** A first message's publisher is still answering its own caller. Asking for more waits this long, and leaves it the processor. */
+/**
+ * When the first message arrives, its publisher is still answering its own caller. Wait this long before pulling more,
+ * to leave it the CPU.
+ */
 const PUBLISHER_MS = 3;
 const WORKING = Buffer.from('+WPI');
 const NAK = Buffer.from('-NAK');
 
 type Held = Delivery & { readonly reply: string };
 
-/** Opens the reader. While it holds messages it tells the server that it works on them. Disposing gives them back. */
+/**
+ * Opens a reader that reports held messages to the server as in progress. Disposing of it returns them for redelivery.
+ */
 export function openPullReader(connection: NatsConnection, consumer: ConsumerDefinition): PullReader {
   const held = new Set<Held>();
   const requests = openRequests(connection, consumer, held);
@@ -91,7 +104,7 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
     },
     async [Symbol.asyncDispose]() {
       clearInterval(heartbeat);
-      // The last pull may still be open on the server, which would send it the messages that are given back.
+      // The last pull may still be open on the server, and would receive the messages that are being returned.
       await requests.close();
       if (connection.isClosed()) return;
       for (const { reply } of held) connection.publish(reply, NAK);
@@ -101,11 +114,11 @@ export function openPullReader(connection: NatsConnection, consumer: ConsumerDef
 }
 
 type Requests = {
-  /** One request for messages. A wait of 0 takes what is there at once, and is not broken off by the signal. */
+  /** Sends one pull request. A wait of 0 takes what is already available and ignores the signal. */
   ask(room: number, maxBytes: number, waitMs: number, signal: AbortSignal): Promise<PullResult<Held>>;
-  /** What came after its request was given up. */
+  /** Returns the messages that arrived after their request was abandoned. */
   takeLate(): Held[];
-  /** Resolves when the server sends nothing more. Messages that were on their way are held. */
+  /** Resolves once the server has stopped sending. Messages that were in flight are held. */
   close(): Promise<void>;
 };
 
@@ -127,7 +140,7 @@ function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, 
   });
   const statuses = connection.status();
   void (async () => {
-    // A server that was away has forgotten the request.
+    // After a reconnect, the server no longer knows about the request.
     for await (const { type } of statuses) if (type === 'reconnect') wait?.giveUp();
   })();
   return {
@@ -156,7 +169,10 @@ function openRequests(connection: NatsConnection, consumer: ConsumerDefinition, 
   };
 }
 
-/** First what is there; else a first message within the wait; then more until the batch is full or its time is over. */
+/**
+ * Takes whatever is available, or waits for a first message. Then keeps filling the batch until it is full or time runs
+ * out.
+ */
 async function pullBatch(requests: Requests, options: PullOptions, signal: AbortSignal): Promise<Delivery[]> {
   const spacedMs = performance.now() + (options.spacingMs ?? 0);
   const taken = requests.takeLate();
@@ -191,8 +207,8 @@ function nextSubject({ stream, durable }: ConsumerDefinition): string {
 }
 
 /**
- * What JetStream says of a message stands in its reply subject (ADR-15): `$JS.ACK`, optionally domain and account, stream,
- * consumer, tries, stream sequence, consumer sequence, time, pending.
+ * JetStream encodes a message's metadata in its reply subject (ADR-15): `$JS.ACK`, optionally domain and account,
+ * stream, consumer, tries, stream sequence, consumer sequence, time, pending.
  */
 function readDelivery(message: Msg): Held {
   const reply = message.reply ?? '';
@@ -205,7 +221,7 @@ function readDelivery(message: Msg): Held {
   });
 }
 
-/** A class, so that what reads the headers is not made anew for every message. */
+/** A class, so that the header getters are not recreated for every message. */
 class HeldMessage implements Held {
   readonly #message: Msg;
   readonly reply: string;

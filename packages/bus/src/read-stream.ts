@@ -20,13 +20,16 @@ export type StreamEnds = {
   lastSeq: number;
   messages: number;
   createdMs: number;
-  /** How long the stream keeps a message; 0 is for ever. */
+  /** How long the stream keeps a message; 0 means forever. */
   maxAgeMs: number;
 };
 
 export type StreamSize = StreamEnds & { bytes: number; maxBytes: number };
 
-/** In the metadata of a restored stream: when its original was created. Positions in the original stay valid. */
+/**
+ * The metadata key that holds the original creation time of a restored stream, so that positions in the original stay
+ * valid.
+ */
 export const FIRST_CREATED = 'colonnade.created';
 
 const PAGE_BYTES = 1024 * 1024;
@@ -69,7 +72,7 @@ export async function readStream(
   );
 }
 
-/** Which messages a stream holds now. @throws ColonnadeError `unavailable`, `bus_unavailable` */
+/** @throws ColonnadeError `unavailable`, `bus_unavailable` */
 export async function readStreamEnds(connection: NatsConnection, stream: string): Promise<StreamSize> {
   try {
     const manager = await jetstreamManager(connection, { checkAPI: false, timeout: WAIT_MS });

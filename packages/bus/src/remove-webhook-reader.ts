@@ -12,16 +12,17 @@ import { JetStreamApiError, type JetStreamManager, jetstream } from '@nats-io/je
 import type { NatsConnection } from '@nats-io/transport-node';
 import { publishDurable } from './publish.ts';
 
-/** Stream sequences, both ends included, and how many records of them wait. */
+/** An inclusive range of stream sequence numbers, and the number of undelivered records in it. */
 type Waiting = { from: number; to: number; count: number };
 
 const BUDGET_MS = 5000;
 const RETRY_MS = 100;
 
 /**
- * Removes the webhook's consumer of AUDIT. A gap record names what waited for it, and is stored before the consumer goes.
- * Only a full AUDIT gets the record afterwards, when there is room again.
- * @throws ColonnadeError `bus_unavailable`: the record is not stored; the message says whether the consumer is still there
+ * Removes the webhook's AUDIT consumer, after storing a gap record for the records that it never received. If AUDIT is
+ * full, the gap record is stored afterward, once there is room.
+ * @throws ColonnadeError `bus_unavailable` if the record is not stored; the message says whether the consumer still
+ * exists
  */
 export async function removeWebhookReader(
   connection: NatsConnection,
@@ -37,7 +38,7 @@ export async function removeWebhookReader(
   await manager.consumers.delete(stream, durable);
   const { state: after } = await manager.streams.info(stream);
   if (!isSaid) return untilThereIsRoom(() => record({ ...first, to: after.last_seq }));
-  // Counts the records that came between the two reads, without the first gap record, which is among them.
+  // Count the records that arrived between the two reads, excluding the first gap record.
   const count = after.last_seq - first.to - (first.count === 0 ? 0 : 1);
   if (count > 0) await record({ from: first.to + 1, to: after.last_seq, count });
 }
@@ -57,7 +58,7 @@ async function storeGap(connection: NatsConnection, created: string, gap: Waitin
   );
 }
 
-/** After any other failure, the consumer stays. */
+/** Any failure other than a full stream leaves the consumer in place. */
 function falseIfFull(thrown: unknown): false {
   if (thrown instanceof ColonnadeError && thrown.cause instanceof JetStreamApiError) return false;
   throw new ColonnadeError(
@@ -67,7 +68,7 @@ function falseIfFull(thrown: unknown): false {
   );
 }
 
-/** The server deletes the messages without a reader a moment later. */
+/** The server needs a moment to delete the messages that no longer have a reader. */
 async function untilThereIsRoom(store: () => Promise<void>): Promise<void> {
   const deadline = performance.now() + BUDGET_MS;
   for (;;) {

@@ -4,7 +4,7 @@ import { createAnswerKeys } from './sealed-answer.ts';
 
 const answer = Buffer.from('{"value":"secret"}');
 
-test('the asking process opens what was sealed for it, nobody else does', () => {
+test('only the requesting process can decrypt an answer', () => {
   const [asker, server, thief] = [createAnswerKeys(), createAnswerKeys(), createAnswerKeys()];
   const sealed = server.seal(asker.publicKey, 'subject', answer);
   assert.ok(!Buffer.from(sealed).includes('secret'));
@@ -19,7 +19,7 @@ test('the asking process opens what was sealed for it, nobody else does', () => 
   assert.throws(() => asker.open(server.publicKey, 'subject', sealed.subarray(0, 20)), { code: 'internal' });
 });
 
-test('a key that is none is refused', () => {
+test('rejects an invalid key', () => {
   const server = createAnswerKeys();
   for (const key of [
     '',

@@ -12,17 +12,20 @@ import {
 import { ColonnadeError } from '@colonnade/contracts';
 
 /**
- * Answers that hold a secret are encrypted to the process that asked. All processes of a service share a NATS user, so
- * a thief of its nkey can listen to `_INBOX.<user>.>`, but cannot open these answers. X25519, HKDF-SHA-256,
- * AES-256-GCM; a pair of processes agrees on a key once.
+ * Answers that contain a secret are encrypted for the requesting process. All processes of a service share a NATS user,
+ * so someone who steals its nkey can listen on `_INBOX.<user>.>`, but cannot decrypt these answers. Uses X25519,
+ * HKDF-SHA-256 and AES-256-GCM, with one key agreement per pair of processes.
  */
 export type AnswerKeys = {
-  /** Goes with every request and answer, base64url. */
+  /** Sent with every request and answer, in base64url. */
   readonly publicKey: string;
-  /** @throws ColonnadeError `bad_request` when the other's key is none: asked before the work is done */
+  /**
+   * Validates the peer's key before any work is done.
+   * @throws ColonnadeError `bad_request`
+   */
   check(peerKey: string): void;
   seal(peerKey: string, subject: string, answer: Uint8Array): Uint8Array;
-  /** @throws ColonnadeError `internal` when the answer was not sealed for us */
+  /** @throws ColonnadeError `internal` if the answer was not encrypted for this process */
   open(peerKey: string, subject: string, sealed: Uint8Array): Uint8Array;
 };
 
@@ -30,7 +33,7 @@ const ALGORITHM = 'aes-256-gcm';
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;
 const MAX_PEERS = 1024;
-/** What stands before the 32 bytes of an X25519 public key in its DER form (RFC 8410). */
+/** The DER prefix that precedes the 32 bytes of an X25519 public key (RFC 8410). */
 const SPKI_PREFIX = Buffer.from('302a300506032b656e032100', 'hex');
 
 export function createAnswerKeys(): AnswerKeys {
@@ -41,7 +44,7 @@ export function createAnswerKeys(): AnswerKeys {
     const known = shared.get(peerKey);
     if (known !== undefined) return known;
     const key = deriveKey(own.privateKey, ownBytes, peerKey);
-    // Peers are processes of ours; the bound is for someone who makes up keys.
+    // Legitimate peers are few. The limit guards against an attacker who makes up keys.
     if (shared.size >= MAX_PEERS) shared.clear();
     shared.set(peerKey, key);
     return key;
@@ -70,7 +73,7 @@ export function createAnswerKeys(): AnswerKeys {
   };
 }
 
-/** The same on both sides: the public keys go into the derivation in the order of their bytes. */
+/** Sorts the public keys by their bytes, so that both sides derive the same key. */
 function deriveKey(ownPrivate: KeyObject, ownBytes: Buffer, peerKey: string): KeyObject {
   const peerBytes = Buffer.from(peerKey, 'base64url');
   if (peerBytes.length !== 32 || peerBytes.toString('base64url') !== peerKey) {

@@ -1,6 +1,6 @@
 /**
- * The order in which a client tries its servers. The one on its own host comes first, because the loss of another host
- * then leaves the connection alone. The others are shuffled to spread the load.
+ * Orders the servers for a client to try. The local one comes first, so that losing another host does not affect the
+ * connection. The others are shuffled to spread the load.
  */
 export function orderServers(servers: readonly string[], ownHost: string): string[] {
   const rankOf = (server: string) =>

@@ -3,19 +3,22 @@ import { JetStreamApiCodes, jetstream, jetstreamManager } from '@nats-io/jetstre
 import type { NatsConnection } from '@nats-io/transport-node';
 
 /**
- * The stream of shared files, with one message for each key. Its leader answers, so a read sees every write before it.
- * Each function throws ColonnadeError `conflict` (the stream is missing or full) or `bus_unavailable`.
+ * The stream of shared files, with one message per key. Reads go to the leader, so they see every earlier write. Each
+ * function throws ColonnadeError `conflict` (the stream is missing or full) or `bus_unavailable`.
  */
 export type SharedFilesStream = {
   get(key: string): Promise<{ seq: number; data: Uint8Array } | undefined>;
-  /** @param lastSeq only while this is the key's message; 0: while it has none. @returns false if it is not */
+  /**
+   * @param lastSeq write only if this is the key's current message; 0 requires a new key
+   * @returns false if that condition fails
+   */
   put(key: string, data: Uint8Array, expiresAtMs: number, lastSeq?: number): Promise<boolean>;
-  /** The keys that are one word longer than this one, by that word. */
+  /** Lists the last token of each key that is one level below this one. */
   list(key: string): Promise<string[]>;
 };
 
 const STORE_FAILED = 10077;
-/** The second is a cluster's answer while another write to the subject is under way. */
+/** A cluster returns 10164 while another write to the subject is in progress. */
 const RACED: readonly unknown[] = [JetStreamApiCodes.StreamWrongLastSequence, 10164];
 
 export function openSharedFiles(connection: NatsConnection): SharedFilesStream {

@@ -22,7 +22,7 @@ export async function readStreamSpace(connection: NatsConnection, stream: string
 }
 
 /**
- * Removes the messages up to and including `untilSeq`, or only those under a subject.
+ * Removes the messages up to and including `untilSeq`, optionally for one subject only.
  * @throws ColonnadeError `forbidden` if the server's configuration does not allow it; `unavailable`, `bus_unavailable`
  */
 export async function trimStream(

@@ -2,7 +2,7 @@ import { HEADER_TRACEPARENT } from '@colonnade/contracts';
 import { currentTraceparent } from '@colonnade/service-kit/spans';
 import { headers, type MsgHdrs } from '@nats-io/transport-node';
 
-/** New headers for a message. Inside a span they carry its trace. */
+/** Creates message headers that carry the current trace, if there is one. */
 export function tracedHeaders(): MsgHdrs {
   const head = headers();
   const traceparent = currentTraceparent();

@@ -1,14 +1,14 @@
-// After a failed write, such as on a full disk, nats-server neither stores nor answers the messages of that stream until
-// it restarts. The stream's information shows nothing of it, so only those who write can tell.
+// After a failed write, such as on a full disk, nats-server neither stores nor acknowledges that stream's messages
+// until it restarts. The stream info does not show this, so only publishers can detect it.
 import type { Vitals } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { streamOf } from './streams.ts';
 import { isTimeout } from './wire-error.ts';
 
-/** A shorter silence may be a budget that was nearly used up. */
+/** A shorter timeout may just mean that the call's budget was nearly used up. */
 const SILENT_MS = 1000;
 
-/** Notes the streams that leave messages of one connection unanswered. */
+/** Tracks the streams that leave this connection's messages unacknowledged. */
 export function watchAnswers(connection: NatsConnection) {
   const silent = new Map<string | undefined, { sentAtMs: number; session: string }>();
   const session = () => `${connection.info?.server_id} ${connection.info?.client_id}`;
@@ -35,8 +35,8 @@ export function watchAnswers(connection: NatsConnection) {
 }
 
 /**
- * The streams that have stored nothing since they left a message unanswered. A member of a cluster that cannot write
- * hands its streams over, and shows as a lost copy instead.
+ * Finds the streams that have stored nothing since they left a message unacknowledged. In a cluster, a server that
+ * cannot write hands its streams over and shows up as a lost copy instead.
  */
 export function findUnstored(
   streams: readonly { name: string; copies: number; lastAtMs: number }[],

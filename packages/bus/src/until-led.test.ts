@@ -6,7 +6,7 @@ import { untilLed } from './until-led.ts';
 
 const refusal = (err_code: number) => new JetStreamApiError({ code: 503, err_code, description: 'no' });
 
-/** Throws these, one for each call, and then answers. */
+/** Throws one of these errors per call, and then succeeds. */
 const failingWith =
   (...faults: Error[]) =>
   async () => {
@@ -15,11 +15,11 @@ const failingWith =
     return 'answered';
   };
 
-test('a request that a cluster drops or puts off is sent again', async () => {
+test('retries a request that a cluster drops or defers', async () => {
   assert.equal(await untilLed(failingWith(new errors.TimeoutError(), refusal(10008))), 'answered');
 });
 
-test('another refusal is final, and so is a timeout after the budget', async () => {
+test('gives up on any other error, or on a timeout once the budget is spent', async () => {
   await assert.rejects(untilLed(failingWith(refusal(10047))), { code: 10047 });
   await assert.rejects(untilLed(failingWith(new errors.TimeoutError()), 0), errors.TimeoutError);
 });

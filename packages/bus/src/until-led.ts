@@ -2,14 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { JetStreamApiError } from '@nats-io/jetstream';
 import { isTimeout } from './wire-error.ts';
 
-/** The server's code for: JetStream system temporarily unavailable. */
+/** The server's error code for "JetStream system temporarily unavailable". */
 const NO_LEADER = 10008;
 const PAUSE_MS = 250;
 
 /**
- * Sends a request about a stream or a consumer again while it has no leader. A cluster then drops the request, or
- * refuses it. That happens whenever the number of copies changes. The request must be safe to repeat.
- * @throws what `request` throws last
+ * Retries a request while its stream or consumer has no leader, which happens whenever the number of copies changes.
+ * During that time a cluster drops or rejects requests. The request must be safe to repeat.
+ * @throws the last error from `request`
  */
 export async function untilLed<T>(request: () => Promise<T>, budgetMs = 30_000): Promise<T> {
   const deadlineMs = performance.now() + budgetMs;

@@ -11,7 +11,7 @@ import type { NatsConnection, Subscription } from '@nats-io/transport-node';
 import type { BusLogger } from './logger.ts';
 import { fromNatsError, isNoResponders, isNotPermitted } from './wire-error.ts';
 
-/** Answers for one process, until the subscription ends. */
+/** Serves this process's vitals until the subscription ends. */
 export function answerVitals(
   connection: NatsConnection,
   service: string,

@@ -36,7 +36,7 @@ const CLIENT_FAULTS: ReadonlySet<ErrorCode> = new Set([
   'decrypt_failed',
 ]);
 
-/** The numeric code of the micro protocol: 400 for the caller's fault, 500 for ours. */
+/** The micro protocol's numeric code: 400 for client errors and 500 for server errors. */
 export function microCode(code: ErrorCode): number {
   return CLIENT_FAULTS.has(code) ? 400 : 500;
 }
@@ -56,7 +56,7 @@ function readReasonHeader(headers: MsgHdrs | undefined): Reasoned | undefined {
   return text ? readReason(JSON.parse(decodeURIComponent(text))) : undefined;
 }
 
-/** The error a server answered with, or undefined when the answer is none. */
+/** Returns the error in a server's answer, or undefined if the request succeeded. */
 export function readWireError(headers: MsgHdrs | undefined, data: Uint8Array): ColonnadeError | undefined {
   const text = headers?.get(HEADER_ERROR);
   if (!text && !headers?.get(HEADER_CODE)) return undefined;
@@ -79,14 +79,14 @@ export function isNoResponders(thrown: unknown): boolean {
   );
 }
 
-/** Whether the server's configuration lacks the right, as that of an earlier version may. */
+/** Whether the server's configuration lacks a permission, as one from an earlier release may. */
 export function isNotPermitted(thrown: unknown): boolean {
   return [thrown, (thrown as Error | undefined)?.cause].some(
     (one) => one instanceof errors.PermissionViolationError,
   );
 }
 
-/** Whether the answer came too late, or never. The message may have arrived. */
+/** Whether the request timed out. The message may still have arrived. */
 export function isTimeout(thrown: unknown): boolean {
   return (
     thrown instanceof errors.TimeoutError ||
@@ -94,7 +94,7 @@ export function isTimeout(thrown: unknown): boolean {
   );
 }
 
-/** Turns what the NATS client throws into our errors: total, everything unknown is `bus_unavailable`. */
+/** Converts a NATS client error to a ColonnadeError. Anything unrecognized becomes `bus_unavailable`. */
 export function fromNatsError(thrown: unknown, what: string): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   if (isNoResponders(thrown)) {

@@ -32,7 +32,7 @@ import { provisionRedis } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 import { briefLog, messageOf } from './text.ts';
 
-/** Processes with the old and the new text of such a secret cannot work together, so they all restart at once. */
+/** Processes cannot work together with different values of these secrets, so they all restart at once. */
 const SHARED_BY: Readonly<Record<string, Part>> = {
   'nats-routes': 'nats',
   'exchange-routes': 'exchange',
@@ -46,9 +46,9 @@ const SHARED_BY: Readonly<Record<string, Part>> = {
 const STOP_FIRST: readonly Part[] = ['exchange', ...FOLDERS];
 
 /**
- * Makes the hosts run what the description says: installs, changes or upgrades. It can be run again at any point.
- * @returns what is left for the operator to do
- * @throws ColonnadeError `misconfigured`; `unavailable` at the first process that does not become ready
+ * Installs, changes or upgrades the hosts to match colonnade.yaml. Safe to rerun at any point.
+ * @returns the remaining steps for the operator
+ * @throws ColonnadeError `misconfigured`; `unavailable` for the first process that does not become ready
  */
 export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   const { release, installed, replaced } = plan;
@@ -57,11 +57,11 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   prepareSecrets(site);
   await proveRootKeys(site, release);
   const notWiped: string[] = [];
-  // Before the proxies forget them, because only the proxies' files name these hosts.
+  // Drop these hosts before updating the proxies, whose files are the only record of them.
   for (const host of plan.dropped) {
     const left = await dropHost(site, host, installed);
     if (left === undefined) continue;
-    // Now too, because a later step may fail.
+    // Print this right away as well, because a later step may fail.
     site.say(left);
     notWiped.push(left);
   }
@@ -104,7 +104,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     ...forgetAdminToken(site),
     ...(hasRootKey(site, 'old-root-key')
       ? [
-          'The old root key still opens the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
+          'The old root key can still decrypt the state of crypto-kms. Move secrets/old-root-key* to a safe place, and apply again.',
         ]
       : []),
     ...(replaced.includes('admin-token') && installed.some(({ files }) => 'bootstrap-token' in files)
@@ -132,13 +132,16 @@ export async function provision(site: Installation, mayRemove = false): Promise<
   await retry(site, 'the streams', () => provisionStreams(site, mayRemove));
 }
 
-/** Founds the replica set and its users, if the installation has MongoDB. @throws ColonnadeError `unavailable` */
+/**
+ * Initiates the replica set and creates its users, if the installation has MongoDB.
+ * @throws ColonnadeError `unavailable`
+ */
 export async function provisionReplicaSet(site: Installation): Promise<void> {
   await retry(site, 'MongoDB', () => initiateReplicaSet(site));
   if (site.isCluster) await retry(site, 'MongoDB', () => provisionMongodb(site));
 }
 
-/** The first half of `apply`: servers with their users, still without streams. */
+/** The first half of `apply`: starts the servers and creates their users, but not the streams. */
 export async function startServers(
   site: Installation,
   release: Release,
@@ -160,18 +163,18 @@ export async function startServers(
 export async function startServices(site: Installation, release: Release): Promise<void> {
   await retry(site, 'the streams', () => provisionStreams(site, false));
   await rollOut(site, instancesOf(site, SERVICES), release);
-  // One sign-in for all tries, because doctor-key may have only a hundred at a time.
+  // Reuse one sign-in across retries, because doctor-key is limited to a hundred at a time.
   let doctor: Installation | undefined;
   await retry(site, 'the API', async () => {
     const api = await findApi(site);
-    // Not with the operator's sign-in, which may have ended by now.
+    // Avoid the operator's sign-in, which may have expired by now.
     doctor ??= await asDoctor(site, api);
     await callApi(doctor, `${api}/masters`);
   });
   writeOperatorFiles(site);
 }
 
-/** Starts what is down, all at once. Then replaces what works, one process at a time, so that a majority stays. */
+/** Starts all stopped processes at once, then replaces the running ones one at a time to preserve a majority. */
 async function rollOut(
   site: Installation,
   instances: readonly Instance[],
@@ -180,7 +183,7 @@ async function rollOut(
   onceStarted?: () => Promise<void>,
 ): Promise<void> {
   const all = reachable(site, instances);
-  // Two looks, because one slow answer must not make a working process count as down.
+  // Probe twice, so that one slow answer does not make a working process count as down.
   const looks = await Promise.allSettled(all.map((one) => probe(site, one).catch(() => probe(site, one))));
   const down = all.filter((_, index) => looks[index]?.status === 'rejected');
   await Promise.all(
@@ -210,7 +213,10 @@ async function stopSurplus(site: Installation, surplus: readonly Instance[]): Pr
   }
 }
 
-/** Waits for a process. @throws ColonnadeError `unavailable` with the end of its log */
+/**
+ * Waits until a process is ready.
+ * @throws ColonnadeError `unavailable` with the tail of its log
+ */
 export async function untilReady(site: Installation, instance: Instance): Promise<void> {
   const [name, host] = [nameOf(instance), instance.host];
   const log = () => runOn(site, host, runtimeOf(site, host).log(name)).catch(messageOf);

@@ -1,30 +1,33 @@
-// The keys of the sealed bridge in the folder `secrets`. An installation without one has plain masters only.
+// Manages the sealed bridge's keys in `secrets`. An installation without a key has only plain masters.
 import { createBridgeKey, publicBridgeKey } from '@colonnade/contracts';
 import { configDir } from './parts.ts';
 import type { Secrets } from './secrets.ts';
 import type { Files } from './text.ts';
 
 export const BRIDGE_KEY = 'bridge-key';
-/** During a rotation, the mergers also answer the masters that still have this one. */
+/** During a rotation, the mergers also answer masters that still use the old key. */
 export const OLD_BRIDGE_KEY = 'old-bridge-key';
 
 /**
- * Gives a new installation its key. Call it before any other secret is created.
- * An upgraded installation gets none, because its masters may have modules that refuse `bridge_key`.
+ * Creates the bridge key for a new installation. Call this before creating any other secret. An upgraded installation
+ * gets no key, because its masters may have modules that reject `bridge_key`.
  */
 export function seedBridgeKey(secrets: Secrets): void {
-  // Two files, since `--renew` removes those that it names.
+  // Check two files, because `--renew` may have removed one of them.
   const isNew = !secrets.has('redis-merger') && !secrets.has('provisioner.nk');
   if (isNew) secrets.get(BRIDGE_KEY, createBridgeKey);
 }
 
-/** What new masters get as `bridge_key`, if the installation has a key. @throws ColonnadeError `misconfigured` */
+/**
+ * The `bridge_key` value for new masters, if the installation has a key.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function findPublicBridgeKey(secrets: Secrets): string | undefined {
   const key = secrets.find(BRIDGE_KEY);
   return key === undefined ? undefined : publicBridgeKey(key, secrets.path(BRIDGE_KEY));
 }
 
-/** The mergers' files with the keys. */
+/** The key files for the mergers. */
 export function bridgeKeyFiles(secrets: Secrets): Files {
   const names = [BRIDGE_KEY, OLD_BRIDGE_KEY].filter(secrets.has);
   return Object.fromEntries(names.map((name) => [name, secrets.get(name)]));

@@ -5,12 +5,15 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { Secrets } from './secrets.ts';
 import { messageOf } from './text.ts';
 
-/** `ca` signs what clients check. Each of the others signs only the members of one NATS cluster, so that no other part can join it. */
+/**
+ * `ca` signs the certificates that clients verify. The others each sign only the members of one NATS cluster, so that
+ * no other part can join it.
+ */
 type Authority = 'ca' | 'routes-ca' | 'exchange-routes-ca';
 
 const RENEW_DAYS = 60;
 
-/** Whole days until a moment; negative if it has passed. */
+/** The number of whole days until a time, which is negative if it has passed. */
 export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
 
 /** The certificate of a CA as PEM. A new CA is valid for ten years. */
@@ -19,13 +22,13 @@ export function authority(secrets: Secrets, name: Authority = 'ca'): string {
 }
 
 /**
- * Gives a CA a new key. Its file keeps the old certificate behind the new one, so that the servers' certificates stay
- * valid until they are renewed.
+ * Gives a CA a new key. The old certificate stays in the file after the new one, so that the servers' certificates
+ * remain valid until they are renewed.
  */
 export function renewAuthority(secrets: Secrets, name: string): void {
   const old = secrets.find(`${name}.crt`) ?? '';
   secrets.remove(`${name}.key`);
-  // Clients find the issuer by its name, so the two must differ.
+  // Clients look up the issuer by name, so the new CA needs a different one.
   secrets.put(`${name}.crt`, `${signAuthority(secrets, name, `${name} ${Date.now()}`)}${old}`);
 }
 
@@ -39,8 +42,9 @@ function signAuthority(secrets: Secrets, name: string, title: string): string {
 }
 
 /**
- * A certificate for some host names, with its key and CA. It is issued again if it lacks a name or ends within 60 days.
- * @throws ColonnadeError `misconfigured` if it is needed and the CA's key is not there, or if openssl fails
+ * Returns a certificate for the host names, with its key and CA. Reissues it if it lacks a name or expires within 60
+ * days.
+ * @throws ColonnadeError `misconfigured` if that requires a CA key that is missing, or if openssl fails
  */
 export function certificate(secrets: Secrets, name: string, hosts: readonly string[], ca: Authority = 'ca') {
   const caText = authority(secrets, ca);
@@ -50,7 +54,7 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
     if (!secrets.has(`${ca}.key`)) {
       throw new ColonnadeError(
         'misconfigured',
-        `${ca}.key is not there, so bring ${secrets.path(file)} and ${name}.key: valid now, for servers and clients, with the names ${names}`,
+        `${ca}.key is not there, so you must provide ${secrets.path(file)} and ${name}.key. The certificate must be valid now, for both servers and clients, with the names ${names}`,
       );
     }
     const extensions = [
@@ -69,7 +73,7 @@ export function certificate(secrets: Secrets, name: string, hosts: readonly stri
   };
 }
 
-/** Whether a certificate must be issued. Without the key of its CA, it serves until its last day. */
+/** Whether a certificate must be issued. Without the CA's key, the existing one is used until it expires. */
 export function isDue(
   secrets: Secrets,
   name: string,

@@ -1,4 +1,4 @@
-// The file SHA256SUMS beside a release, in the format of `sha256sum`.
+// Reads and writes a release's SHA256SUMS file, in `sha256sum` format.
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -7,14 +7,14 @@ import { hashFile } from './hash-file.ts';
 
 const listIn = (dir: string) => path.join(dir, 'SHA256SUMS');
 
-/** The hashes by the names of their files. */
+/** Maps file names to hashes. */
 function readChecksums(dir: string): Map<string, string> {
   if (!existsSync(listIn(dir))) return new Map();
   const lines = readFileSync(listIn(dir), 'utf8').matchAll(/^([0-9a-f]{64}) [ *](?:\.\/)?(.+)$/gimu);
   return new Map(Array.from(lines, ([, hash = '', name = '']) => [name, hash.toLowerCase()]));
 }
 
-/** Lists some files of a folder. Other releases that are still there keep their lines. */
+/** Adds files to the folder's checksum list, keeping the lines of other releases that still exist. */
 export async function writeChecksums(dir: string, names: readonly string[]): Promise<void> {
   const sums = readChecksums(dir);
   for (const name of names) sums.set(name, await hashFile(path.join(dir, name)));
@@ -25,9 +25,9 @@ export async function writeChecksums(dir: string, names: readonly string[]): Pro
 }
 
 /**
- * Hashes an archive, and compares it with the SHA256SUMS beside it, if there is one.
- * @param warn is told of a list that lacks the archive: it may belong to other downloads
- * @throws ColonnadeError `misconfigured` if the list has another hash
+ * Hashes an archive and checks it against the SHA256SUMS in the same folder, if there is one.
+ * @param warn called if the list omits the archive, since it may belong to another download
+ * @throws ColonnadeError `misconfigured` if the hashes differ
  */
 export async function checkedHashOf(archive: string, warn: (text: string) => void): Promise<string> {
   const dir = path.dirname(archive);
@@ -38,6 +38,6 @@ export async function checkedHashOf(archive: string, warn: (text: string) => voi
   if (listed === undefined || listed === hash) return hash;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: ${archive} does not have the checksum that ${listIn(dir)} gives it. Fetch both again`,
+    `nothing was changed: ${archive} does not match its checksum in ${listIn(dir)}. Download both again`,
   );
 }

@@ -10,17 +10,17 @@ import { findKeyId, hasRootKey, isNewKeyAsked, isOfRootKey } from './root-key/ke
 
 /** Names of files in `secrets`. */
 export type Comparison = {
-  /** The hosts hold them, and the folder lacks them. A new one would lock somebody out. */
+  /** Present on the hosts but missing from the folder. Regenerating one would lock someone out. */
   lost: string[];
-  /** The hosts hold another text. */
+  /** The hosts have a different value. */
   changed: string[];
-  /** Missing too, but the installation runs without them. With each, what follows. */
+  /** Also missing, but the installation can run without them. `outcome` describes the consequence. */
   notes: { name: string; outcome: string }[];
 };
 
 const isLeafCertificate = (name: string) => name.endsWith('.crt') && !isAuthority(name);
 
-/** The credentials of the processes that the description keeps. */
+/** The credentials held by the processes that are still in colonnade.yaml. */
 export function heldCredentials(site: Installation, installed: readonly Installed[]): Credential[] {
   return installed
     .filter(({ part, host }) => hostsOf(site, part).includes(host))
@@ -33,8 +33,8 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const { secrets } = site;
   const namesOf = (found: readonly Credential[]) => [...new Set(found.map(({ name }) => name))].sort();
   const missing = namesOf(held.filter(({ name }) => !secrets.has(name)));
-  // `checkMastersKept` knows which masters are deleted. A root key counts as one, whatever files it has.
-  // The client secret and the old bridge key are removed on purpose.
+  // `checkMastersKept` handles deleted masters, and a root key is compared as a whole, not file by file. The client
+  // secret and the old bridge key may be removed on purpose.
   const mayGo = (name: string) =>
     name.startsWith('masters/') ||
     isOfRootKey(name) ||
@@ -46,7 +46,7 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !isOfRootKey(name) && !fits(secrets.get(name));
-  // Nothing says whether it was lost, or the client is public now. So a person is asked.
+  // The secret may have been lost, or the client may now be public, so ask the operator.
   const dropsClientSecret = missing.includes(CLIENT_SECRET) && site.description.sign_in?.people !== undefined;
   const lacks = (name: string, outcome: string) => (secrets.has(name) ? [] : { name, outcome });
   return {
@@ -62,13 +62,13 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
         : []),
       ...missing.filter(isLeafCertificate).flatMap((name) => lacks(name, 'it is issued again')),
       ...lostAuthorityKeys(site, held).flatMap((name) =>
-        lacks(name, 'no certificate can be renewed. Bring the file, or run "colonnade deploy recover"'),
+        lacks(name, 'no certificate can be renewed. Restore the file, or run "colonnade deploy recover"'),
       ),
       ...mastersIn(secrets).flatMap((id) =>
         ['token', 'redis-password', 'ca.crt', 'colonnade.conf'].flatMap((file) =>
           lacks(
             `masters/${id}/${file}`,
-            `the master goes on with its own copy. "colonnade deploy master ${id}" writes a new one`,
+            `the master keeps using its own copy. "colonnade deploy master ${id}" writes a new one`,
           ),
         ),
       ),
@@ -76,7 +76,9 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
   };
 }
 
-/** The keys of the CAs that `deploy` made. An operator who brings a CA may keep its key elsewhere. */
+/**
+ * Lists the missing keys of CAs that `deploy` created. Operators who supply their own CA may keep its key elsewhere.
+ */
 export function lostAuthorityKeys({ secrets }: Installation, held: readonly Credential[]): string[] {
   const own = held.filter(({ name, text }) => isAuthority(name) && isOwnAuthority(text ?? ''));
   return [...new Set(own.map(({ name }) => name.replace(/crt$/u, 'key')))].filter(

@@ -1,4 +1,4 @@
-// Which files of the folder `secrets` the files of a process were made from.
+// Traces the files of an installed process back to the files in `secrets` that they came from.
 import { readUserNkey } from '@colonnade/bus';
 import { DOCTOR_RULE } from '@colonnade/contracts';
 import { publicKeyOf } from '@colonnade/identity';
@@ -14,7 +14,7 @@ export type Credential = {
   name: string;
   /** Undefined if the host has only a hash or a public key. */
   text: string | undefined;
-  /** Whether the process holds what this text of the file gives. */
+  /** Whether the process's credential matches the given file contents. */
   fits(text: string): boolean;
 };
 
@@ -26,7 +26,7 @@ const ROOT_KEY_FILES = Object.fromEntries(
   ]),
 );
 
-/** The files of each service, and their names among the secrets. */
+/** Maps each service's files to their names in `secrets`. */
 const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> = {
   'audit-sink': {},
   'hook-runner': {},
@@ -79,7 +79,7 @@ export function credentialsIn({ part, host }: Instance, files: Files): Credentia
   ];
 }
 
-/** The digests of the root key that processes hold, plain or protected. During a change of the key, there are two. */
+/** The digests of the root keys that the processes hold, plain or protected. There are two during a rotation. */
 export function heldKeyIds(held: readonly Credential[]): string[] {
   return held.flatMap(({ name, text = '' }) => {
     if (name === 'root-key') return digest(text);
@@ -118,6 +118,6 @@ function redisUsersIn(acl: string): Credential[] {
   return [...own, ...masters];
 }
 
-/** `ca.crt` and its like sign certificates. */
+/** Whether the file is a CA's certificate or key. */
 export const isAuthority = (name: string): boolean =>
   /^(?:exchange-)?(?:routes-)?ca\.(?:crt|key)$/u.test(name);

@@ -14,7 +14,7 @@ const zHost = z
   .toLowerCase()
   .refine((host) => !isIPv6(host.replace(/^\[|\]$/gu, '')), {
     error:
-      'is an IPv6 address, and the servers listen on IPv4 only: give an IPv4 address, or a name that has one',
+      'is an IPv6 address, but the servers only listen on IPv4: give an IPv4 address, or a name that resolves to one',
     abort: true,
   })
   .regex(/^[a-z0-9][a-z0-9.-]*$/u, 'must be a host name or an IPv4 address, without user or port');
@@ -30,8 +30,8 @@ const zRootKey = z
   .strictObject({
     recovery: z
       .array(
-        z.string().regex(/^age1[0-9a-z]+$/u, 'must be a public key of age-keygen, which begins with age1'),
-        'must be a list of public keys of age-keygen, such as [age1…]',
+        z.string().regex(/^age1[0-9a-z]+$/u, 'must be a public key from age-keygen, which begins with age1'),
+        'must be a list of public keys from age-keygen, such as [age1…]',
       )
       .min(1, 'needs a key: without one, a broken TPM or HSM loses every secret'),
     tpm: z.stringbool('must be true or false').default(false),
@@ -49,7 +49,7 @@ const zFields = z.strictObject({
     .refine((hosts) => new Set(hosts).size === hosts.length, 'names a host twice')
     .refine(
       ({ length }) => length === 1 || length >= 3,
-      'must be one host, or at least three: a majority has to outlive a failure',
+      'must be one host, or at least three so that a majority survives a failure',
     )
     .optional(),
   kubernetes: z
@@ -87,7 +87,7 @@ const zDescription = zFields
   )
   .refine(
     (d) => !d.sign_in?.retire_bootstrap_token || (d.sign_in.people && d.root_key),
-    'sign_in: "retire_bootstrap_token" needs "people" and "root_key", or nobody could get in',
+    'sign_in: "retire_bootstrap_token" needs "people" and "root_key", or nobody could sign in',
   )
   .refine(
     (d) => !d.sign_in?.retire_bootstrap_token || d.sign_in.ci.every(({ name }) => name !== DOCTOR_RULE),
@@ -119,10 +119,13 @@ const zDescription = zFields
   })
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
 
-/** What an operator writes into colonnade.yaml. */
+/** The contents of colonnade.yaml. */
 export type Description = z.infer<typeof zDescription>;
 
-/** Reads a description. @throws ColonnadeError `misconfigured` that names every fault */
+/**
+ * Reads colonnade.yaml.
+ * @throws ColonnadeError `misconfigured`, listing every problem
+ */
 export function readDescription(file: string): Description {
   const result = zDescription.safeParse(readYaml(file) ?? {});
   if (result.success) return result.data;
@@ -141,12 +144,12 @@ export function readDescription(file: string): Description {
 
 function readYaml(file: string): unknown {
   try {
-    // Every scalar stays text, so that a setting such as 1.10 arrives as it was written.
+    // Parse every scalar as a string, so that a value such as 1.10 is kept as written.
     return parse(readFileSync(file, 'utf8'), { schema: 'failsafe' });
   } catch (thrown) {
     const isMissing = (thrown as NodeJS.ErrnoException).code === 'ENOENT';
     const why = isMissing
-      ? `does not exist. An example of it: ${EXAMPLE}`
+      ? `does not exist. Here is an example: ${EXAMPLE}`
       : `cannot be read: ${messageOf(thrown).split('\n')[0]}`;
     throw new ColonnadeError('misconfigured', `${file} ${why}`);
   }

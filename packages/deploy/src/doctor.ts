@@ -90,7 +90,7 @@ async function examineProcess(site: Installation, one: Instance, timeoutMs: numb
   const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
   if (!isNats(part) || !finding.ok) return [finding];
   const version = await look(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
-  // "deploy apply" accepts an old server, so that is a warning and no fault.
+  // "deploy apply" accepts an old server, so this is only a warning.
   return [finding, version.ok ? version : { ...version, ok: true, warning: true }];
 }
 
@@ -116,10 +116,10 @@ function checkStream(site: Installation, stream: StreamInfo): string {
   const percent = Math.max(0, Math.round((100 * stream.state.bytes) / stream.config.max_bytes));
   const text = `${copies} of ${quantity(wanted, 'copy', 'copies')}${stream.config.max_bytes > 0 ? `, ${percent} % full` : ''}`;
   if (copies < wanted) throw new Error(text);
-  // Handled events of services make room when it is needed. "colonnade health" knows how many are not handled.
+  // Service events that have been handled are trimmed on demand, and "colonnade health" reports the unhandled ones.
   const refusesWhenFull = stream.config.discard === 'new' && stream.config.name !== SERVICE_EVENTS_STREAM;
   if (percent > MAX_FILL_PERCENT && refusesWhenFull)
-    throw new Error(`${text}: "colonnade health" says what to do`);
+    throw new Error(`${text}: run "colonnade health" to see what to do`);
   return text;
 }
 
@@ -156,7 +156,10 @@ function checkRedisUsers(site: Installation, masters: readonly Master[], users: 
   throw new Error(`no Redis user for ${missing.join(', ')}: ${fix}`);
 }
 
-/** The API does not know when a master's token ends, so only those in `secrets` count. A token that was made for a short time is meant to end. */
+/**
+ * The API does not know when a master's token expires, so only the master tokens in `secrets` are checked. Short-lived
+ * tokens are ignored, since they are meant to expire.
+ */
 function checkTokens(
   { secrets }: Installation,
   masters: readonly Master[],
@@ -178,7 +181,7 @@ function checkTokens(
   return `none expires within ${WARN_DAYS} days`;
 }
 
-/** Warns of a root key that is protected, and still plain in `secrets` too. */
+/** Warns if a protected root key still has a plain copy in `secrets`. */
 export function examinePlainKeys(site: Installation): Finding[] {
   const command = site.description.kubernetes ? 'files DIR --delete-plain-key' : 'apply';
   return plainKeysOf(site).map((name) => ({
@@ -199,7 +202,7 @@ function checkCertificates(pems: string): string {
   );
 }
 
-/** Without a backup, the age of the installation counts: that of its oldest stream. */
+/** If there is no backup yet, uses the age of the installation, taken from its oldest stream. */
 async function examineBackups({ secrets }: Installation, listed: Promise<StreamInfo[]>): Promise<Finding[]> {
   const streams = await listed.catch(() => []);
   const installedMs = Math.min(Date.now(), ...streams.map(({ created }) => Date.parse(created)));

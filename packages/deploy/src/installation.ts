@@ -4,45 +4,51 @@ import { isService, PARTS, type Part, type Ports, PROGRAMS, portsOf, STATE_ROOT 
 import { mergerPortOf, spread } from './placement.ts';
 import { openSecrets, type Secrets } from './secrets.ts';
 
-/** What the calling command gives. */
+/** The context that the calling command provides. */
 type Caller = {
-  /** Version of the command. It writes the rights of the services, so it installs only its own version. */
+  /** The CLI's version. The CLI writes the services' permissions, so it can only install its own version. */
   version: string;
   signal: AbortSignal;
-  /** Tells the operator what goes on. */
+  /** Prints a progress message for the operator. */
   say(text: string): void;
-  /** The file of `--recovery-key`. */
+  /** The file passed to `--recovery-key`. */
   recoveryKey?: string | undefined;
-  /** The operator's token, and the address that it is for. @throws ColonnadeError `misconfigured` without one */
+  /**
+   * Returns the operator's token and the address it belongs to.
+   * @throws ColonnadeError `misconfigured` if there is no token
+   */
   operatorToken?: (site: Installation) => { url: string; token: string };
 };
 
-/** A description, its secrets, and what follows from them. */
+/** A parsed colonnade.yaml, its secrets, and the values derived from them. */
 export type Installation = Caller & {
   description: Description;
-  /** Folder of the description. */
+  /** The folder that contains colonnade.yaml. */
   dir: string;
   secrets: Secrets;
-  /** The root keys that this command has opened, by their names in `secrets`. They are only in memory. */
+  /** The root keys decrypted so far, keyed by their names in `secrets`. They are never written to disk. */
   openedKeys: Map<string, string>;
   /** Empty with Kubernetes. */
   hosts: readonly string[];
   ports: Ports;
-  /** What `checkHosts` has seen on each host. Empty for commands that ask no host. */
+  /** What `checkHosts` found on each host. Empty for commands that do not contact the hosts. */
   facts: Map<string, HostFacts>;
-  /** The hosts that this command works without, each with what SSH said. `noteMissingHosts` fills it. */
+  /** The unreachable hosts that this command skips, each with ssh's error. Filled by `noteMissingHosts`. */
   missing: Map<string, string>;
   /** Whether there are three of each server. If not, the store is SQLite. */
   isCluster: boolean;
-  /** Where clients reach the API. */
+  /** The API's public address. */
   url: string;
-  /** How long a server may take to answer. Left out: the usual time for its kind. */
+  /** How long a server may take to answer. The default depends on the kind of server. */
   timeoutMs?: number;
-  /** For calls of the API; null: none. Left out: the bootstrap token, or the operator's once that is retired. */
+  /**
+   * The token for API calls, or null to send none. Defaults to the bootstrap token or, once that is retired, to the
+   * operator's.
+   */
   apiToken?: string | null;
 };
 
-/** What the files of a host depend on, beside the description. */
+/** The inputs to a host's files, other than colonnade.yaml. */
 export type HostFacts = {
   /** What `redis-server --version` prints. */
   redisVersion: string;
@@ -65,7 +71,10 @@ export const nameOf = ({ part, copy }: Omit<Instance, 'host'>): string =>
 export const isSameInstance = (a: Instance, b: Instance): boolean =>
   a.host === b.host && nameOf(a) === nameOf(b);
 
-/** Reads a description; writes nothing yet. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads colonnade.yaml without writing anything.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function openInstallation(file: string, caller: Caller & { createSecrets: boolean }): Installation {
   const description = readDescription(file);
   const ports = portsOf(description.ports);
@@ -87,11 +96,11 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
   };
 }
 
-/** Whether the description retires the bootstrap token. */
+/** Whether colonnade.yaml retires the bootstrap token. */
 export const isRetiring = ({ description }: Installation): boolean =>
   description.sign_in?.retire_bootstrap_token === true;
 
-/** Parts that keep nothing themselves. By default they run on every host. */
+/** By default, stateless parts run on every host. */
 export const isStateless = (part: Part): boolean => ['proxy', 'pillar-api', 'pillar-merger'].includes(part);
 
 const DEFAULT_COUNTS: Partial<Record<Part, number>> = { 'audit-sink': 2, 'hook-runner': 1 };
@@ -111,12 +120,12 @@ function placementOf({ description, hosts, isCluster }: Installation, part: Part
   return isStateless(part) ? hosts : hosts.slice(0, length);
 }
 
-/** The hosts that run a part, each once. */
+/** The distinct hosts that run a part. */
 export const hostsOf = (site: Installation, part: Part): readonly string[] => [
   ...new Set(placementOf(site, part)),
 ];
 
-/** The name or IP address in `url`, as a certificate has it. */
+/** The host name or IP address in `url`, in the form that certificates use. */
 export const publicNameOf = ({ url }: Installation): string => new URL(url).hostname.replace(/^\[|\]$/gu, '');
 
 export const portOf = ({ ports }: Installation, { part, copy }: Instance): number =>
@@ -126,7 +135,7 @@ export const portOf = ({ ports }: Installation, { part, copy }: Instance): numbe
 export const addressesOf = (site: Installation, part: Part): string[] =>
   instancesOf(site, [part]).map((one) => `${one.host}:${portOf(site, one)}`);
 
-/** Every process of some parts, in their order. */
+/** Lists every process of the given parts, in order. */
 export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS): Instance[] =>
   parts.flatMap((part) =>
     placementOf(site, part).map((host, index, all) => {
@@ -135,27 +144,30 @@ export const instancesOf = (site: Installation, parts: readonly Part[] = PARTS):
     }),
   );
 
-/** Leaves out the hosts that are missing, or their processes. Configuration files still name every host. */
+/** Filters out unreachable hosts, or their processes. Configuration files still name every host. */
 export const reachable = <T extends string | { host: string }>(site: Installation, all: readonly T[]): T[] =>
   all.filter((one) => !site.missing.has(typeof one === 'string' ? one : one.host));
 
 export const partsOn = (site: Installation, host: string): Part[] =>
   PARTS.filter((part) => hostsOf(site, part).includes(host));
 
-/** The part whose account and state folder this part uses. Readers of SQLite write to its folder too. */
+/**
+ * The part whose account and state folder this part uses. A merger shares pillar-api's, because even SQLite readers
+ * write to the database's folder.
+ */
 export const accountOf = ({ isCluster }: Installation, part: Part): Part =>
   part === 'pillar-merger' && !isCluster ? 'pillar-api' : part;
 
 /** The only folder that a part can write to. */
 export const stateDir = (site: Installation, part: Part): string => `${STATE_ROOT}/${accountOf(site, part)}`;
 
-/** The container image of a part. */
 export const imageOf = ({ description }: Installation, part: Part): string | undefined =>
   isService(part) ? description.image : (description.images[part] ?? PROGRAMS[part].image);
 
 /**
- * Whether a part is stopped by SIGKILL. While nats-server 2.15 shuts down, it can acknowledge an audit record and
- * drop it. A kill loses none, because each is synced first. Members of a cluster shut down, to hand over their streams.
+ * Whether a part is stopped with SIGKILL. During a graceful shutdown, nats-server 2.15 can acknowledge an audit record
+ * and then drop it. A kill loses nothing, because each record is synced first. Cluster members still shut down
+ * gracefully, to hand over their streams.
  */
 export const stopsByKill = ({ isCluster }: Installation, part: Part): boolean =>
   part === 'nats' && !isCluster;

@@ -1,4 +1,4 @@
-// `deploy files` cannot ask an installation what it holds, so the folder `secrets` remembers what it has had.
+// `deploy files` cannot ask an installation which secrets it uses, so the `secrets` folder keeps a list of them.
 import { globSync } from 'node:fs';
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
@@ -7,12 +7,12 @@ import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { hasRootKey, isNewKeyAsked } from './root-key/keys.ts';
 
-/** The names of the files, one in each line. */
+/** Lists the file names, one per line. */
 const LIST = '.used';
 
 /**
- * @param wasWritten whether the target folder is from an earlier run
- * @throws ColonnadeError `misconfigured` if an installation had a root key, and the folder has lost it
+ * @param wasWritten whether an earlier run wrote the target folder
+ * @throws ColonnadeError `misconfigured` if the installation's root key is missing from the folder
  */
 export function requireKeptRootKey(site: Installation, wasWritten: boolean): void {
   const { secrets } = site;
@@ -22,7 +22,7 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
   if (!wasWritten && !secrets.has('redis-merger')) return;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was written: ${secrets.path('root-key')} is missing, and a new one would open no secret. Bring the file. For a new installation, begin in an empty folder`,
+    `nothing was written: ${secrets.path('root-key')} is missing, and a new key could not decrypt any secret. Restore the file. For a new installation, start in an empty folder`,
   );
 }
 
@@ -38,7 +38,7 @@ export function withKeptSecrets<T>(
   requireRenewable(secrets, renewed, [...before, ...(used ?? [])]);
   const lost = (used ?? []).filter((name) => !before.includes(name) && !renewed.includes(name));
   renewSecrets(secrets, renewed);
-  // `make` would go on without this optional file, and cut off every sealed master.
+  // Otherwise `make` would continue without this optional file, and cut off every sealed master.
   if (lost.includes(BRIDGE_KEY)) secrets.get(BRIDGE_KEY, createBridgeKey);
   const made = make();
   const created = list().filter((name) => !before.includes(name));
@@ -49,13 +49,13 @@ export function withKeptSecrets<T>(
     for (const name of created) secrets.remove(name);
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was written: files that an earlier run used are missing in ${secrets.path('')}: ${replaced.join(', ')}. Bring them, or replace each with --renew NAME${renewed.length > 0 ? `. ${renewed.join(', ')}: made anew already` : ''}`,
+      `nothing was written: files that an earlier run used are missing in ${secrets.path('')}: ${replaced.join(', ')}. Restore them, or replace each with --renew NAME${renewed.length > 0 ? `. ${renewed.join(', ')}: already renewed` : ''}`,
     );
   }
-  // An earlier release, or `apply`, has made this folder.
+  // This folder was created by an earlier release or by `apply`.
   if (used === undefined && before.includes('redis-merger') && created.length > 0)
     say(
-      `warning: these secrets are new: ${created.join(', ')}. If the installation has earlier ones, do not use these files`,
+      `warning: these secrets are new: ${created.join(', ')}. If the installation already has its own, do not use these files`,
     );
   secrets.put(LIST, list().join('\n'));
   return made;

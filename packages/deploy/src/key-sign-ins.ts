@@ -14,32 +14,32 @@ async function signIn(site: Installation, api: string, rule: string, secret: Uin
 }
 
 /**
- * The installation for calls that only read, and that nobody attends.
- * @throws ColonnadeError of the API, `misconfigured`, `unavailable`
+ * Returns the installation with a token for unattended, read-only calls.
+ * @throws ColonnadeError from the API, `misconfigured`, `unavailable`
  */
 export async function asDoctor(site: Installation, api: string): Promise<Installation> {
   if (!isRetiring(site)) return site;
   const { token } = await signIn(site, api, DOCTOR_RULE, doctorKeyOf(site.secrets)).catch((thrown) => {
-    throw new ColonnadeError('unavailable', `doctor-key does not sign in: ${messageOf(thrown)}`);
+    throw new ColonnadeError('unavailable', `cannot sign in with doctor-key: ${messageOf(thrown)}`);
   });
   return { ...site, apiToken: token };
 }
 
 /**
- * Signs in as an admin with the root key, which stays on this machine.
- * @param api by default, the first host that answers
- * @throws ColonnadeError of the API, `misconfigured`, `unavailable`
+ * Signs in as an admin with the root key, which never leaves this machine.
+ * @param api defaults to the first host that answers
+ * @throws ColonnadeError from the API, `misconfigured`, `unavailable`
  */
 export async function signInWithRootKey(site: Installation, api?: string) {
   if (!isRetiring(site))
     throw new ColonnadeError(
       'misconfigured',
-      `the description has no retire_bootstrap_token: use ${site.secrets.path('admin-token')}, or replace it with --renew admin-token`,
+      `colonnade.yaml does not set retire_bootstrap_token: use ${site.secrets.path('admin-token')}, or replace it with --renew admin-token`,
     );
   const url = api ?? (await findApi(site));
   const withKey = (key: string) => signIn(site, url, ROOT_KEY_RULE, Buffer.from(key, 'base64'));
   const { key, oldKey } = openRootKeys(site);
-  // During a change of the root key, the services may not know the new one yet.
+  // During a root key rotation, the services may not know the new key yet.
   return await withKey(key).catch((thrown) =>
     oldKey === undefined ? Promise.reject(thrown) : withKey(oldKey),
   );

@@ -1,4 +1,4 @@
-// What `files` and `hooks.d` beside the description lack, of what the hosts hold.
+// Finds files that the hosts hold but that are missing from the operator's `files` and `hooks.d`.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { HOOKS, hooksIn, type OwnFile, ownPathOf, settingOf } from './config/own-files.ts';
@@ -8,12 +8,15 @@ import type { Installation } from './installation.ts';
 import { configDir, isService } from './parts.ts';
 import { writePrivate } from './secrets.ts';
 
-/** The operator's files of a process, by their names in its folder. Each `name` is the path beside the description. */
+/**
+ * Returns the operator's files for a process, keyed by their names on the host. Each `name` is a path relative to
+ * colonnade.yaml.
+ */
 export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): Map<string, OwnFile> {
   if (!isService(part)) return new Map();
   const hooks = hooksIn(files);
-  // The operator's settings are quoted, and those that name a file of ours are not.
-  // So a file with the name of a credential, such as `exchange-key`, is theirs if they gave its setting.
+  // The operator's settings are quoted, and those that point to a generated file are not. So a file named like a
+  // credential, such as `exchange-key`, belongs to the operator if they supplied its setting.
   const isGiven = (file: string) => files.start?.includes(`export ${settingOf(file)}='`);
   const isOurs = (file: string) =>
     file === 'start' ||
@@ -28,22 +31,24 @@ export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): 
   ]);
 }
 
-/** The operator's files that the hosts hold and the folder lacks, each once. `apply` removes them from the hosts. */
+/**
+ * Lists the operator's files that are on the hosts but no longer in the folder. `apply` removes them from the hosts.
+ */
 export function lostOwnFiles({ dir }: Installation, installed: readonly Installed[]): OwnFile[] {
   const held = installed.flatMap((one) => [...ownFilesIn(one).values()]);
   return [...new Map(held.map((file) => [file.name, file])).values()].filter(
-    // The names come from a host, so none may lead out of the folder.
+    // The names come from a host, so guard against path traversal.
     ({ name }) => !name.split('/').includes('..') && !existsSync(path.join(dir, name)),
   );
 }
 
-/** Names what `apply` removes from the hosts. */
+/** Prints the files that `apply` will remove from the hosts. */
 export function tellLostOwnFiles(site: Installation, installed: readonly Installed[]): void {
   for (const { name } of lostOwnFiles(site, installed))
     site.say(`${path.join(site.dir, name)} is missing: apply removes it from the hosts`);
 }
 
-/** Writes files beside the description. They may hold credentials, so only their owner reads them. */
+/** Writes files next to colonnade.yaml. They may hold credentials, so only their owner can read them. */
 export function writeOwnFiles({ dir }: Installation, files: readonly OwnFile[]): void {
   for (const { name, text, mode } of files)
     writePrivate(path.join(dir, name), text, mode === '700' ? 0o700 : 0o600);

@@ -1,4 +1,4 @@
-// After a change of the CA, a master that still has the old `ca.crt` refuses every certificate that is issued anew.
+// After the CA changes, a master that still has the old `ca.crt` rejects every newly issued certificate.
 import { X509Certificate } from 'node:crypto';
 import { isDue } from './certificates.ts';
 import { bridgeCertificateOf, mastersIn } from './config/redis.ts';
@@ -9,28 +9,28 @@ const authoritiesIn = (pem: string): string[] =>
     (one) => new X509Certificate(one).fingerprint256,
   );
 
-/** The masters for which `deploy master` has not written the present CA. */
+/** The masters for which `deploy master` has not written the current CA. */
 export function mastersWithOldCa({ secrets }: Installation): string[] {
   const [present, ...earlier] = authoritiesIn(secrets.find('ca.crt') ?? '');
   if (present === undefined) return [];
   return mastersIn(secrets).filter((id) => {
     const copy = secrets.find(`masters/${id}/ca.crt`);
-    // A recovered folder has no copy. The master's own can be old only if there is an earlier CA.
+    // A recovered folder has no copy. The master's own copy can only be outdated if there is an earlier CA.
     return copy === undefined ? earlier.length > 0 : !authoritiesIn(copy).includes(present);
   });
 }
 
-/** Tells the operator what each of those masters needs. */
+/** Tells the operator how to update each master that has an old CA. */
 export function warnOfOldCa(site: Installation): void {
   for (const id of mastersWithOldCa(site))
     site.say(
-      `warning: the master ${id} has an earlier CA, and gets no pillars once Redis' certificate is renewed. Run "colonnade deploy master ${id}", and give the master the new ca.crt`,
+      `warning: the master ${id} has an earlier CA, and will get no pillars once the Redis certificate is renewed. Run "colonnade deploy master ${id}", and give the master the new ca.crt`,
     );
 }
 
 /**
- * The masters that get no pillars after this `apply`, because it issues a certificate that they cannot check.
- * @param renewed files of `secrets` to make anew
+ * The masters that would get no pillars after this `apply`, because it issues a certificate that they cannot verify.
+ * @param renewed the files in `secrets` to regenerate
  */
 export function mastersCutOff(site: Installation, renewed: readonly string[]): string[] {
   const isIssued = instancesOf(site, ['redis', 'sentinel']).some((instance) => {

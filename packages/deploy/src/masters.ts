@@ -18,13 +18,13 @@ const ON_MASTER = '/etc/salt/colonnade';
 const CREDENTIALS = ['token', 'redis-password', 'users.acl'];
 
 /**
- * Registers a Salt master, and gives its user to every Redis. A second run makes only the files that are missing.
- * @returns the folder with the files for the master
- * @throws ColonnadeError of the API, `misconfigured`, `unavailable`
+ * Registers a Salt master and adds its user to every Redis. A second run only creates missing files.
+ * @returns the folder with the master's files
+ * @throws ColonnadeError from the API, `misconfigured`, `unavailable`
  */
 export async function addMaster(site: Installation, id: string): Promise<string> {
   if (!/^\w[\w.-]*$/u.test(id))
-    throw new ColonnadeError('misconfigured', 'the id of a master has only A-Z a-z 0-9 . _ -');
+    throw new ColonnadeError('misconfigured', 'a master ID may only contain A-Z a-z 0-9 . _ -');
   const { secrets } = site;
   const bridgeKey = bridgeKeyOf(site, id);
   await noteMissingHosts(site);
@@ -33,12 +33,12 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
-  // After a restore into an empty folder, this also meets masters that were plain.
+  // After a restore into an empty folder, this also affects masters that used to be plain.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
-    site.say(`the master ${id} is sealed: a Salt module of an earlier release refuses its option bridge_key`);
+    site.say(`the master ${id} is sealed: Salt modules from earlier releases reject its bridge_key option`);
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id, bridgeKey));
   if (site.description.kubernetes) {
-    site.say('Redis learns the user at the next "colonnade deploy files" and "kubectl apply"');
+    site.say('Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply"');
   } else {
     const files = { 'users.acl': `${redisUsers(site).join('\n')}\n` };
     for (const redis of reachable(site, instancesOf(site, ['redis']))) await replaceFiles(site, redis, files);
@@ -48,7 +48,10 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   return secrets.path(`masters/${id}`);
 }
 
-/** Every Redis is about to get all users of this folder. @throws ColonnadeError `misconfigured` if that changes another user */
+/**
+ * Every Redis is about to get all the users in this folder.
+ * @throws ColonnadeError `misconfigured` if that would change another user
+ */
 async function checkUsersKept(site: Installation, id: string): Promise<void> {
   const held = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
   await checkMastersKept(site, held);
@@ -57,7 +60,7 @@ async function checkUsersKept(site: Installation, id: string): Promise<void> {
   if ([...lost, ...changed].includes(BRIDGE_KEY))
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: the mergers have another key than ${site.secrets.path(BRIDGE_KEY)}. Bring the present file, or run "colonnade deploy apply" first`,
+      `nothing was changed: the mergers' key differs from ${site.secrets.path(BRIDGE_KEY)}. Restore the current file, or run "colonnade deploy apply" first`,
     );
   const others = changed.filter(
     (name) => /^(?:redis-[a-z]+$|masters\/)/u.test(name) && !name.startsWith(`masters/${id}/`),
@@ -65,11 +68,14 @@ async function checkUsersKept(site: Installation, id: string): Promise<void> {
   if (others.length === 0) return;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: Redis has other passwords than ${others.join(', ')} in ${site.secrets.path('')}. Bring the present files, or run "colonnade deploy apply" first`,
+    `nothing was changed: the passwords in Redis differ from ${others.join(', ')} in ${site.secrets.path('')}. Restore the current files, or run "colonnade deploy apply" first`,
   );
 }
 
-/** Registers a master, or gives a registered one the credentials that the folder lacks. Those that it has stay valid. */
+/**
+ * Registers a master, or creates the credentials that the folder lacks for a registered one. Existing credentials stay
+ * valid.
+ */
 async function makeCredentials(site: Installation, id: string): Promise<void> {
   const at = (file: string) => `masters/${id}/${file}`;
   const { secrets } = site;
@@ -96,13 +102,13 @@ async function makeCredentials(site: Installation, id: string): Promise<void> {
   secrets.put(at('redis-password'), password);
 }
 
-/** Whether the folder has one of these tokens of a master. A token is newer than a backup, or was revoked, if not. */
+/** Whether the folder's token for a master is one of these. If not, it was revoked or is newer than the backup. */
 function hasTokenOf({ secrets }: Installation, id: string, tokenIds: readonly string[]): boolean {
   const claims = String(Buffer.from(secrets.find(`masters/${id}/token`)?.split('.')[1] ?? '', 'base64url'));
   return tokenIds.some((jti) => claims.includes(JSON.stringify(jti)));
 }
 
-/** For each restored master whose files here do not work, what it needs before it gets pillars again. */
+/** Returns instructions for each restored master whose local files no longer work. */
 export function listMastersToRenew(
   site: Installation,
   masters: readonly { id: string; tokenIds: readonly string[] }[],
@@ -112,11 +118,11 @@ export function listMastersToRenew(
     if (!site.secrets.has(`masters/${id}/users.acl`))
       return `The master ${id} gets no pillars yet. ${run} On the master, replace token, redis-password and ca.crt in ${ON_MASTER}, and colonnade.conf in /etc/salt/master.d. Then restart salt-master.`;
     if (hasTokenOf(site, id, tokenIds)) return [];
-    return `The backup does not know a token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${run} On the master, replace ${ON_MASTER}/token.`;
+    return `The backup does not recognize the token in ${site.secrets.path(`masters/${id}`)}, so the master ${id} may get no pillars. ${run} On the master, replace ${ON_MASTER}/token.`;
   });
 }
 
-/** @throws ColonnadeError `misconfigured` if this copy of the secrets would take its Redis user from a registered master */
+/** @throws ColonnadeError `misconfigured` if applying these secrets would remove a registered master's Redis user */
 export async function checkMastersKept(site: Installation, held: readonly Credential[]): Promise<void> {
   const dropped = held.flatMap(({ name }) =>
     site.secrets.has(name) ? [] : (/^masters\/([^/]+)/u.exec(name)?.[1] ?? []),
@@ -127,13 +133,14 @@ export async function checkMastersKept(site: Installation, held: readonly Creden
   if (inUse === undefined) return;
   throw new ColonnadeError(
     'misconfigured',
-    `${site.secrets.path(`masters/${inUse.id}/users.acl`)} is missing, so that master would be locked out: bring the file, run "colonnade deploy recover", or delete the master`,
+    `${site.secrets.path(`masters/${inUse.id}/users.acl`)} is missing, so that master would be locked out: restore the file, run "colonnade deploy recover", or delete the master`,
   );
 }
 
 /**
- * A master keeps the form that its colonnade.conf has. Without that file, it is sealed if the installation has a key.
- * @throws ColonnadeError `misconfigured` rather than turn a sealed master into a plain one
+ * A master stays sealed or plain, according to its colonnade.conf. Without that file, it is sealed if the installation
+ * has a key.
+ * @throws ColonnadeError `misconfigured` rather than turning a sealed master into a plain one
  */
 export function bridgeKeyOf({ secrets }: Installation, master: string): string | undefined {
   const publicKey = findPublicBridgeKey(secrets);
@@ -143,7 +150,7 @@ export function bridgeKeyOf({ secrets }: Installation, master: string): string |
   if (publicKey !== undefined) return publicKey;
   throw new ColonnadeError(
     'misconfigured',
-    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Bring the file, or run "colonnade deploy recover"`,
+    `nothing was changed: the master ${master} is sealed, and ${secrets.path(BRIDGE_KEY)} is missing. Restore the file, or run "colonnade deploy recover"`,
   );
 }
 

@@ -1,4 +1,4 @@
-// A service does not start without a file that its settings name, so that is checked before anything changes.
+// A service cannot start if its settings refer to a missing file, so this is checked before anything changes.
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -7,28 +7,28 @@ import { isCredentialOf } from './credentials.ts';
 import type { Installation } from './installation.ts';
 import { configDir, SERVICES, type Service } from './parts.ts';
 
-/** What `deploy` writes into the folder of a service, beside its own credentials. */
+/** The files that `deploy` writes into a service's folder, other than its credentials. */
 const WRITTEN = /^(?:nats-nkey-seed|(?:nats|store|redis|exchange)-ca|sign-in|start)$/u;
 
-/** The paths below `files` that the description names, and that are not there. */
+/** Lists the paths under `files` that colonnade.yaml refers to but that do not exist. */
 export function missingNamedFiles(site: Installation): string[] {
   return SERVICES.flatMap((service) =>
     ownFilesNamed(site, service).filter((name) => !existsSync(path.join(site.dir, name))),
   );
 }
 
-/** @throws ColonnadeError `misconfigured` with the advice, if `files` lacks a file that the description names */
+/** @throws ColonnadeError `misconfigured`, ending with `advice`, if colonnade.yaml refers to a missing file */
 export function requireNamedFiles(site: Installation, advice: string): void {
   const missing = missingNamedFiles(site);
   if (missing.length > 0)
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: the description names files that are missing beside it: ${missing.join(', ')}. ${advice}`,
+      `nothing was changed: colonnade.yaml names files that are missing: ${missing.join(', ')}. ${advice}`,
     );
 }
 
 function ownFilesNamed({ description }: Installation, service: Service): string[] {
-  // A name that goes on with a variable of the shell is unknown here.
+  // Skip names that continue with a shell variable, which cannot be resolved here.
   const pattern = new RegExp(`(?<=${configDir(service)}/)[\\w.-]+(?![\\w.$-])`, 'gu');
   const given = { ...description.settings.all, ...description.settings[service] };
   const isOurs = (file: string) =>

@@ -1,4 +1,4 @@
-// The files that `apply` writes beside the description.
+// The files that `apply` writes next to colonnade.yaml.
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
@@ -15,7 +15,7 @@ export function writeOperatorFiles(site: Installation): void {
   writePrivate(path.join(site.dir, 'cli.env'), cliEnv(site));
   const file = path.join(site.dir, 'prometheus.yaml');
   if (existsSync(file) && !readFileSync(file, 'utf8').startsWith(HEAD))
-    site.say(`${file} is your own, so no scrape file is written`);
+    site.say(`${file} was not written by Colonnade, so it is left unchanged`);
   else replaceFileSync(file, scrapeFile(site), { mode: 0o644 });
 }
 
@@ -24,7 +24,7 @@ function cliEnv(site: Installation): string {
   const variables = {
     URL: site.url,
     URLS: [...new Set([site.url, ...others])].join(','),
-    // Empty, so that the sign-in of the profile counts, also in a shell that has read the earlier file.
+    // Set this to an empty value, so that the profile's sign-in applies even in a shell that sourced the earlier file.
     TOKEN_FILE: isRetiring(site) ? '' : site.secrets.path('admin-token'),
     CA_FILE: site.secrets.path('ca.crt'),
     NATS_URL: natsUrl(site),
@@ -36,7 +36,7 @@ function cliEnv(site: Installation): string {
     .join('');
 }
 
-/** Prometheus looks for the two files that this names beside this one. */
+/** Prometheus looks for the CA and token files in the same folder as this file. */
 export function scrapeFile(site: Installation): string {
   const jobs = SERVICES.map((service) => {
     const isApi = service === 'pillar-api';

@@ -1,6 +1,6 @@
-/** Programs of other projects that keep or carry the data. */
+/** Third-party programs that store or carry the data. */
 export const SERVERS = ['nats', 'exchange', 'mongodb', 'redis', 'sentinel'] as const;
-/** In the order of an upgrade. */
+/** Listed in upgrade order. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
 export const PARTS = [...SERVERS, 'proxy', ...SERVICES] as const;
 
@@ -20,7 +20,7 @@ export const DEFAULT_PORTS = {
   redis: 6380,
   sentinel: 26380,
   proxy: 8443,
-  /** The pillar-api of exactly this host, for the other proxies. */
+  /** Gives the other proxies access to this host's own pillar-api. */
   proxyPeers: 8444,
   'pillar-api': 8080,
   'crypto-kms': 8082,
@@ -31,7 +31,7 @@ export const DEFAULT_PORTS = {
 
 export type Ports = Readonly<Record<keyof typeof DEFAULT_PORTS, number>>;
 
-/** What the key `ports` of the description calls each port. */
+/** Maps the names under `ports` in colonnade.yaml to the internal names. */
 export const PORT_NAMES = {
   api: 'proxy',
   api_peers: 'proxyPeers',
@@ -51,7 +51,6 @@ export const PORT_NAMES = {
   'hook-runner': 'hook-runner',
 } as const satisfies Record<string, keyof Ports>;
 
-/** Every port, with the given ones in place of the defaults. */
 export function portsOf(given: Partial<Record<keyof typeof PORT_NAMES, number>>): Ports {
   const changed = Object.entries(given).map(([name, port]) => [
     PORT_NAMES[name as keyof typeof PORT_NAMES],
@@ -63,7 +62,7 @@ export function portsOf(given: Partial<Record<keyof typeof PORT_NAMES, number>>)
 /** Earlier versions can empty a copy of a stream when its leader changes. */
 export const LEAST_CLUSTER_NATS = '2.15.3';
 
-/** What runs a part: a program on a host, or an image that has it and a shell. */
+/** The program that runs each part on a host, and a container image with that program and a shell. */
 export const PROGRAMS = {
   nats: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
   exchange: { program: 'nats-server', least: '2.11', image: 'nats:2.15.3-alpine' },
@@ -76,10 +75,8 @@ export const PROGRAMS = {
 export const CONFIG_ROOT = '/etc/colonnade';
 export const STATE_ROOT = '/var/lib/colonnade';
 
-/** Whether Colonnade's own code runs the part. */
 export const isService = (part: Part): part is Service => SERVICES.some((service) => service === part);
 
-/** Whether nats-server runs the part. */
 export const isNats = (part: Part): part is NatsPart => part === 'nats' || part === 'exchange';
 
 /** The folder of a part's configuration and secrets. */

@@ -1,4 +1,4 @@
-// The key `instances` of colonnade.yaml: which hosts run a service, and how many processes of it.
+// The `instances` key of colonnade.yaml, which sets where each service runs and how many processes it has.
 import { z } from 'zod';
 import { PORT_NAMES, type Ports, SERVICES, type Service } from './parts.ts';
 
@@ -17,7 +17,7 @@ export const zInstances = z.partialRecord(z.enum(SERVICES), zPlacement);
 
 type Placement = z.infer<typeof zPlacement>;
 
-/** The host of each process. A count is dealt out over the hosts in their order. */
+/** Returns the host of each process. A count is distributed round-robin over the hosts. */
 export function spread(placement: Placement, hosts: readonly string[]): readonly string[] {
   if (typeof placement !== 'number') return placement;
   return Array.from({ length: placement }, (_, index) => hosts[index % hosts.length] as string);

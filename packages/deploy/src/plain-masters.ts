@@ -6,10 +6,10 @@ import { messageOf } from './text.ts';
 const CHECK = 'sealed bridge';
 const LAST_PLAIN =
   /^colonnade_merger_last_plain_request_timestamp_seconds\{.*?master="([^"]+)".*\} (\S+)$/gmu;
-/** A master that was sealed since then is no longer named. */
+/** Only warn about recent plain requests, so that a master drops off the list once it is sealed. */
 const RECENT_MS = 86_400_000;
 
-/** Warns of the masters whose tokens and pillars Redis still sees. */
+/** Warns about masters whose tokens and pillars Redis can still read. */
 export async function examineSealing(site: Installation): Promise<Finding[]> {
   const asked = reachable(site, instancesOf(site, ['pillar-merger'])).map((merger) =>
     readMetrics(site, merger),
@@ -19,12 +19,12 @@ export async function examineSealing(site: Installation): Promise<Finding[]> {
   const failed = answers.find((one) => one.status === 'rejected');
   const findings = judgeSealing(metrics.join('\n'), Date.now());
   if (failed === undefined) return findings;
-  // The merger's own check reports the fault.
+  // The merger's own check reports the failure.
   const detail = `cannot be checked on every merger: ${messageOf(failed.reason)}`;
   return [...findings.filter(({ warning }) => warning), { check: CHECK, ok: true, warning: true, detail }];
 }
 
-/** @param metrics of all mergers, as Prometheus reads them */
+/** @param metrics the metrics of all mergers, in Prometheus text format */
 export function judgeSealing(metrics: string, nowMs: number): Finding[] {
   const lastMs = new Map<string, number>();
   for (const [, master = '', seconds] of metrics.matchAll(LAST_PLAIN))
@@ -38,6 +38,6 @@ export function judgeSealing(metrics: string, nowMs: number): Finding[] {
     check: CHECK,
     ok: true,
     warning: true,
-    detail: `${master} sends unsealed requests, the last at ${new Date(atMs).toISOString()}: docs/salt/sealed-bridge.md says how to seal them`,
+    detail: `${master} sends unsealed requests, the last at ${new Date(atMs).toISOString()}: see docs/salt/sealed-bridge.md to seal them`,
   }));
 }

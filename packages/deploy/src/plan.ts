@@ -1,4 +1,4 @@
-// What `apply` is about to do, from the description, the secrets and the hosts.
+// Works out what `apply` will do, from colonnade.yaml, the secrets and the state of the hosts.
 
 import { cpSync, existsSync, readdirSync } from 'node:fs';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -34,21 +34,21 @@ import type { Files } from './text.ts';
 export type Plan = {
   release: Release;
   installed: readonly Installed[];
-  /** Files of `secrets` that are made anew. */
+  /** The files in `secrets` to regenerate. */
   renewed: readonly string[];
-  /** Files of `secrets` of which the hosts get another text, the renewed ones too. */
+  /** The files in `secrets` whose value on the hosts will change, including the renewed ones. */
   replaced: readonly string[];
-  /** Hosts that the description no longer names. */
+  /** Hosts that are no longer in colonnade.yaml. */
   dropped: readonly string[];
   /** Hosts whose audit log stops, and is then left out of searches and backups. */
   abandonedLogs: readonly string[];
-  /** Masters that cannot check the certificates which Redis gets. */
+  /** Masters that cannot verify the new Redis certificates. */
   cutOff: readonly string[];
   /** Servers that restart while one of their three is missing, so that they briefly lose their majority. */
   interrupted: readonly string[];
 };
 
-/** @throws ColonnadeError `misconfigured` for a description of Kubernetes */
+/** @throws ColonnadeError `misconfigured` for a Kubernetes installation */
 export function requireHosts(site: Installation): void {
   if (!site.description.kubernetes) return;
   throw new ColonnadeError(
@@ -58,9 +58,10 @@ export function requireHosts(site: Installation): void {
 }
 
 /**
- * Looks at the hosts, and changes nothing.
- * @param renewed files of `secrets` to make anew
- * @throws ColonnadeError `misconfigured`, also if the folder lacks a credential of the hosts, or a file that the description names
+ * Inspects the hosts without changing anything.
+ * @param renewed the files in `secrets` to regenerate
+ * @throws ColonnadeError `misconfigured`, including when the folder lacks a credential that the hosts use or a file
+ * that colonnade.yaml refers to
  */
 export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
   requireHosts(site);
@@ -84,14 +85,14 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   if (missing.length > 0) {
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: the hosts use files that are missing in ${site.secrets.path('')}: ${missing.join(', ')}. Bring them, or run "colonnade deploy recover"`,
+      `nothing was changed: the hosts use files that are missing in ${site.secrets.path('')}: ${missing.join(', ')}. Restore them, or run "colonnade deploy recover"`,
     );
   }
   for (const { name, outcome } of notes)
     if (!renewed.includes(name)) site.say(`${site.secrets.path(name)} is missing: ${outcome}`);
   requireNamedFiles(
     site,
-    'Bring them, or correct the names. "colonnade deploy recover" fetches those that the hosts hold',
+    'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
   );
   tellLostOwnFiles(site, installed);
   await checkMastersKept(site, held);
@@ -112,7 +113,7 @@ function requireNewHosts({ missing }: Installation, installed: readonly Installe
     if (knownHosts(installed).includes(host)) continue;
     throw new ColonnadeError(
       'misconfigured',
-      `nothing was changed: ${host}: ${why} ("ssh ${host}" must work without a question)`,
+      `nothing was changed: ${host}: ${why} ("ssh ${host}" must work without prompting)`,
     );
   }
 }
@@ -135,7 +136,10 @@ async function interruptedServers(site: Installation, plan: Plan): Promise<strin
   return SERVERS.filter((part) => restarts.some(({ what }) => what === part));
 }
 
-/** What a person must agree to. Undefined: the plan replaces no credential, and loses no host, log, master or majority. */
+/**
+ * Returns what the operator must confirm, or undefined if the plan replaces no credential and loses no host, log,
+ * master or majority.
+ */
 export function questionOf({
   replaced,
   dropped,
@@ -163,7 +167,10 @@ export function questionOf({
 
 export type Change = { where: string; what: string; change: string };
 
-/** The changes of a plan, in the order of `apply`. New secrets are made in a copy of the folder. */
+/**
+ * Lists a plan's changes in the order that `apply` makes them. New secrets are created in a temporary copy of the
+ * folder.
+ */
 export async function listChanges(real: Installation, plan: Plan): Promise<Change[]> {
   await using copy = await scratch();
   if (existsSync(real.secrets.path('')))
@@ -207,7 +214,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
   ];
 }
 
-/** What `apply` does to a process, in words. Undefined: nothing. */
+/** Describes what `apply` will do to a process, or returns undefined if nothing changes. */
 export function changeOf(
   { files, wanted, reloads }: ReturnType<typeof wantedOf>,
   found: Installed | undefined,
@@ -225,7 +232,7 @@ export function changeOf(
   return `restart: ${reasons.join('; ') || 'its release or unit changed'}`;
 }
 
-/** The files of a process, with the operator's own under the names that they have beside the description. */
+/** Returns a process's files, with the operator's files under their paths relative to colonnade.yaml. */
 function byOwnNames(one: Installed): Files {
   const own = ownFilesIn(one);
   return Object.fromEntries(

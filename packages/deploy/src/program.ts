@@ -10,7 +10,10 @@ import { messageOf } from './text.ts';
 /** `ended` rejects with ColonnadeError `unavailable` if the program fails. */
 export type Program = { input: Writable; output: Readable; ended: Promise<void> };
 
-/** Starts a program on this machine. @param explain makes the message from the end of its standard error */
+/**
+ * Starts a program on this machine.
+ * @param explain builds the error message from the tail of its standard error
+ */
 export function startProgram(
   name: string,
   args: readonly string[],
@@ -18,7 +21,7 @@ export function startProgram(
   explain = (why: string, _code: number) => `${name}: ${why}`,
 ): Program {
   const child = spawn(name, args, options);
-  // A program may end before it has read its input. Its exit code tells why.
+  // A program may exit before reading its input. Its exit code reports the reason.
   child.stdin.on('error', () => {});
   const ended = Promise.all([once(child, 'close'), text(child.stderr)]).then(
     ([[code], errors]) => {
@@ -34,11 +37,14 @@ export function startProgram(
   return { input: child.stdin, output: child.stdout, ended };
 }
 
-/** Starts `tar`, which ends when the command is interrupted. */
+/** Starts `tar`, and stops it if the command is interrupted. */
 export const startTar = ({ signal }: { signal: AbortSignal }, ...args: string[]): Program =>
   startProgram('tar', args, { signal });
 
-/** Gives a program its input, and returns its output. @throws what `ended` or the input throws */
+/**
+ * Feeds a program its input and returns its output.
+ * @throws any error from `ended` or the input
+ */
 export async function readOutput(
   { input, output, ended }: Program,
   given: Readable | string = '',
@@ -51,7 +57,10 @@ export async function readOutput(
   return printed.trim();
 }
 
-/** Writes the output of a program to a private file. @throws what `ended` or the file throws */
+/**
+ * Writes a program's output to a private file.
+ * @throws any error from `ended` or the file
+ */
 export async function saveOutput({ input, output, ended }: Program, file: string): Promise<void> {
   input.end();
   await Promise.all([pipeline(output, createWriteStream(file, { mode: 0o600 })), ended]);

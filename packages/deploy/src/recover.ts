@@ -8,16 +8,16 @@ import { requireHosts } from './plan.ts';
 import { keyIdsOf } from './root-key/keys.ts';
 
 /**
- * Writes the files of `secrets`, `files` and `hooks.d` that are missing and that the hosts hold. It changes no host, and no file that is there.
- * @returns their names, those of the secrets that only new ones can replace, and those of which the hosts hold another text
- * @throws ColonnadeError `misconfigured` if the hosts are empty, or belong to another installation
+ * Recovers missing files in `secrets`, `files` and `hooks.d` from the hosts. Never changes a host or an existing file.
+ * @returns the recovered files, the secrets that can only be replaced, and those that differ on the hosts
+ * @throws ColonnadeError `misconfigured` if the hosts are empty or belong to another installation
  */
 export async function recoverFiles(
   site: Installation,
 ): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
   requireHosts(site);
   const { secrets } = site;
-  // During a change of the root key, only a host with both keys has the new one.
+  // During a root key rotation, only a host with both keys has the new one.
   const hasBoth = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
   const installed = (await readInstalled(site)).toSorted((a, b) => hasBoth(b.files) - hasBoth(a.files));
   const held = heldCredentials(site, installed);

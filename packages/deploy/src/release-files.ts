@@ -1,4 +1,4 @@
-// What a release consists of: the files of the npm package.
+// A release consists of the files of the npm package.
 import { execFileSync } from 'node:child_process';
 import { cpSync, globSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -7,7 +7,7 @@ import { bundleOf, PACKAGE_ROOT, PROGRAMS, type ProgramName } from '@colonnade/s
 /** npm adds these to the list in package.json. */
 const ALWAYS = ['package.json', 'README.md', 'LICENSE', 'scripts/colonnade.mjs'];
 
-/** The files of the package, relative to it and sorted. */
+/** The package's files, as sorted relative paths. */
 export function packageFiles(): string[] {
   const { files } = JSON.parse(readFileSync(path.join(PACKAGE_ROOT, 'package.json'), 'utf8')) as {
     files: string[];
@@ -23,12 +23,12 @@ export function packageFiles(): string[] {
     .sort();
 }
 
-/** The files that can change what a process does. The manual is not among them. */
+/** The files that can affect a running process, which excludes the manual. */
 export function workingFiles(): string[] {
   return packageFiles().filter((file) => !file.startsWith('docs/') && !file.endsWith('.md'));
 }
 
-/** Writes a release into a new folder. Each program also starts by the path of its source, as in a checkout. */
+/** Writes a release into a new folder. Each program can also be started by its source path, as in a checkout. */
 export function writeRelease(folder: string): void {
   for (const file of packageFiles()) cpSync(path.join(PACKAGE_ROOT, file), path.join(folder, file));
   for (const [name, source] of Object.entries(PROGRAMS)) {
@@ -36,11 +36,14 @@ export function writeRelease(folder: string): void {
     mkdirSync(path.join(folder, path.dirname(source)), { recursive: true });
     writeFileSync(path.join(folder, source), `import '${bundle}';\n`);
   }
-  // Each service has an account of its own, whatever the umask here is.
+  // Each service runs under its own account, so make the files readable regardless of the local umask.
   execFileSync('chmod', ['-R', 'a+rX,go-w', folder]);
 }
 
-/** Writes a release as an archive with the folder `colonnade`. @param draft an empty folder */
+/**
+ * Writes a release as an archive with a top-level `colonnade` folder.
+ * @param draft an empty working folder
+ */
 export function packRelease(archive: string, draft: string): void {
   writeRelease(path.join(draft, 'colonnade'));
   execFileSync('tar', ['-C', draft, '-czf', archive, 'colonnade']);

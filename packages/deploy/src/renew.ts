@@ -1,4 +1,4 @@
-// The option `--renew` of `deploy apply` and `deploy files`.
+// The `--renew` option of `deploy apply` and `deploy files`.
 import { ColonnadeError, createBridgeKey } from '@colonnade/contracts';
 import { BRIDGE_KEY } from './bridge-keys.ts';
 import { renewAuthority } from './certificates.ts';
@@ -7,8 +7,8 @@ import { isOfRootKey } from './root-key/keys.ts';
 import type { Secrets } from './secrets.ts';
 
 /**
- * @param used the files of `secrets` that the installation uses
- * @throws ColonnadeError `misconfigured` if one of `renewed` cannot be made anew
+ * @param used the files in `secrets` that the installation uses
+ * @throws ColonnadeError `misconfigured` if one of `renewed` cannot be regenerated
  */
 export function requireRenewable(
   secrets: Secrets,
@@ -18,12 +18,14 @@ export function requireRenewable(
   for (const name of renewed) {
     const refuse = (why: string) => new ColonnadeError('misconfigured', `--renew ${name}: ${why}`);
     if (isOfRootKey(name))
-      throw refuse('a new root key opens no secret. docs/security/keys.md says how to change it');
+      throw refuse(
+        'a new root key could not decrypt any secret. See docs/security/keys.md for how to change it',
+      );
     if (/^masters(?:\/|$)/u.test(name))
       throw refuse('"colonnade deploy master" writes the files of a master');
     if (isAuthority(name) && name.endsWith('.crt'))
       throw refuse(`renew ${name.replace(/crt$/u, 'key')} instead`);
-    // The installation has none after a retirement.
+    // Allowed even if unused, because an installation has no admin token once it is retired.
     if (name === 'admin-token') continue;
     const signer = `${/^(?:exchange-)?route(?=-)/u.exec(name)?.[0].concat('s-') ?? ''}ca.key`;
     if (
@@ -35,16 +37,16 @@ export function requireRenewable(
       throw refuse(`${signer} is not there, so no certificate can be issued`);
     if (!used.includes(isAuthority(name) ? name.replace(/key$/u, 'crt') : name))
       throw refuse(
-        'the installation uses no such file. Give its name in the folder "secrets", such as redis-merger',
+        'the installation uses no such file. Give the name of a file in "secrets", such as redis-merger',
       );
   }
 }
 
-/** Removes the files to renew. Whatever needs one next creates it. */
+/** Removes the files to renew, so that they are recreated when next needed. */
 export function renewSecrets(secrets: Secrets, names: readonly string[]): void {
   for (const name of names) {
     if (isAuthority(name)) renewAuthority(secrets, name.replace(/\.key$/u, ''));
-    // Nothing would create this one: an installation may be without it.
+    // The bridge key is optional, so nothing else would recreate it.
     else if (name === BRIDGE_KEY) secrets.put(name, createBridgeKey());
     else for (const file of [name, name.replace(/\.key$/u, '.crt')]) secrets.remove(file);
   }

@@ -1,4 +1,4 @@
-// The steps from a bootstrap token to none, with `sign_in.retire_bootstrap_token`. The services retire it at their start.
+// Retires the bootstrap token for `sign_in.retire_bootstrap_token`. The services do their part when they start.
 import { ColonnadeError, type zWhoami } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { readRetiringSettings } from './config/sign-in.ts';
@@ -10,8 +10,8 @@ import { messageOf } from './text.ts';
 const TOKEN = 'admin-token';
 
 /**
- * Checks that a run neither locks the people out, nor brings a bootstrap token back unasked. It changes nothing.
- * @param installed what the hosts hold. Undefined: only the folder `secrets` can tell
+ * Checks that a run would neither lock people out nor bring the bootstrap token back by accident. Changes nothing.
+ * @param installed the state of the hosts; if undefined, only the `secrets` folder is consulted
  * @throws ColonnadeError `misconfigured`
  */
 export async function checkRetirement(
@@ -29,15 +29,15 @@ export async function checkRetirement(
   }
   if (renewed.includes(TOKEN))
     throw refuse('with retire_bootstrap_token, there is no admin-token: run "colonnade deploy login"');
-  // After an interruption, the API may be down until this run has ended.
+  // After an interruption, the API may be down until this run finishes.
   if (hasBegun) return;
   if (installed?.some(({ files }) => 'bootstrap-token' in files) ?? secrets.has(TOKEN))
     await requireAdminPerson(site);
 }
 
 /**
- * Checks that a restore brings no bootstrap token back. It needs no sign-in, and changes nothing.
- * @param installed as for `checkRetirement`
+ * Checks that a restore would not bring the bootstrap token back. Needs no sign-in, and changes nothing.
+ * @param installed see `checkRetirement`
  * @throws ColonnadeError `misconfigured`
  */
 export function checkStaysRetired(site: Installation, installed?: readonly Installed[]): void {
@@ -60,11 +60,11 @@ async function requireAdminPerson(site: Installation): Promise<void> {
       site,
       `${await findApi(site)}/whoami`,
     );
-    if (identity?.kind !== 'person') throw new Error(`${sub} is no person: run "colonnade login"`);
-    if (!roles.includes('admin')) throw new Error(`${sub} is no admin`);
+    if (identity?.kind !== 'person') throw new Error(`${sub} is not a person: run "colonnade login"`);
+    if (!roles.includes('admin')) throw new Error(`${sub} is not an admin`);
   } catch (thrown) {
     throw refuse(
-      `only a signed-in admin retires the bootstrap token, and ${messageOf(thrown)}. If people cannot sign in yet, first install the description without retire_bootstrap_token`,
+      `only a signed-in admin can retire the bootstrap token, but ${messageOf(thrown)}. If people cannot sign in yet, deploy without retire_bootstrap_token first`,
     );
   }
 }
@@ -73,10 +73,13 @@ async function requireAdminPerson(site: Installation): Promise<void> {
 export const retiredSecretsOf = (site: Installation): string[] =>
   isRetiring(site) && site.secrets.has(TOKEN) ? [TOKEN] : [];
 
-/** The last step: deletes the operator's copy. @returns what to tell the operator */
+/**
+ * Deletes the operator's copy of the token, as the last step.
+ * @returns messages for the operator
+ */
 export function forgetAdminToken(site: Installation): string[] {
   return retiredSecretsOf(site).map((name) => {
     site.secrets.remove(name);
-    return `${site.secrets.path(name)} is deleted: run "unset COLONNADE_TOKEN_FILE". Other admin tokens stay valid, and "colonnade token list" shows them.`;
+    return `${site.secrets.path(name)} was deleted: run "unset COLONNADE_TOKEN_FILE". Other admin tokens stay valid, and "colonnade token list" shows them.`;
   });
 }

@@ -7,8 +7,8 @@ const LIMIT_MS = 180_000;
 const TELL_MS = 20_000;
 
 /**
- * Tries for up to three minutes, and says meanwhile what it waits for.
- * @throws ColonnadeError `unavailable` with the last fault; `misconfigured` of `work` at once
+ * Retries for up to three minutes, and periodically reports what it is waiting for.
+ * @throws ColonnadeError `unavailable` with the last error; a `misconfigured` error from `work` is rethrown immediately
  */
 export async function retry<T>(
   { say, signal }: Installation,

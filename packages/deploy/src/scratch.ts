@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 
-/** A private temporary folder. It can hold secrets, so the disposal removes it, and so does a forced exit. */
+/** Creates a private temporary folder. It may hold secrets, so it is removed both on disposal and on a forced exit. */
 export async function scratch(): Promise<AsyncDisposable & { dir: string }> {
   const dir = mkdtempSync(path.join(tmpdir(), 'colonnade-deploy-'));
   const remove = () => rmSync(dir, { recursive: true, force: true });

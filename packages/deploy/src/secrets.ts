@@ -5,13 +5,16 @@ import { createUserNkey, readUserNkey, type UserNkey } from '@colonnade/bus';
 import { ColonnadeError } from '@colonnade/contracts';
 import { replaceFileSync } from '@colonnade/service-kit/replace-file';
 
-/** The folder `secrets` beside the description. A file that is there is used, so operators can bring their own. */
+/** The `secrets` folder next to colonnade.yaml. Existing files are always used, so operators can supply their own. */
 export type Secrets = {
   path(name: string): string;
   has(name: string): boolean;
-  /** The text of a file. A missing one is created, by default as a password. @throws ColonnadeError `misconfigured` */
+  /**
+   * Reads a file. A missing file is created, by default with a random password.
+   * @throws ColonnadeError `misconfigured`
+   */
   get(name: string, create?: () => string): string;
-  /** The text of a file, if it is there. */
+  /** Reads a file if it exists. */
   find(name: string): string | undefined;
   put(name: string, text: string): void;
   remove(name: string): void;
@@ -24,10 +27,10 @@ export type Secrets = {
 /** A new root key, as base64. */
 export const makeRootKey = (): string => randomBytes(32).toString('base64');
 
-/** A wrapped key can be any bytes, so its text is their base64. */
+/** A wrapped key is binary, so it is passed around as base64. */
 const isBinary = (name: string) => name.endsWith('.wrapped');
 
-/** @param mayCreate false for commands that only use an installation: a new secret would open nothing */
+/** @param mayCreate false for commands that only use an installation, where a new secret would be useless */
 export function openSecrets(dir: string, mayCreate: boolean): Secrets {
   const at = (name: string) => path.join(dir, name);
   const has = (name: string) => existsSync(at(name));
@@ -39,7 +42,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     if (!has(name) && !mayCreate) {
       throw new ColonnadeError(
         'misconfigured',
-        `${at(name)} is missing: bring the folder that "colonnade deploy" wrote, or run "colonnade deploy recover"`,
+        `${at(name)} is missing: restore the folder that "colonnade deploy" wrote, or run "colonnade deploy recover"`,
       );
     }
     if (!has(name)) put(name, create());
@@ -48,9 +51,9 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
     if (name.endsWith('root-key') && bytes.length < 32)
       throw new ColonnadeError(
         'misconfigured',
-        `${at(name)} is too short for a root key: bring the whole file`,
+        `${at(name)} is too short for a root key: restore the complete file`,
       );
-    // crypto-kms also takes a root key as 32 raw bytes, which are no text.
+    // crypto-kms also accepts a root key as 32 raw bytes.
     return name.endsWith('root-key') && bytes.length === 32 ? bytes.toString('base64') : String(bytes).trim();
   };
   return {
@@ -76,7 +79,7 @@ export function openSecrets(dir: string, mayCreate: boolean): Secrets {
   };
 }
 
-/** Writes a file whole or not at all, for its owner alone. */
+/** Atomically writes a file that only its owner can read. */
 export function writePrivate(file: string, text: string | Uint8Array, mode = 0o600): void {
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
   replaceFileSync(file, text, { mode });

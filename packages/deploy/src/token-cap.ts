@@ -4,7 +4,7 @@ import type { Finding } from './look.ts';
 /** An item of `GET /tokens`. */
 export type ListedToken = { id: string; sub: string; created_at: string; expires_at: string | null };
 
-/** Lists the API tokens that were made to live longer than the cap allows now. They stay valid, so that is no fault. */
+/** Lists the API tokens whose lifetime exceeds the current cap. They stay valid, so this is only a warning. */
 export function judgeTokenLives(tokens: readonly ListedToken[], maxDays: number, nowMs: number): Finding {
   const check = 'lives of tokens';
   const over = tokens.filter(({ sub, created_at, expires_at }) => {

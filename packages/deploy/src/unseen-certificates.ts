@@ -3,7 +3,7 @@ import type { Vitals } from '@colonnade/contracts';
 import { hostsOf, type Installation } from './installation.ts';
 import type { Part } from './parts.ts';
 
-/** The certificates in use to which no service connects, so that `colonnade health` has to be told of them. */
+/** Lists the certificates in use that no service ever sees, so that they can be recorded for `colonnade health`. */
 export function listUnseenCertificates(site: Installation): Vitals['certificates'] {
   const filesOf = (part: Part, prefix: string = part) =>
     hostsOf(site, part).map((host) => `${prefix}-${host}`);

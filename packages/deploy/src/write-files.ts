@@ -18,10 +18,10 @@ import type { Files } from './text.ts';
 const IGNORE = '# Written by "colonnade deploy files". These files hold secrets.\n*\n';
 
 /**
- * Writes a kustomization, or a folder for each host, and touches no host.
- * @param renewed files of `secrets` to make anew
+ * Writes a kustomization, or a folder for each host, without contacting any host.
+ * @param renewed the files in `secrets` to regenerate
  * @returns the number of files
- * @throws ColonnadeError `misconfigured`, also for a folder that has other files
+ * @throws ColonnadeError `misconfigured`, including for a folder that has unrelated files
  */
 export function writeFiles(site: Installation, dir: string, renewed: readonly string[] = []): number {
   const mark = path.join(dir, '.gitignore');
@@ -32,12 +32,12 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   const { kubernetes } = site.description;
   requireKeptRootKey(site, isOurs);
   checkRootKeys(site);
-  // First, so that a first run that fails does not look like a lost key.
+  // Create the root key first, so that a failed first run does not look like a lost key.
   protectRootKeys(site);
   rootKeyIdOf(site);
   const files = withKeptSecrets(site, renewed, () => {
     seedBridgeKey(site.secrets);
-    // No file needs it, but `deploy provision` does.
+    // No configuration file uses this password, but `deploy provision` does.
     if (site.isCluster) site.secrets.get('mongodb-admin');
     return Object.entries(kubernetes === undefined ? hostFiles(site) : kubernetesFiles(site, kubernetes));
   });
@@ -50,9 +50,9 @@ export function writeFiles(site: Installation, dir: string, renewed: readonly st
   for (const name of globSync(services, { cwd: dir })) rmSync(path.join(dir, name), { recursive: true });
   for (const [name, text] of files) writePrivate(path.join(dir, name), text);
   warnOfOldCa(site);
-  // The operator's own tools may bring such a file.
+  // Only warn, because the operator's own tools may supply the file.
   for (const name of missingNamedFiles(site))
-    site.say(`warning: the description names ${name}, which is missing beside it`);
+    site.say(`warning: colonnade.yaml names ${name}, which is missing`);
   return files.length;
 }
 

@@ -1,4 +1,4 @@
-// The folder `secrets` beside what the hosts were given. test/deploy does the same with real hosts.
+// Compares the `secrets` folder with what the hosts were given. test/deploy does the same with real hosts.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readdirSync, renameSync, writeFileSync } from 'node:fs';
@@ -41,7 +41,7 @@ const held = heldCredentials(site, installed);
 const names = readdirSync(secrets.path('')).filter((name) => name !== '.gitignore');
 const NOTHING = { lost: [], changed: [], notes: [] };
 
-/** Compares while one file is away, or has another text. */
+/** Runs the comparison with one file removed or changed. */
 function compareWith(name: string, text?: string) {
   const kept = path.join(dir.path, 'kept');
   renameSync(secrets.path(name), kept);
@@ -53,7 +53,7 @@ function compareWith(name: string, text?: string) {
   }
 }
 
-test('each missing file is named: a credential as lost, the others in a note', () => {
+test('reports a missing credential as lost, and any other missing file in a note', () => {
   assert.deepEqual(compareSecrets(site, held), NOTHING);
   assert.ok(names.length > 60);
   for (const name of names) {
@@ -77,14 +77,14 @@ test('an old bridge key and a client secret that the hosts still hold may be rem
   assert.deepEqual(compareSecrets(site, [...held, ...removed]), NOTHING);
 });
 
-test('each credential with another text is named, unless no host can tell', () => {
+test('reports each changed credential that the hosts can detect', () => {
   for (const name of names.filter((one) => !/ca\.key$|\.example\.crt$|^mongodb-admin$/u.test(one))) {
     const other = name.endsWith('.nk') ? createUserNkey().seed : 'other'.repeat(9);
     assert.deepEqual(compareWith(name, other).changed, [name]);
   }
 });
 
-test('the hosts give back every file as it was, except the keys of the operator and the CAs', () => {
+test("recovers every file from the hosts, except the operator's and the CAs' keys", () => {
   const whole = held.filter(({ text }) => text !== undefined);
   for (const { name, text } of whole) assert.equal(text, secrets.get(name), name);
   assert.deepEqual(
@@ -104,15 +104,15 @@ test('the hosts give back every file as it was, except the keys of the operator 
   );
 });
 
-test('the proxies tell which host the description has dropped', () => {
+test("finds a dropped host in the proxies' configuration", () => {
   assert.deepEqual(droppedHosts(site, installed), []);
   assert.deepEqual(droppedHosts(open('a.example, b.example, c.example'), installed), ['d.example']);
 });
 
-test('a file that cannot be renewed is refused with the reason', () => {
+test('explains why a file cannot be renewed', () => {
   requireRenewable(secrets, ['ca.key', 'redis-merger', 'proxy-a.example.key'], names);
   for (const [name, why] of [
-    ['old-root-key', /opens no secret/u],
+    ['old-root-key', /could not decrypt any secret/u],
     ['masters', /deploy master/u],
     ['routes-ca.crt', /renew routes-ca\.key instead/u],
     ['redis', /uses no such file/u],
@@ -125,7 +125,7 @@ test('a file that cannot be renewed is refused with the reason', () => {
   );
 });
 
-test('after a new key of the CA, its file vouches for the old certificates and the new ones', () => {
+test('a renewed CA file verifies both old and new certificates', () => {
   const old = secrets.get('ca.crt');
   renewSecrets(secrets, ['ca.key', 'proxy-a.example.key']);
   filesOf(site, { part: 'proxy', host: 'a.example' });

@@ -5,7 +5,7 @@ import { judgeSealing } from '../src/plain-masters.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
 import { judgeTokenLives } from '../src/token-cap.ts';
 
-test('a process that answers late is slow, and one that runs out of time may be', () => {
+test('reports a late answer as slow, and a timeout as possibly slow', () => {
   const after = (ok: boolean, ms: number) => withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
   assert.deepEqual(after(true, 4000), {
     check: 'redis',
@@ -24,7 +24,7 @@ test('a cluster needs nats-server 2.15.3, and a single server does not', () => {
   assert.equal(judgeNatsVersion('2.11.0', false), '2.11.0');
 });
 
-test('a master is named while any merger has had an unsealed request of it within a day', () => {
+test('warns about a master that sent any merger an unsealed request within the last day', () => {
   const line = (master: string, day: number) =>
     `colonnade_merger_last_plain_request_timestamp_seconds{master="${master}",service="pillar-merger"} ${day * 86_400}\n`;
   const metrics = line('west', 9.5) + line('east', 8) + line('west', 1);

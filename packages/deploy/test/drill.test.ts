@@ -28,7 +28,7 @@ import { digest } from '../src/text.ts';
 const CREATED_AT = '2026-01-31T12:00:00.000Z';
 const needsNats = { skip: await skipWithout('nats') };
 
-/** A proven backup of an empty estate. `spoil` changes the estate before the checksums are taken. */
+/** Creates a proven backup of an empty estate. `spoil` changes the estate before the checksums are taken. */
 async function prepare(t: TestContext, spoil: (estate: string) => Promise<void> = async () => {}) {
   const temp = await tempDir('drill');
   const env = { ...process.env };
@@ -58,7 +58,7 @@ async function prepare(t: TestContext, spoil: (estate: string) => Promise<void> 
   return { site, dir, estate, stop, isProven: () => site.secrets.find(LAST_PROVEN) === CREATED_AT };
 }
 
-test('a temporary folder that cannot be used fails the drill, and the proof stays', needsNats, async (t) => {
+test('an unusable temporary folder fails the test restore but keeps the proof', needsNats, async (t) => {
   const { site, dir, isProven } = await prepare(t);
   site.say = () => {
     process.env.TMPDIR = path.join(dir, 'missing');
@@ -70,7 +70,7 @@ test('a temporary folder that cannot be used fails the drill, and the proof stay
   assert.equal(isProven(), true);
 });
 
-test('an interrupted check erases no proof', needsNats, async (t) => {
+test('an interrupted check keeps the proof', needsNats, async (t) => {
   const { site, dir, stop, isProven } = await prepare(t, (estate) => truncate(estate, 8192));
   site.say = () => stop.abort();
   await assert.rejects(drillBackup(site, dir), { name: 'AbortError' });
@@ -123,7 +123,7 @@ test('a backup without keys loses its proof', needsNats, async (t) => {
   assert.equal(isProven(), false);
 });
 
-test('outlines and secrets with an order of keys decrypt', async () => {
+test('decrypts structured values and secrets with ordered keys', async () => {
   await using temp = await tempDir('drill');
   const estate = path.join(temp.path, ESTATE);
   const keys = fixedKeys({ kid: 'v1', key: createSecretKey(randomBytes(32)) });
@@ -141,7 +141,7 @@ test('outlines and secrets with an order of keys decrypt', async () => {
   assert.equal(await decryptAll(estate, (aad, sealed) => void openValue(keys, aad, sealed)), 4);
 });
 
-test('a broken archive is damage, and a full disk, a missing program or an unknown error is not', async () => {
+test('counts a broken archive as damage, but not a full disk, a missing program or an unknown error', async () => {
   const failureOf = (program: string) =>
     readOutput(startProgram(program, ['-tzf', import.meta.filename], {})).catch((thrown: unknown) => thrown);
   assert.equal(isDamage(await failureOf('tar')), true);

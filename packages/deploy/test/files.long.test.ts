@@ -31,7 +31,10 @@ async function siteOf(t: TestContext, text: string, createSecrets = true) {
   return openInstallation(file, { version: '1', signal: t.signal, say: () => {}, createSecrets });
 }
 
-/** Writes the files of a description. @returns what reads one */
+/**
+ * Writes the files for a colonnade.yaml.
+ * @returns a function that reads one of them
+ */
 async function written(t: TestContext, text: string) {
   const site = await siteOf(t, text);
   const dir = path.join(site.dir, 'out');
@@ -39,7 +42,7 @@ async function written(t: TestContext, text: string) {
   return (name: string) => readFileSync(path.join(dir, name), 'utf8');
 }
 
-test('a wrong description is refused with what is right', async (t) => {
+test('rejects an invalid colonnade.yaml and says what is expected', async (t) => {
   const cases = {
     '': /needs either "hosts" or "kubernetes"/u,
     [`${ONE}image: i`]: /"release" \(systemd\) or "image".*not both/u,
@@ -78,7 +81,7 @@ test('a wrong description is refused with what is right', async (t) => {
     await assert.rejects(siteOf(t, text), { code: 'misconfigured', message }, text);
 });
 
-test('settings reach a service as they were written, also from a file with BOM and CRLF', async (t) => {
+test('passes settings to a service verbatim, even from a file with a BOM and CRLF', async (t) => {
   const text = `\ufeff${ONE}settings:\n  all: {A: 1.10, B: x}\n  pillar-api:\n    B: it's $HOME "ä"\n`;
   const { start = '' } = filesOf(await siteOf(t, text.replaceAll('\n', '\r\n')), {
     part: 'pillar-api',
@@ -116,7 +119,7 @@ sign_in:
   }
 });
 
-test('secrets are created once, and a certificate again before it ends', async (t) => {
+test('creates secrets once, and reissues a certificate before it expires', async (t) => {
   const site = await siteOf(t, THREE);
   const nats = () => filesOf(site, { part: 'nats', host });
   const first = nats();
@@ -133,7 +136,7 @@ test('secrets are created once, and a certificate again before it ends', async (
   rmSync(site.secrets.path('ca.key'));
   assert.throws(
     () => filesOf(site, { part: 'redis', host }),
-    /bring .*redis-a\.example\.crt.*DNS:a\.example,DNS:colonnade-bridge/u,
+    /provide .*redis-a\.example\.crt.*DNS:a\.example,DNS:colonnade-bridge/u,
   );
 });
 
@@ -144,7 +147,7 @@ test('a backup has the state of every part', async (t) => {
     [...Object.values(inOtherForm).flat(), ...keepsNothing, ...SERVICES].sort(),
     PARTS.toSorted(),
   );
-  // A service can write only below STATE_ROOT, and only a setting leads it there.
+  // A service can only write under STATE_ROOT, and only learns that path from a setting.
   const site = await siteOf(t, ONE);
   const outsideFolders = SERVICES.filter((part) => !FOLDERS.some((one) => one === part)).flatMap((part) =>
     String(filesOf(site, { part, host }).start)
@@ -167,7 +170,7 @@ test('Redis has the settings of infra/redis', async (t) => {
   );
 });
 
-test('commands refuse a folder that is not theirs', async (t) => {
+test('commands reject a folder that they did not create', async (t) => {
   const site = await siteOf(t, ONE, false);
   assert.throws(() => writeFiles(site, site.dir), /has other files/u);
   await assert.rejects(examine(site, 1000), /admin-token is missing/u);
@@ -201,7 +204,7 @@ test('services stop before the NATS of their host, and a single NATS is killed',
   assert.doesNotMatch(units(`${host}/etc/systemd/system/colonnade-audit-sink.service`), /SIGKILL/u);
 });
 
-test('a NATS whose rights alone have changed reloads, and any other change restarts it', async (t) => {
+test('NATS reloads if only its permissions changed, and restarts for any other change', async (t) => {
   const site = await siteOf(t, THREE);
   const nats = { part: 'nats', host } as const;
   const { files, units } = wantedOf(site, nats, { folder: '/' });
@@ -258,7 +261,7 @@ test('without instances, every runtime keeps the placement of earlier releases',
   ]);
 });
 
-test('instances places services under systemd and Compose, and changes no file of the others', async (t) => {
+test('instances places services under systemd and Compose without changing the files of other parts', async (t) => {
   const hosts = 'hosts: [a, b, c, d]\nports: {pillar-merger: 9083}\n';
   const instances = 'instances: {hook-runner: 2, pillar-merger: [b, D, d], pillar-api: 3}\n';
   const site = await siteOf(t, hosts + instances);
@@ -320,7 +323,7 @@ test('in Kubernetes, instances sets replicas and the minimum of an autoscaler', 
   );
 });
 
-test('a new hook-runner gets the shipped refresh hook beside those of the operator', async (t) => {
+test("a new hook-runner gets the shipped refresh hook along with the operator's hooks", async (t) => {
   const site = await siteOf(t, ONE);
   writePrivate(path.join(site.dir, 'hooks.d/policy-generation-finished/60-own'), '#!/bin/sh\n', 0o700);
   const copy = String(filesOf(site, { part: 'hook-runner', host }).start).match(/^\[ -d .*/gmu) ?? [];
@@ -332,7 +335,7 @@ test('a new hook-runner gets the shipped refresh hook beside those of the operat
   ]);
 });
 
-test('a pod invites Prometheus only if its metrics need no token', async (t) => {
+test('a pod has Prometheus annotations only if its metrics need no token', async (t) => {
   const text = 'kubernetes: colonnade\nimage: i\nurl: https://a.example';
   const read = await written(t, text);
   assert.match(read('pillar-merger.yaml'), /prometheus\.io\/scrape/u);
@@ -341,7 +344,7 @@ test('a pod invites Prometheus only if its metrics need no token', async (t) => 
   assert.match(open('pillar-api.yaml'), /prometheus\.io\/scrape/u);
 });
 
-test('no file of a host keeps the default of a port that the description moves', async (t) => {
+test('no host file keeps the default of a port that colonnade.yaml changes', async (t) => {
   const names = Object.keys(PORT_NAMES);
   const ports = names.map((name, index) => `${name}: ${name === 'api' ? 443 : 40_000 + index}`).join(', ');
   const site = await siteOf(t, `${THREE}exchange: true\nports: {${ports}}`);
@@ -384,7 +387,7 @@ test('all servers but MongoDB get the addresses of named hosts, and Valkey gets 
   );
 });
 
-test('MongoDB 8 is known to refuse some kernels', () => {
+test('detects the kernels on which MongoDB 8 does not start', () => {
   assert.equal(refusesKernel('db version v8.0.32', '7.0.0'), true);
   assert.equal(refusesKernel('mongo:8.0', '6.19.1'), true);
   assert.equal(refusesKernel('mongo:7.0', '7.0.0'), false);
@@ -392,7 +395,7 @@ test('MongoDB 8 is known to refuse some kernels', () => {
   assert.equal(refusesKernel('mongo:8.0', '7.0.14'), false);
 });
 
-test('pods write no core dump, and their volumes, ports and metrics follow the description', async (t) => {
+test('pods write no core dumps, and their volumes, ports and metrics follow colonnade.yaml', async (t) => {
   const text = 'kubernetes: colonnade\nimage: i\nurl: https://a.example\n';
   const plain = await written(t, text);
   for (const file of ['crypto-kms', 'pillar-merger', 'redis', 'operator'])
@@ -412,7 +415,7 @@ test('pods write no core dump, and their volumes, ports and metrics follow the d
   );
 });
 
-test('the files are not written with a new secret in place of a lost one, unless that is asked for', async (t) => {
+test('deploy files does not replace a lost secret unless asked to', async (t) => {
   const site = await siteOf(t, ONE);
   const write = (...renewed: string[]) => writeFiles(site, path.join(site.dir, 'out'), renewed);
   write();
@@ -420,14 +423,14 @@ test('the files are not written with a new secret in place of a lost one, unless
   assert.throws(write, /nothing was written.*: redis-admin\. /u);
   assert.equal(site.secrets.has('redis-admin'), false);
   write('redis-admin');
-  assert.throws(() => write('root-key'), /a new root key opens no secret/u);
+  assert.throws(() => write('root-key'), /a new root key could not decrypt any secret/u);
   site.secrets.put('root-key', '');
   assert.throws(write, /too short for a root key/u);
   rmSync(site.secrets.path(''), { recursive: true });
   assert.throws(write, /root-key is missing/u);
 });
 
-test('a new installation gets a bridge key, and one of an earlier release gets none', async (t) => {
+test('a new installation gets a bridge key, but an upgraded one does not', async (t) => {
   const site = await siteOf(t, ONE);
   const { secrets } = site;
   const merger = () => filesOf(site, { part: 'pillar-merger', host });
@@ -443,7 +446,7 @@ test('a new installation gets a bridge key, and one of an earlier release gets n
   assert.doesNotMatch(merger().start + api(), /BRIDGE_/u);
 });
 
-test('the manifests are not written without a bridge key that they had', async (t) => {
+test('refuses to write the manifests if their bridge key is lost', async (t) => {
   const site = await siteOf(t, 'kubernetes: a\nimage: b\nurl: https://c.example');
   const out = path.join(site.dir, 'out');
   writeFiles(site, out);
@@ -454,7 +457,7 @@ test('the manifests are not written without a bridge key that they had', async (
   assert.notEqual(site.secrets.find('bridge-key') ?? key, key);
 });
 
-test('the files of hosts lose an old bridge key that was removed', async (t) => {
+test("removing the old bridge key removes it from the hosts' files", async (t) => {
   const site = await siteOf(t, ONE);
   const out = path.join(site.dir, 'out');
   const written = () => {
@@ -467,7 +470,7 @@ test('the files of hosts lose an old bridge key that was removed', async (t) => 
   assert.deepEqual(written(), ['bridge-key']);
 });
 
-test('a new master is sealed if there is a key, and a known one keeps its form', async (t) => {
+test('a new master is sealed if there is a key, and an existing one stays sealed or plain', async (t) => {
   const site = await siteOf(t, ONE);
   const { secrets } = site;
   secrets.put('masters/plain/colonnade.conf', 'master: plain\n# bridge_key: later');

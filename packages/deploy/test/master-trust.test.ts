@@ -9,7 +9,7 @@ import { mastersCutOff, mastersWithOldCa } from '../src/master-trust.ts';
 import { renewSecrets } from '../src/renew.ts';
 import { writeFiles } from '../src/write-files.ts';
 
-/** Three hosts with their certificates, and the masters east and west with the CA. */
+/** Sets up three hosts with certificates, and two masters (east and west) that have the CA. */
 async function install(t: TestContext) {
   const dir = await tempDir('master-trust');
   t.after(() => dir[Symbol.asyncDispose]());
@@ -28,7 +28,7 @@ async function install(t: TestContext) {
   return { site, secrets, giveCa, told };
 }
 
-test('a master has an old CA until its files are written anew', async (t) => {
+test('a master has an old CA until its files are rewritten', async (t) => {
   const { site, secrets, giveCa } = await install(t);
   assert.deepEqual(mastersWithOldCa(site), []);
   renewSecrets(secrets, ['ca.key']);
@@ -46,7 +46,7 @@ test('a master without a copy of the CA counts only after the CA has changed', a
   assert.deepEqual(mastersWithOldCa(site), ['west']);
 });
 
-test('it is cut off only if a Redis or a Sentinel gets a new certificate', async (t) => {
+test('a master is cut off only if Redis or a Sentinel gets a new certificate', async (t) => {
   const { site, secrets, giveCa } = await install(t);
   assert.deepEqual(mastersCutOff(site, ['redis-a.example.key']), []);
   assert.deepEqual(mastersCutOff(site, ['ca.key']), []);
@@ -59,14 +59,14 @@ test('it is cut off only if a Redis or a Sentinel gets a new certificate', async
   assert.deepEqual(mastersCutOff(site, []), ['west']);
 });
 
-test('a certificate in its last 60 days is new too', async (t) => {
+test('a certificate that expires within 60 days also counts as new', async (t) => {
   const { site, secrets } = await install(t);
   renewSecrets(secrets, ['ca.key']);
   t.mock.timers.enable({ apis: ['Date'], now: Date.now() + 340 * 86_400_000 });
   assert.deepEqual(mastersCutOff(site, []), ['east', 'west']);
 });
 
-test('deploy files warns of each master with an old CA', async (t) => {
+test('deploy files warns about each master with an old CA', async (t) => {
   const { site, secrets, giveCa, told } = await install(t);
   secrets.get('root-key');
   const warned = (...renewed: string[]) => {

@@ -1,4 +1,5 @@
-// The operator's `files` and `hooks.d`, beside what the hosts or a backup have. test/deploy does the same with real hosts.
+// Compares the operator's `files` and `hooks.d` with those on the hosts or in a backup. test/deploy does the same with
+// real hosts.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -58,7 +59,7 @@ async function install(t: TestContext) {
   return { site, installed, told, at, lose };
 }
 
-test('the hosts give back every own file, and nothing else', async (t) => {
+test("recovers all of the operator's files from the hosts, and nothing else", async (t) => {
   const { site, installed, at, lose } = await install(t);
   assert.deepEqual(lostOwnFiles(site, installed), []);
   lose('files');
@@ -74,7 +75,7 @@ test('the hosts give back every own file, and nothing else', async (t) => {
   assert.equal(statSync(at('files/crypto-kms/pin')).mode & 0o777, 0o600);
 });
 
-test('no name from a host leads out of the folder', async (t) => {
+test('ignores file names from a host that point outside the folder', async (t) => {
   const { site, installed } = await install(t);
   const changed = installed.map((one) => ({
     ...one,
@@ -87,7 +88,7 @@ test('no name from a host leads out of the folder', async (t) => {
   assert.deepEqual(lostOwnFiles(site, changed), []);
 });
 
-test('apply names a hook that it removes', async (t) => {
+test('apply reports a hook that it removes', async (t) => {
   const { site, installed, told, at, lose } = await install(t);
   lose('hooks.d/pillar-changed/10-note');
   tellLostOwnFiles(site, installed);
@@ -101,7 +102,7 @@ test('apply names a hook that it removes', async (t) => {
   );
 });
 
-test('a file that a setting names must be there, unless deploy writes it', async (t) => {
+test('a file named in a setting must exist, unless deploy writes it', async (t) => {
   const { site, installed, lose } = await install(t);
   const naming = (...paths: string[]) => ({
     ...site,
@@ -120,21 +121,21 @@ test('a file that a setting names must be there, unless deploy writes it', async
   lose('files');
   assert.throws(() => requireNamedFiles(site, 'Do this'), {
     code: 'misconfigured',
-    message: /missing beside it: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. Do this$/u,
+    message: /missing: files\/crypto-kms\/pin, files\/pillar-api\/exchange-key\. Do this$/u,
   });
 });
 
-test('deploy files warns of a named file that is missing', async (t) => {
+test('deploy files warns if a referenced file is missing', async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('files/crypto-kms/pin');
   writeFiles(site, at('out'));
   assert.deepEqual(
-    told.filter((text) => text.includes('description names')),
-    ['warning: the description names files/crypto-kms/pin, which is missing beside it'],
+    told.filter((text) => text.includes('colonnade.yaml names')),
+    ['warning: colonnade.yaml names files/crypto-kms/pin, which is missing'],
   );
 });
 
-test('apply asks before it takes the client secret from the hosts', async (t) => {
+test('apply asks before it removes the client secret from the hosts', async (t) => {
   const { site, installed } = await install(t);
   site.secrets.remove('oidc-client-secret');
   const { changed, notes } = compareSecrets(site, heldCredentials(site, installed));
@@ -157,7 +158,7 @@ const THREE_HOOKS = `mkdir -p hooks.d/a; echo one >hooks.d/a/deployed; chmod 700
 echo two >hooks.d/a/by-hand; ln -s "$PWD/../../colonnade.yaml" hooks.d/a/link
 printf '/var/lib/colonnade/hook-runner/hooks.d/a/%s\\n' deployed link >deployed-hooks`;
 
-test('a restore without hooks.d takes the deployed hooks of the backup, and follows no link', async (t) => {
+test('a restore without hooks.d recovers the deployed hooks from the backup, and ignores symlinks', async (t) => {
   const { site, told, at, lose } = await install(t);
   lose('hooks.d');
   await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
@@ -176,13 +177,13 @@ test('a restore reads a backup whose folder has a colon in its name', async (t) 
     process.env = before.env;
   });
   process.chdir(site.dir);
-  // GNU tar takes such a name for one on another host. If it does, it must not connect.
+  // GNU tar treats such a name as a remote file. Make sure that it cannot actually connect.
   process.env = { ...process.env, TAR_OPTIONS: '--rsh-command=/bin/false' };
   await prepareOwnFiles(site, 'localhost:1');
   assert.deepEqual(told, ['took from the backup: hooks.d/a/deployed']);
 });
 
-test('a restore leaves a hooks.d as it is, and names what is missing', async (t) => {
+test('a restore leaves an existing hooks.d alone, and reports what is missing', async (t) => {
   const { site, told, at } = await install(t);
   await prepareOwnFiles(site, backUp(at('empty'), 'true'));
   assert.deepEqual(told, []);
@@ -190,7 +191,7 @@ test('a restore leaves a hooks.d as it is, and names what is missing', async (t)
   await prepareOwnFiles(site, backUp(at('backup'), THREE_HOOKS));
   assert.match(
     told.join('\n'),
-    /leaves out .*: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,
+    /leaves them out: hooks\.d\/a\/deployed\nwarning: .*oidc-client-secret is missing/u,
   );
   assert.equal(existsSync(at('hooks.d/a')), false);
 });

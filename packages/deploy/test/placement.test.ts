@@ -38,7 +38,7 @@ test('apply asks before it cuts off a master, abandons an audit log or interrupt
   assert.match(String(ask({ interrupted: ['nats'] })), /restart nats while a host is missing/u);
 });
 
-test('a service does not move to a missing host alone', async (t) => {
+test('refuses to move a service if all of its new hosts are unreachable', async (t) => {
   const installed = installedOf(await siteOf(t, THREE), 'hook-runner');
   const moveTo = async (hosts: string) =>
     requireSuccessors(await siteOf(t, `${THREE}instances: {hook-runner: [${hosts}]}`, 'c'), installed);
@@ -55,7 +55,7 @@ test('an audit log can move, but not change its role', async (t) => {
   await moveTo('c, b');
 });
 
-test('a backup warns of each folder that it lacks', async (t) => {
+test('a backup warns about each folder that it lacks', async (t) => {
   const gapsWithout = async (...missing: string[]) => {
     const site = await siteOf(t, THREE, ...missing);
     return describeGaps(site, foldersToSave(site)).map((gap) => /lacks ([^.,]+)/u.exec(gap)?.[1]);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { workingFiles } from '../src/release-files.ts';
 
-test('a changed page of the manual makes no new release', () => {
+test('changing the manual does not count as a new release', () => {
   const files = workingFiles();
   for (const file of ['package.json', 'infra/nats/colonnade.conf']) assert.ok(files.includes(file), file);
   assert.deepEqual(

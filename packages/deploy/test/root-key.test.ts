@@ -1,4 +1,4 @@
-// A protected root key in the folder `secrets` and in the files of each runtime. test/deploy has real hosts.
+// Tests a protected root key in the `secrets` folder and in each runtime's files. test/deploy uses real hosts.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -25,7 +25,7 @@ import { digest } from '../src/text.ts';
 const SYSTEMD = { hosts: ['a'] };
 const COMPOSE = { hosts: ['a'], image: 'i' };
 const KUBERNETES = { kubernetes: 'n', image: 'i', url: 'https://a.example' };
-/** Its output is no text. */
+/** A cipher with binary output. */
 const CIPHER = 'openssl enc -aes-256-cbc -pbkdf2 -iter 1 -k secret';
 
 async function prepare(t: TestContext) {
@@ -62,7 +62,7 @@ function heldBy(site: Installation) {
 
 describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
   for (const [runtime, description] of Object.entries({ SYSTEMD, KUBERNETES })) {
-    test(`${runtime}: no file holds a key that was plain, and age alone gives it back`, async (t) => {
+    test(`${runtime}: no file holds the formerly plain key, and age alone can recover it`, async (t) => {
       const { at, commands, open, sh } = await prepare(t);
       const plain = open(description);
       writeFiles(plain, at('out'));
@@ -82,7 +82,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
       assert.equal(rootKeyIdOf(open(described)), digest(key));
       assert.throws(
         () => writeFiles(open(description), at('out')),
-        /is protected, and the description has no/u,
+        /is protected, but colonnade\.yaml has no/u,
       );
       assert.throws(plain.secrets.rootKey, /is protected/u);
       if (runtime === 'KUBERNETES') assertOwnAccount(readFileSync(at('out/crypto-kms.yaml'), 'utf8'));
@@ -98,7 +98,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.equal(pod.volumes.at(-1).projected.sources[0].serviceAccountToken.audience, 'colonnade-root-key');
   }
 
-  test('a trial in Compose differs from the service only in its files and its life', async (t) => {
+  test('a trial in Compose differs from the service only in its files and lifecycle', async (t) => {
     const { commands, open } = await prepare(t);
     const runtime = runtimeOf(open({ ...COMPOSE, root_key: commands }), 'a');
     const serviceIn = (files: object) => parse(Object.values(files)[0]).services['crypto-kms'];
@@ -111,7 +111,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     });
   });
 
-  test('the files of hosts lose a retired bootstrap token, and no apply brings one back unasked', async (t) => {
+  test("a retired bootstrap token leaves the hosts' files, and apply only brings it back on request", async (t) => {
     const { at, commands, open, sh } = await prepare(t);
     const people = { issuer: 'https://id.example', client_id: 'a', roles: [{ group: 'a', role: 'admin' }] };
     const retire = { retire_bootstrap_token: true };
@@ -179,7 +179,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     );
   });
 
-  test('a wrong description is refused', async (t) => {
+  test('rejects an invalid root_key block', async (t) => {
     const { recovery, open, openProtected } = await prepare(t);
     assert.throws(() => openProtected(undefined, { recovery: [] }), /recovery: needs a key/u);
     assert.throws(
@@ -224,7 +224,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     }
   });
 
-  test('a plain file of another key replaces no protected key', async (t) => {
+  test('a plain file with a different key does not replace the protected key', async (t) => {
     const { openProtected, sh } = await prepare(t);
     protect(openProtected('recovery'));
     await sh('openssl rand -base64 32 >secrets/root-key');
@@ -234,7 +234,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.throws(() => protect(openProtected('recovery')), /two different keys/u);
   });
 
-  test('the plain key stays while a protected file is damaged, or wrap is another', async (t) => {
+  test('keeps the plain key if a protected file is damaged or wrap has changed', async (t) => {
     const { open, openProtected, sh } = await prepare(t);
     open(SYSTEMD).secrets.rootKey();
     for (const damage of [
@@ -254,7 +254,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     deletePlainKeys(openProtected());
   });
 
-  test('a plain file that was not renamed does not pass for a new key', async (t) => {
+  test('a plain file that was not renamed is not mistaken for a new key', async (t) => {
     const { open, openProtected, sh } = await prepare(t);
     open(SYSTEMD).secrets.rootKey();
     protect(openProtected('recovery'));
@@ -262,7 +262,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.throws(() => protect(openProtected('recovery')), /are the same key/u);
   });
 
-  test('other recovery keys need a run with one, and then the removed key opens nothing', async (t) => {
+  test('changing the recovery keys requires one of them, and locks out the removed key', async (t) => {
     const { at, openProtected, sh } = await prepare(t);
     protect(openProtected('recovery'));
     const changes = { recovery: [await makeRecoveryKey(at('next'))] };
@@ -272,7 +272,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     await sh('age -d -i next secrets/root-key.age; ! age -d -i recovery secrets/root-key.age');
   });
 
-  test('protecting a key replaces no credential of the hosts, and renaming its files does', async (t) => {
+  test('protecting a key replaces no credential on the hosts, but renaming its files does', async (t) => {
     const { open, openProtected, sh } = await prepare(t);
     const whilePlain = heldBy(open(SYSTEMD));
     const compare = (site: Installation, held: typeof whilePlain) => {
@@ -292,7 +292,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     assert.match(String(serviceFiles(site, 'crypto-kms', 'a').start), /^export KMS_OLD_ROOT_KEY_COMMAND=/mu);
   });
 
-  test('a backup opens through unwrap, or with a recovery key and no secrets', async (t) => {
+  test('decrypts a backup through unwrap, or with only a recovery key', async (t) => {
     const { at, openProtected, sh } = await prepare(t);
     const site = openProtected('recovery');
     protect(site);

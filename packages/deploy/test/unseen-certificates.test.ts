@@ -7,7 +7,7 @@ import { filesOf } from '../src/config/files.ts';
 import { openInstallation } from '../src/installation.ts';
 import { listUnseenCertificates } from '../src/unseen-certificates.ts';
 
-test('health is told of the certificates of proxies, routes and Redis, under the names that they are issued with', async () => {
+test('reports the certificates of proxies, routes and Redis to health, under their issued names', async () => {
   await using dir = await tempDir('unseen');
   const file = path.join(dir.path, 'colonnade.yaml');
   await writeFile(file, 'hosts: [a, b, c]\nrelease: r.tar.gz\nexchange: true\n');

@@ -6,18 +6,18 @@ import { issuerOf } from './keys.ts';
 /** One host of an outside service. */
 export type ExchangeClient = { service: string; enrolment: string };
 
-/** An event that a client has sent. The client waits for one of the two answers. */
+/** An event sent by a client, which waits for either `accept` or `refuse`. */
 export type Publication = {
   from: ExchangeClient;
-  /** By their names in lower case. */
+  /** Keyed by lowercase header name. */
   headers: Record<string, string>;
   payload: Uint8Array;
   accept(stored: { seq: number; duplicate: boolean; warnings?: string[] }): void;
-  /** @param status as in HTTP */
+  /** @param status an HTTP status code */
   refuse(status: number, why: string): void;
 };
 
-/** Says who has this user name and password. Undefined refuses the login. It must not throw. */
+/** Identifies a client by user name and password, or returns undefined to reject the login. Must not throw. */
 export type Admit = (user: string, password: string, address: string) => Promise<ExchangeClient | undefined>;
 
 type Login = {
@@ -32,11 +32,11 @@ type Connections = {
 };
 
 const QUEUE = 'pillar-api';
-/** After this time a client must show its key again: the token of a platform may have expired. */
+/** A client must present its key again after this long, because a platform token may have expired. */
 const LOGIN_LIFETIME_S = 3600;
 const SUBSCRIPTIONS_PER_CLIENT = 64;
 
-/** Answers the server's question about each login (auth callout), until the connection closes. */
+/** Answers the server's auth callout for each login until the connection closes. */
 export function serveLogins(auth: NatsConnection, key: string, admit: Admit): void {
   const { signJwt } = issuerOf(key);
   const answer = async (message: Msg) => {
@@ -83,7 +83,10 @@ function clientNamed(name: string): ExchangeClient {
   return { service, enrolment };
 }
 
-/** Hands over what clients publish. Answers have JetStream's form, so every client's own `publish` understands them. */
+/**
+ * Passes each published event to `take`. Replies use JetStream's format, so any client library's `publish` understands
+ * them.
+ */
 export function servePublications(
   connection: NatsConnection,
   take: (publication: Publication) => void,
@@ -107,7 +110,10 @@ export function servePublications(
   });
 }
 
-/** The subject alone proves nothing, for a client can have replies sent to it. The server writes this header. */
+/**
+ * Reads the sender from a header that the server sets. The subject alone proves nothing, because a client can direct
+ * replies to it.
+ */
 function senderOf({ headers, subject }: Msg): ExchangeClient | undefined {
   try {
     const { acc, user } = JSON.parse(headers?.last('Nats-Request-Info') ?? '');
@@ -118,7 +124,10 @@ function senderOf({ headers, subject }: Msg): ExchangeClient | undefined {
   }
 }
 
-/** Ends the connections of revoked clients, on every server of the exchange. @throws Error of NATS */
+/**
+ * Disconnects revoked clients from every server of the exchange.
+ * @throws the NATS client's error
+ */
 export async function disconnectClients(
   system: NatsConnection,
   isRevoked: (client: ExchangeClient) => Promise<boolean>,

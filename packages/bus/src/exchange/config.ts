@@ -1,22 +1,23 @@
 import { issuerOf, type OwnAccount, userOf } from './keys.ts';
 
-/** The account of all outside services. It has no streams, so a reply subject of their choice cannot reach one. */
+/**
+ * The account shared by all outside services. It has no streams, so they cannot reach one by choosing a reply subject.
+ */
 export const OUTSIDE = 'OUTSIDE';
 export const INBOX_PREFIX = 'INBOX_';
 export const LOGIN_SUBJECT = '$SYS.REQ.USER.AUTH';
 export const CONNECTIONS_SUBJECT = `$SYS.REQ.ACCOUNT.${OUTSIDE}.CONNZ`;
 
 /**
- * The server answers a plain `nak` with the next attempt at once, but ignores a `nak` whose delivery number is 0. It takes
- * all other answers by the number of the event. So the exchange maps the subject of every answer:
- *
- *     $JS.ACK.stream.consumer.attempt.event.delivery.time.pending
- *     $JS.ACK.stream.consumer.attempt.event.0.delivery.pending
+ * After a plain `nak`, the server redelivers immediately. However, it ignores a `nak` whose delivery number is 0, and
+ * matches all other answers by event number. So the exchange maps the subject of every answer from
+ * `$JS.ACK.stream.consumer.attempt.event.delivery.time.pending` to
+ * `$JS.ACK.stream.consumer.attempt.event.0.delivery.pending`.
  */
 export const MAPPED_ANSWERS = '$JS.ACK.*.*.*.*.0.*.*';
 const ANSWER_MAPPING = `"$JS.ACK.*.*.*.*.*.*.*": "$JS.ACK.${[1, 2, 3, 4, 0, 5, 7].map((at) => at && `{{wildcard(${at})}}`).join('.')}"`;
 
-/** All subjects to which a service may publish. With `*`, those of all services. */
+/** The subjects that a service may publish to. Pass `*` to match all services. */
 export function subjectsOfService(service: string) {
   const consumer = service === '*' ? '*.*' : `${INBOX_PREFIX}${service}.${service}`;
   return {
@@ -28,7 +29,10 @@ export function subjectsOfService(service: string) {
   };
 }
 
-/** The accounts and users in the configuration of the exchange. The text holds no secret. @throws ColonnadeError `misconfigured` */
+/**
+ * Renders the accounts and users for the exchange's configuration. The result contains no secrets.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function renderExchangeAccounts(key: string): string {
   const { publish, next, info, mappedInfo, ack } = subjectsOfService('*');
   const nkey = (account: OwnAccount) => userOf(key, account).getPublicKey();

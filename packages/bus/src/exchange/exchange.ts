@@ -65,7 +65,7 @@ export async function connectExchange(options: ExchangeOptions) {
         .filter((name) => name.startsWith(INBOX_PREFIX))
         .map((name) => name.slice(INBOX_PREFIX.length));
     },
-    /** The servers that lack their copy, for each inbox. The copies of a new inbox may still be on their way. */
+    /** For each inbox, lists the servers that lack their copy. Skips new inboxes, which may still be replicating. */
     async listCopies(): Promise<{ behind: string[] }[]> {
       const inboxes = await Array.fromAsync(manager.streams.list());
       const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;

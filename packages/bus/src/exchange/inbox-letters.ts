@@ -23,7 +23,7 @@ export function inboxLetters(
     await client.publish(to, payload, { msgID: `moved:${seq}`, headers: head });
     await remove(seq);
   };
-  /** Every event up to here was acknowledged or out of attempts at the last look. */
+  /** At the last check, every event up to this one was acknowledged or out of attempts. */
   let settledSeq = 0;
   return {
     readDead: async (afterSeq: number, limit: number) =>
@@ -41,7 +41,10 @@ export function inboxLetters(
     },
     replay: (letter: StoredMessage) => move(letter, subjects.event, eventHeaders()),
     discard: (letter: StoredMessage) => remove(letter.seq),
-    /** Turns events whose last attempt is over into dead letters. @returns how many */
+    /**
+     * Turns events that have run out of attempts into dead letters.
+     * @returns the number of events moved
+     */
     async deadLetterExhausted(): Promise<number> {
       const exhausted = new Map<number, StoredMessage>();
       const notices = await read(subjects.exhausted);
@@ -50,7 +53,7 @@ export function inboxLetters(
         const [event] = await read(subjects.event, seq - 1, 1);
         if (event?.seq === seq) exhausted.set(seq, event);
       }
-      // A killed server may lose a notice. The event then stays here, although no subscriber works on it.
+      // A killed server may lose a notice, which would leave the event in the inbox with no subscriber working on it.
       const [oldest] = await read(subjects.event, 0, 1);
       if (oldest !== undefined && oldest.seq <= settledSeq) exhausted.set(oldest.seq, oldest);
       for (const event of exhausted.values())

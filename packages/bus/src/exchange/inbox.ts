@@ -7,7 +7,6 @@ import { INBOX_PREFIX, subjectsOfService } from './config.ts';
 import { type Identified, publishAll } from './publish-all.ts';
 
 export type InboxSettings = {
-  /** Copies of each inbox. */
   replicas: number;
   /** For each attempt, the seconds that a subscriber has to acknowledge. */
   attemptsS: readonly number[];
@@ -15,14 +14,14 @@ export type InboxSettings = {
 
 export type InboxEvent = { receipt: string; attempt: number; payload: Uint8Array };
 
-/** The server, and the names that one service's inbox has there. */
+/** The connection, stream name and subjects of one service's inbox. */
 export type InboxPlace = ReturnType<typeof placeOfInbox>;
 
 const ANSWER_MS = 3000;
-/** The server's code when somebody else has just created the stream. */
+/** The server's error code when another process has just created the stream. */
 const NAME_IN_USE = 10058;
 
-/** An inbox is one stream: it holds the events, the dead letters, how far it was filled, and how its webhook answers. */
+/** An inbox is a single stream that holds the events, the dead letters, the fill position and the webhook's state. */
 export function placeOfInbox(connection: NatsConnection, manager: JetStreamManager, service: string) {
   const stream = `${INBOX_PREFIX}${service}`;
   const subjects = {
@@ -30,13 +29,13 @@ export function placeOfInbox(connection: NatsConnection, manager: JetStreamManag
     dead: `colonnade.inbox.v1.${service}.dead`,
     position: `colonnade.inbox.v1.${service}.position`,
     webhook: `colonnade.inbox.v1.${service}.webhook`,
-    /** The server's own notice that the last attempt is over. */
+    /** The server's advisory that an event has run out of attempts. */
     exhausted: `$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.${stream}.${service}`,
   };
   return { connection, manager, client: manager.jetstream(), service, stream, subjects };
 }
 
-/** Creates an inbox, or gives it these settings. The inbox of an earlier subscription is deleted first. */
+/** Creates an inbox or updates its settings. An inbox left by an earlier subscription is deleted first. */
 export async function prepareInbox(
   { connection, manager, service, stream, subjects }: InboxPlace,
   subscription: string,
@@ -83,7 +82,7 @@ export async function prepareInbox(
   });
 }
 
-/** The side of an inbox that pillar-api fills. */
+/** The operations that pillar-api uses to fill an inbox. */
 export function inboxWriter({ connection, manager, client, stream, service, subjects }: InboxPlace) {
   const readNote = async (subject: string) =>
     (await manager.streams.getMessage(stream, { last_by_subj: subject }))?.string();
@@ -93,7 +92,10 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
     await client.publish(subject, text, { headers: replacing });
   };
   return {
-    /** Events and dead letters in the inbox, and the subscription that it was made for. An inbox that is created anew has another `incarnation`. */
+    /**
+     * Returns the inbox's event and dead letter counts, and the subscription it belongs to. Recreating an inbox changes
+     * its `incarnation`.
+     */
     async readFill() {
       const { state, config } = await manager.streams.info(stream, { subjects_filter: '>' });
       const [events = 0, dead = 0] = [state.subjects?.[subjects.event], state.subjects?.[subjects.dead]];
@@ -106,7 +108,7 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
       };
     },
     countUnacknowledged: async () => (await manager.consumers.info(stream, service)).num_ack_pending,
-    /** Stores events in their order. An id that came within two minutes is stored once. */
+    /** Stores events in order. An ID that repeats within two minutes is stored only once. */
     put: (events: readonly Identified[]) => publishAll({ connection, client }, subjects.event, events),
     readPosition: () => readNote(subjects.position),
     writePosition: (text: string) => writeNote(subjects.position, text),
@@ -115,7 +117,7 @@ export function inboxWriter({ connection, manager, client, stream, service, subj
   };
 }
 
-/** The subscriber's side of an inbox, for those who receive over HTTP. */
+/** The operations for subscribers that receive events over HTTP. */
 export function inboxReader({ connection, manager, stream, service }: InboxPlace) {
   const { next, ack } = subjectsOfService(service);
   const fetch = async (batch: number, waitMs: number): Promise<InboxEvent[]> => {
@@ -137,12 +139,12 @@ export function inboxReader({ connection, manager, stream, service }: InboxPlace
     return events;
   };
   return {
-    /** Takes the events that are due. If there is none, waits up to `waitMs` for one. */
+    /** Takes the events that are due, or waits up to `waitMs` for the next one. */
     async take(limit: number, waitMs: number) {
       const due = await fetch(limit, 0);
       return due.length > 0 || waitMs === 0 ? due : await fetch(1, waitMs);
     },
-    /** Begins the pause of the event's attempt again, because the subscriber still works on it. */
+    /** Restarts the acknowledgement timer while the subscriber is still working on the event. */
     prolong: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),
     /** Ignores receipts of events that this inbox has not delivered, such as after a restore: the server would not answer. */
     async acknowledge(receipts: readonly string[]) {

@@ -4,17 +4,20 @@ import { fromSeed, Prefix } from '@nats-io/nkeys';
 import { Codec } from '@nats-io/nkeys/lib/codec.js';
 import { openSeed } from '../nkey.ts';
 
-/** The accounts in which pillar-api has a user: for inboxes, for logins, and for ending connections. */
+/** The accounts in which pillar-api has a user: for inboxes, for logins, and for disconnecting clients. */
 export type OwnAccount = 'EXCHANGE' | 'AUTH' | 'SYS';
 
 const MIN_KEY_CHARACTERS = 32;
 
-/** 32 bytes for one purpose, so that operators keep a single secret. @throws ColonnadeError `misconfigured` */
+/**
+ * Derives 32 bytes for each purpose, so that operators only manage one secret.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function deriveExchangeSecret(key: string, purpose: string): Buffer {
   if (key.length >= MIN_KEY_CHARACTERS) return createHmac('sha256', key).update(purpose).digest();
   throw new ColonnadeError(
     'misconfigured',
-    `the key of the exchange needs ${MIN_KEY_CHARACTERS} characters or more; "colonnade bus exchange" creates one`,
+    `the exchange key must be at least ${MIN_KEY_CHARACTERS} characters long; create one with "colonnade bus exchange"`,
   );
 }
 

@@ -2,8 +2,8 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { MAPPED_ANSWERS } from './config.ts';
 
 /**
- * Sends each `nak` with a delay again, with its delivery number back in place: `MAPPED_ANSWERS` makes the server ignore every `nak`.
- * While no pillar-api does this, such an event waits for the pause of its attempt.
+ * Resends each delayed `nak` with its delivery number restored, because `MAPPED_ANSWERS` makes the server ignore every
+ * `nak`. If no pillar-api is running, the event waits for its normal retry delay instead.
  */
 export function passOnDelayedNaks(connection: NatsConnection): void {
   connection.subscribe(MAPPED_ANSWERS, {
@@ -12,7 +12,7 @@ export function passOnDelayedNaks(connection: NatsConnection): void {
       if (error !== null || connection.isClosed() || !/^-NAK\s.*[1-9]/u.test(message.string())) return;
       const words = message.subject.split('.');
       const delivery = words[7] ?? '';
-      // With 0, the message would come back here for ever.
+      // With a delivery number of 0, the message would loop back here forever.
       if (/^[1-9]/u.test(delivery)) connection.publish(words.with(6, delivery).join('.'), message.data);
     },
   });

@@ -6,7 +6,7 @@ export type Identified = { id: string; payload: string | Uint8Array };
 
 const ANSWER_MS = 5000;
 
-/** By the NATS binding of CloudEvents, a receiver takes a message without this content type for binary mode. */
+/** In the NATS binding of CloudEvents, a message without this content type is treated as binary mode. */
 const EVENT_HEADERS = { 'Content-Type': 'application/cloudevents+json' };
 
 export function eventHeaders(): MsgHdrs {
@@ -15,7 +15,10 @@ export function eventHeaders(): MsgHdrs {
   return head;
 }
 
-/** Stores CloudEvents in their order, and each id once. Many go as one batch, which the server syncs once. @throws Error of NATS */
+/**
+ * Stores CloudEvents in order, deduplicated by ID. Large sets go as one batch, which needs only one sync.
+ * @throws the NATS client's error
+ */
 export async function publishAll(
   { connection, client }: { connection: NatsConnection; client: JetStreamClient },
   subject: string,

@@ -19,8 +19,8 @@ import type { Source } from './source.ts';
 import { saveStreams, streamsIn } from './streams.ts';
 
 /**
- * Writes the estate, the keys, the streams, the inboxes, the audit log and the hooks into a folder, as they are at one moment.
- * Their writers pause meanwhile. Salt masters go on getting pillars.
+ * Writes a consistent snapshot of the estate, keys, streams, inboxes, audit log and hooks into a folder. The services
+ * that write them are paused meanwhile, but Salt masters keep getting pillars.
  * @throws ColonnadeError `misconfigured` if the folder is not empty; `unavailable`
  */
 export async function createBackup(site: Installation, dir: string): Promise<Manifest> {
@@ -34,18 +34,18 @@ export async function createBackup(site: Installation, dir: string): Promise<Man
   saveRootKeys(site, dir);
   const manifest = await writeManifest(dir, { version: site.version, root_key: rootKey, ...facts });
   await source.remember(manifest.created_at);
-  // The backup is whole, whether or not NATS answers now.
+  // The backup is complete even if NATS does not answer now.
   await source
     .noteBackup(manifest.created_at)
-    .catch((failed) => site.say(`"colonnade health" was not told of this backup: ${messageOf(failed)}`));
+    .catch((failed) => site.say(`could not record this backup for "colonnade health": ${messageOf(failed)}`));
   site.say('resuming audit-sink, hook-runner and pillar-api');
   await source.untilReady(PAUSED);
   return manifest;
 }
 
-/** @returns the moment of the backup */
+/** @returns the backup's timestamp */
 async function save(site: Installation, source: Source, dir: string): Promise<string> {
-  // Nothing is paused for a backup that cannot succeed.
+  // Check first, so that nothing is paused for a backup that cannot succeed.
   await source.check();
   const folders = foldersToSave(site, await source.findLeader?.());
   if (!folders.some(({ part }) => part === 'audit-sink'))
@@ -75,7 +75,10 @@ async function findLeader(site: Installation): Promise<string | undefined> {
   return runners[metrics.findIndex((text) => /^colonnade_hook_runner_leads\S* 1$/mu.test(text))]?.host;
 }
 
-/** A host that we cannot reach may still reach the others, or may have come back, and would write during the backup. */
+/**
+ * A host that is unreachable from here may still reach the others, or may have come back, and would write during the
+ * backup.
+ */
 async function requireAllPaused(site: Installation): Promise<void> {
   if (site.missing.size === 0) return;
   const running = await listRunningServices(site);
@@ -83,7 +86,7 @@ async function requireAllPaused(site: Installation): Promise<void> {
   if (awake.length === 0) return;
   throw new ColonnadeError(
     'unavailable',
-    `${awake.join(', ')} kept running on ${[...site.missing.keys()].join(' or ')}, so the backup is not from one moment. Make that host reachable or shut it down, and back up into a new folder`,
+    `${awake.join(', ')} kept running on ${[...site.missing.keys()].join(' or ')}, so the backup is inconsistent. Make that host reachable or shut it down, and back up into a new folder`,
   );
 }
 

@@ -7,8 +7,8 @@ import { type Proof, proveBackup } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
 
 /**
- * Proves a backup on this machine, and tells `doctor`. Nothing else changes.
- * @throws ColonnadeError as `readManifest`, `requireRootKey`, `proveOrRetract` and `rememberProven`
+ * Runs a test restore on this machine and records the result for `doctor`. Changes nothing else.
+ * @throws ColonnadeError from `readManifest`, `requireRootKey`, `proveOrRetract` and `rememberProven`
  */
 export async function drillBackup(site: Installation, dir: string): Promise<Proof & { created_at: string }> {
   const manifest = await readManifest(dir);
@@ -18,21 +18,29 @@ export async function drillBackup(site: Installation, dir: string): Promise<Proo
   return { created_at: manifest.created_at, ...proof };
 }
 
-/** A proven backup that is damaged now loses its proof. @throws ColonnadeError as `verifyFiles` and `proveBackup` */
+/**
+ * If a previously proven backup turns out to be damaged, it no longer counts as proven.
+ * @throws ColonnadeError from `verifyFiles` and `proveBackup`
+ */
 export async function proveOrRetract(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
   try {
     await verifyFiles(dir, manifest);
     return await proveBackup(site, dir, manifest);
   } catch (thrown) {
     const isDamaged = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
-    // The damage is the news, also when the cluster is gone.
+    // Report the damage even if the cluster is unreachable.
     if (isDamaged && site.secrets.find(LAST_PROVEN) === manifest.created_at)
-      await tellDoctor(site, '').catch((failed) => site.say(`doctor was not told: ${messageOf(failed)}`));
+      await tellDoctor(site, '').catch((failed) =>
+        site.say(`could not record the result for doctor: ${messageOf(failed)}`),
+      );
     throw thrown;
   }
 }
 
-/** Tells `doctor` the moment of the newest proven backup. @throws ColonnadeError `misconfigured` or `unavailable`, from Kubernetes */
+/**
+ * Records the time of the newest proven backup for `doctor`.
+ * @throws ColonnadeError `misconfigured` or `unavailable`, from Kubernetes
+ */
 export async function rememberProven(site: Installation, { created_at }: Manifest): Promise<void> {
   const last = site.secrets.find(LAST_PROVEN) ?? '';
   await tellDoctor(site, last < created_at ? created_at : last);
@@ -41,7 +49,7 @@ export async function rememberProven(site: Installation, { created_at }: Manifes
 async function tellDoctor(site: Installation, moment: string): Promise<void> {
   site.secrets.put(LAST_PROVEN, moment);
   if (!site.description.kubernetes) return;
-  site.say('telling the CronJob doctor');
+  site.say('recording the result for the doctor CronJob');
   await requireOwnCluster(site);
   await remember(site, LAST_PROVEN, moment);
 }

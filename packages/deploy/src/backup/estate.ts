@@ -10,16 +10,18 @@ import { mongodbEstate } from '../servers/mongodb.ts';
 import { damage } from './damage.ts';
 import { ESTATE } from './manifest.ts';
 
-/** The number of rows in each table. A backup may lack this file. */
+/** Records the number of rows in each table. A backup may lack this file. */
 const ROWS = 'estate-rows.json';
 
 const sqlite = (dir: string) => ({ kind: 'sqlite', path: path.resolve(dir, ESTATE) }) as const;
 
-/** Answers expire, so they do not count. */
+/** Skips the `answers` table, because its rows expire. */
 const rowsOf = ({ tables: { answers: _, ...tables } }: CopyReport): Record<string, number> =>
   Object.fromEntries(Object.entries(tables).map(([table, { rows }]) => [table, rows]));
 
-/** Copies the estate of either store into one SQLite file, and compares both. No pillar-api may run. */
+/**
+ * Copies the estate from either kind of store into a SQLite file, and verifies the copy. pillar-api must be stopped.
+ */
 export async function saveEstate(site: Installation, dir: string): Promise<void> {
   const report = await (site.isCluster
     ? copyStore(mongodbEstate(site), sqlite(dir))
@@ -51,9 +53,14 @@ export async function loadEstate(site: Installation, dir: string): Promise<void>
   await copyFromBackup(dir, mongodbEstate(site));
 }
 
-/** Copies the estate of a backup into a folder of this machine. @returns its rows @throws ColonnadeError `unprocessable` for no estate, or other counts than the backup recorded; what the store throws */
+/**
+ * Copies a backup's estate into a local folder.
+ * @returns the number of rows
+ * @throws ColonnadeError `unprocessable` if the estate is missing or its row counts differ from the recorded ones; any
+ * store error
+ */
 export async function rehearseEstate(dir: string, into: string): Promise<number> {
-  // SQLite would take an empty file for a new database.
+  // SQLite would treat an empty file as a new database.
   if (!statSync(sqlite(dir).path, { throwIfNoEntry: false })?.size)
     throw damage(`${ESTATE} is missing or empty`);
   const found = rowsOf(await copyFromBackup(dir, sqlite(into)));
@@ -68,7 +75,6 @@ export async function rehearseEstate(dir: string, into: string): Promise<number>
   return Object.values(found).reduce((sum, rows) => sum + rows);
 }
 
-/** The masters in the estate of a backup. */
 export async function mastersIn(dir: string): Promise<{ id: string; tokenIds: readonly string[] }[]> {
   await using copy = await writableCopy(dir);
   await using source = await openSqliteSource(sqlite(copy.dir).path);
@@ -80,7 +86,7 @@ async function copyFromBackup(dir: string, to: EstatePlace): Promise<CopyReport>
   return await copyStore(sqlite(copy.dir), to);
 }
 
-/** SQLite writes beside a file that it reads, and a backup may be read-only. */
+/** SQLite creates files next to a database even when only reading it, and a backup may be read-only. */
 async function writableCopy(dir: string): ReturnType<typeof scratch> {
   await using made = new AsyncDisposableStack();
   const copy = made.use(await scratch());

@@ -1,4 +1,4 @@
-// Which state folder goes into which file of a backup, and back.
+// Maps the services' state folders to the files of a backup, and back.
 import { hostsOf, type Installation, type Instance, reachable, stateDir } from '../installation.ts';
 import type { Manifest } from './manifest.ts';
 
@@ -20,8 +20,8 @@ function folderOf(site: Installation, instance: Instance, file: string, below = 
 }
 
 /**
- * The audit logs and one hook-runner's folder, from the hosts that are reachable. Any runner's would do, because the
- * stream has what they share, but only the leader has the generations and whatever its hooks have written.
+ * Selects the audit logs and one hook-runner's folder from the reachable hosts. The runners' shared state is in the
+ * stream, but only the leader has the generations and whatever its hooks have written.
  */
 export function foldersToSave(site: Installation, leader?: string): Folder[] {
   const logs = hostsOf(site, 'audit-sink').map((host, index) =>
@@ -33,8 +33,9 @@ export function foldersToSave(site: Installation, leader?: string): Folder[] {
 }
 
 /**
- * Where the files of a backup go. A service whose folder the backup lacks starts empty, as on a replaced host.
- * Only the first hook-runner gets a folder, because two runners with the same one could both hold the lease.
+ * Decides where each file of a backup is restored. A service whose folder is not in the backup starts empty, as on a
+ * replaced host. Only the first hook-runner gets a folder, because two runners with the same one could both hold the
+ * lease.
  */
 export function foldersToRestore(site: Installation, { files }: Pick<Manifest, 'files'>): Folder[] {
   const [first = '', second] = hostsOf(site, 'audit-sink');
@@ -44,13 +45,13 @@ export function foldersToRestore(site: Installation, { files }: Pick<Manifest, '
   return [
     log(first, FIRST_LOG),
     ...(second === undefined ? [] : [log(second, COPY_LOG in files ? COPY_LOG : FIRST_LOG)]),
-    // The copy cannot continue as the first log, whose anchors it does not match, but its records must not be lost.
+    // The copy cannot become the first log, because it does not match the anchors, but its records must not be lost.
     ...(second === undefined && !(FIRST_LOG in files) ? [log(first, COPY_LOG, '/earlier')] : []),
     folderOf(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE),
   ].filter(({ file }) => file in files);
 }
 
-/** What a backup lacks because a host was missing, in words. */
+/** Returns warnings about what a backup lacks because a host was unreachable. */
 export function describeGaps(site: Installation, folders: readonly Folder[]): string[] {
   const lacks = (file: string) => !folders.some((folder) => folder.file === file);
   const earlier = site.isCluster ? '' : ` in ${stateDir(site, 'audit-sink')}/earlier`;

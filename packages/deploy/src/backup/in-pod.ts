@@ -1,4 +1,4 @@
-// The program in the pods of a backup or restore. `kubernetes.ts` runs it.
+// The program that runs inside the backup and restore pods, started by `kubernetes.ts`.
 import { appendFileSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,7 +21,10 @@ const open = () =>
     createSecrets: false,
   });
 
-/** Waits while the command gives signs of life. Then starts what it may have paused. @param scales each `KIND/NAME=REPLICAS` */
+/**
+ * Waits until the CLI stops sending heartbeats, then restarts the workloads that it may have paused.
+ * @param scales a list of `KIND/NAME=REPLICAS`
+ */
 async function guard(...scales: string[]): Promise<void> {
   appendFileSync(BEAT_FILE, '');
   while (Date.now() - statSync(BEAT_FILE).mtimeMs < SILENCE_S * 1000) await sleep(1000);
@@ -65,7 +68,8 @@ const STEPS: Record<string, (...args: string[]) => Promise<unknown>> = {
 
 async function main([step = '', ...args]: string[]): Promise<void> {
   const run = STEPS[step];
-  if (run === undefined) throw new Error(`no step "${step}": use the command of this image's version`);
+  if (run === undefined)
+    throw new Error(`unknown step "${step}": use the same version of the CLI as this image`);
   await run(...args);
 }
 

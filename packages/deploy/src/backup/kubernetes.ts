@@ -19,7 +19,7 @@ import { prepareOwnFiles } from './own-files.ts';
 import { kubectl, livePodsOf, startPod, withoutSignal } from './pods.ts';
 import type { Source } from './source.ts';
 
-/** Estate and streams pass through this folder of the pod. */
+/** The estate and streams are staged in this folder inside the pod. */
 const STAGE = `${SCRATCH_DIR}/backup`;
 
 /** Starts the pod `backup`, which resumes the paused services if this process dies. @throws ColonnadeError `misconfigured`, `unavailable` */
@@ -67,7 +67,10 @@ export async function reachCluster(site: Installation): Promise<Source> {
   };
 }
 
-/** Installs the description into a namespace without volumes, with the data of a backup. @throws ColonnadeError `misconfigured`, `unavailable` */
+/**
+ * Installs into a namespace that has no volumes yet, using the data of a backup.
+ * @throws ColonnadeError `misconfigured`, `unavailable`
+ */
 export async function restoreInCluster(
   site: Installation,
   dir: string,
@@ -87,7 +90,7 @@ export async function restoreInCluster(
   const groups = manifestsOf(site);
   const apply = (items: readonly object[]) =>
     kubectl(site, ['apply', '--filename=-'], JSON.stringify({ apiVersion: 'v1', kind: 'List', items }));
-  // The Job would create empty streams.
+  // Hold back the provisioning Job, which would create empty streams.
   const isEarly = (group: string) => ['namespace', ...SERVERS, 'backup'].includes(group);
   site.say('starting the servers');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? all : [])));
@@ -119,7 +122,10 @@ async function loadServers(
   );
 }
 
-/** kubectl may point at another cluster, whose backup these secrets would not open. @throws ColonnadeError `misconfigured`, `unavailable` */
+/**
+ * Guards against kubectl pointing at another cluster, whose backup these secrets could not decrypt.
+ * @throws ColonnadeError `misconfigured`, `unavailable`
+ */
 export async function requireOwnCluster(site: Installation): Promise<void> {
   const { data } = JSON.parse(await kubectl(site, ['get', 'secret', 'crypto-kms', '--output=json']));
   const read = (file: string) => String(Buffer.from(data[`0.${file}`] ?? '', 'base64'));
@@ -135,7 +141,10 @@ function reachVolume(site: Installation, folder: Folder) {
   return startPod(site, `backup-${name}`, volumePod(site, name));
 }
 
-/** Feeds one program with the output of another. @throws ColonnadeError `unavailable` with the faults of both */
+/**
+ * Pipes one program's output into another.
+ * @throws ColonnadeError `unavailable` with the errors of both
+ */
 async function pipe(from: Program, to: Program): Promise<void> {
   from.input.end();
   const fed = readOutput(to, from.output).finally(() => from.output.destroy());
@@ -144,7 +153,9 @@ async function pipe(from: Program, to: Program): Promise<void> {
     throw new ColonnadeError('unavailable', faults.map(({ reason }) => messageOf(reason)).join('; '));
 }
 
-/** Writes a time into the Secret of the CronJob `doctor`. `kubectl apply` keeps a key that it did not write. */
+/**
+ * Writes a timestamp into the Secret of the `doctor` CronJob. A later `kubectl apply` keeps keys that it did not write.
+ */
 export const remember = (site: Installation, key: string, moment: string): Promise<string> =>
   kubectl(site, [
     'patch',
@@ -156,7 +167,7 @@ export const remember = (site: Installation, key: string, moment: string): Promi
 const replicasOf = async (site: Installation, part: Part) =>
   Number(await kubectl(site, ['get', workloadOf(part), '--output=jsonpath={.spec.replicas}']));
 
-/** An autoscaler leaves a workload of no pods alone. */
+/** An autoscaler ignores a workload that is scaled to zero. */
 const scale = (site: Installation, part: Part, count: number) =>
   kubectl(site, ['scale', workloadOf(part), `--replicas=${count}`]);
 

@@ -8,15 +8,15 @@ import { messageOf } from '../text.ts';
 
 const MANIFEST = 'backup.json';
 export const ESTATE = 'estate.db';
-/** The file among the secrets that has the time of the last backup. */
+/** The file in `secrets` that records the time of the last backup. */
 export const LAST_BACKUP = 'last-backup';
-/** The file among the secrets that has the time of the newest backup that passed a drill. */
+/** The file in `secrets` that records the time of the newest backup that passed a test restore. */
 export const LAST_PROVEN = 'last-proven-backup';
 /** Services whose state folder is in a backup. */
 export const FOLDERS = ['audit-sink', 'hook-runner'] as const;
 /** Services that stop for a backup. */
 export const PAUSED = ['pillar-api', ...FOLDERS] as const;
-/** Paused services start again when the command has given no sign of life for so many seconds. */
+/** Paused services restart after this many seconds without a heartbeat from the CLI. */
 export const SILENCE_S = 120;
 
 const zName = z.string().regex(/^\w[\w.-]*$/u);
@@ -24,7 +24,7 @@ const zManifest = z.object({
   format: z.literal(1),
   version: z.string(),
   created_at: z.string(),
-  /** A digest that tells which root key opens the backup. */
+  /** A digest that identifies the root key needed to decrypt the backup. */
   root_key: z.string(),
   streams: z.array(zName),
   /** The SHA-256 of each file. */
@@ -48,7 +48,7 @@ export async function writeManifest(
   return manifest;
 }
 
-/** @throws ColonnadeError `misconfigured` if the folder is no complete backup */
+/** @throws ColonnadeError `misconfigured` if the folder is not a complete backup */
 export async function readManifest(dir: string): Promise<Manifest> {
   return await readFile(path.join(dir, MANIFEST), 'utf8')
     .then((text) => zManifest.parse(JSON.parse(text)))
@@ -60,14 +60,19 @@ export async function readManifest(dir: string): Promise<Manifest> {
     });
 }
 
-/** Compares every file of a backup with its checksum. @throws ColonnadeError `misconfigured` for no backup, `unprocessable` for a damaged one */
+/**
+ * Verifies the checksum of every file in a backup.
+ * @throws ColonnadeError `misconfigured` if the folder is not a backup, `unprocessable` if it is damaged
+ */
 export async function verifyBackup(dir: string): Promise<Manifest> {
   const manifest = await readManifest(dir);
   await verifyFiles(dir, manifest);
   return manifest;
 }
 
-/** @throws ColonnadeError `unprocessable` that names the files that are missing or changed; `unavailable` for one that cannot be read */
+/**
+ * @throws ColonnadeError `unprocessable`, listing the missing or changed files; `unavailable` if a file cannot be read
+ */
 export async function verifyFiles(dir: string, manifest: Manifest): Promise<void> {
   const damaged: string[] = [];
   for (const [name, hash] of Object.entries(manifest.files)) {

@@ -1,4 +1,4 @@
-// What a restore needs of the operator's folder, beside the secrets.
+// Prepares the files that a restore needs from the operator's folder, other than the secrets.
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import path from 'node:path';
 import { DEPLOYED_HOOKS, HOOKS, type OwnFile, readTexts } from '../config/own-files.ts';
@@ -10,22 +10,22 @@ import { scratch } from '../scratch.ts';
 import { HOOKS_ARCHIVE } from './folders.ts';
 
 /**
- * Completes the operator's folder from a backup, and names what no backup holds.
+ * Fills in the operator's folder from a backup, and warns about files that backups never contain.
  * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
  */
 export async function prepareOwnFiles(site: Installation, dir: string): Promise<void> {
-  // To tar, a relative path with a colon names another host.
+  // tar treats a relative path that contains a colon as a remote host.
   const archive = path.resolve(dir, HOOKS_ARCHIVE);
   if (existsSync(archive)) await takeHooksOf(site, archive);
   if (site.description.sign_in?.people && !site.secrets.has(CLIENT_SECRET))
     site.say(
-      `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless the issuer knows Colonnade as a public client, people cannot sign in until you bring the file and apply`,
+      `warning: ${site.secrets.path(CLIENT_SECRET)} is missing. Unless Colonnade is registered with the issuer as a public client, people cannot sign in until you add the file and apply`,
     );
 }
 
 /**
- * Takes `hooks.d` from a backup if the operator has no such folder. One that is there stays as it is,
- * because a hook that it lacks may have been removed on purpose.
+ * Restores `hooks.d` from a backup if the operator has no such folder. An existing folder is left alone, because a
+ * missing hook may have been removed on purpose.
  * @param archive hook-runner's state folder
  * @throws ColonnadeError `misconfigured`; `unavailable` if tar fails
  */
@@ -36,7 +36,9 @@ async function takeHooksOf(site: Installation, archive: string): Promise<void> {
   if (lost.length === 0) return;
   const names = lost.map(({ name }) => name).join(', ');
   if (existsSync(path.join(site.dir, HOOKS))) {
-    site.say(`warning: the restore leaves out these hooks of the backup, which your folder lacks: ${names}`);
+    site.say(
+      `warning: these hooks are in the backup but not in your folder, so the restore leaves them out: ${names}`,
+    );
     return;
   }
   writeOwnFiles(site, lost);
@@ -51,7 +53,7 @@ async function readDeployedHooks(site: Installation, archive: string): Promise<O
   await readOutput(startTar(site, '-xzf', archive, '--no-same-owner', '-C', copy.dir, ...wanted));
   const root = realpathSync(copy.dir);
   const deployed = readFileSync(path.join(root, DEPLOYED_HOOKS), 'utf8').split('\n');
-  // Hooks can write to that folder. A link of theirs must not send a file of this machine to a host.
+  // Hooks can write to that folder, so ignore symlinks, which could copy a file from this machine to a host.
   const isPlain = (file: string) => existsSync(file) && realpathSync(file) === file;
   return readTexts(
     path.join(root, HOOKS),

@@ -13,7 +13,7 @@ const BEAT_MS = 20_000;
 export type Pod = AsyncDisposable & {
   /** Starts a shell script in the pod. */
   start(script: string): Program;
-  /** Stops the signs of life, so that the pod does its last work and ends by itself. The disposal deletes it. */
+  /** Stops the heartbeats, so that the pod finishes its work and exits by itself. Disposing deletes the pod instead. */
   leave(): void;
 };
 
@@ -29,21 +29,24 @@ const startKubectl = ({ description, signal }: Installation, args: readonly stri
 export const kubectl = (site: Installation, args: readonly string[], input?: string): Promise<string> =>
   readOutput(startKubectl(site, args), input);
 
-/** For cleaning up, which has to go on after Ctrl-C. */
+/** For cleanup, which must continue after Ctrl-C. */
 export const withoutSignal = (site: Installation): Installation => ({
   ...site,
   signal: new AbortController().signal,
 });
 
-/** The arguments of kubectl that select the pods of a part, except those that have ended. */
+/** The kubectl arguments that select a part's pods, except those that have finished. */
 export const livePodsOf = (part: string): string[] => [
   `--selector=${NAME_LABEL}=${part}`,
   '--field-selector=status.phase!=Succeeded,status.phase!=Failed',
 ];
 
-/** Creates a pod, and waits until it runs. @throws ColonnadeError `unavailable`, also if another backup has that pod */
+/**
+ * Creates a pod and waits until it is running.
+ * @throws ColonnadeError `unavailable`, including when another backup owns that pod
+ */
 export async function startPod(site: Installation, name: string, spec: object): Promise<Pod> {
-  // A command that died has left these behind.
+  // Remove pods left behind by a run that crashed.
   const ended = '--field-selector=status.phase!=Pending,status.phase!=Running';
   await kubectl(site, ['delete', 'pods', `--selector=${LABEL}`, ended]);
   const metadata = { name, labels: { ...selectorOf('operator').matchLabels, [LABEL]: 'true' } };

@@ -31,7 +31,7 @@ import { ESTATE, type Manifest } from './manifest.ts';
 import { proveSignIn } from './sign-in.ts';
 import { loadStream } from './streams.ts';
 
-/** What a proof has seen. */
+/** The results of a test restore. */
 export type Proof = {
   rows: number;
   messages: number;
@@ -40,14 +40,14 @@ export type Proof = {
   sign_in: string;
 };
 
-/** Streams reserve their space, and this machine needs only what they use. */
+/** Effectively unlimited, because streams reserve their full size but only use what they contain. */
 const MAX_FILE_BYTES = 2 ** 50;
 const NAMED_SECRETS = 5;
 
 /**
- * Restores the estate, the streams and the audit logs into a temporary folder, and checks that they are whole.
- * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable` that names the damage;
- * `unavailable` if this machine could not finish a check
+ * Restores the estate, streams and audit logs into a temporary folder, and checks that they are intact.
+ * @throws ColonnadeError `misconfigured` without nats-server; `unprocessable`, describing the damage; `unavailable` if
+ * this machine could not finish a check
  */
 export async function proveBackup(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {
   const { key, oldKey } = openRootKeys(site);
@@ -76,7 +76,7 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   let lines = 0;
   for (const file of Object.keys(manifest.files).filter((name) => name.endsWith('.tar.gz')))
     lines += await check(file, () => checkFolder(site, server.bus, path.resolve(dir, file), work.dir));
-  // Last, because the services write to the restored copy.
+  // This check comes last, because the services write to the restored copy.
   if (hasPackage()) await check('the sign-in', () => proveSignIn(site, work.dir, server));
   const signIn = hasPackage()
     ? 'works with the root key alone'
@@ -84,7 +84,7 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   return { rows, messages, decrypted, audit_lines: lines, sign_in: signIn };
 }
 
-/** The root key is known to be the right one, so keys that it cannot open are missing or damaged. */
+/** The root key is known to be correct, so any keys that it cannot decrypt must be missing or damaged. */
 function blameKeys(thrown: unknown): never {
   const isRefused = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
   throw isRefused && !isSystemError(thrown) ? damage(thrown.message) : thrown;
@@ -135,7 +135,10 @@ export async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typ
   throw damage(`${faults.size} cannot be decrypted: ${[...faults].slice(0, NAMED_SECRETS).join('; ')}`);
 }
 
-/** Reads an archive to its end, and follows the hash chain of an audit log. @returns the lines of that log */
+/**
+ * Reads an archive to the end, and verifies the hash chain if it is an audit log.
+ * @returns the number of log lines
+ */
 async function checkFolder(site: Installation, bus: Bus, archive: string, work: string) {
   const name = path.basename(archive, '.tar.gz');
   if (!name.startsWith('audit-sink')) return await readOutput(startTar(site, '-tzf', archive)).then(() => 0);

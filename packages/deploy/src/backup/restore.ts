@@ -24,14 +24,15 @@ import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
 
 type Options = {
-  /** Whether hosts may have data; it is moved aside. A namespace must be without volumes. */
+  /** Whether existing data on the hosts may be moved aside. A namespace must never have volumes. */
   replace: boolean;
-  /** Whether to prove the backup first, and to count the messages of each restored stream. */
+  /** Whether to run a test restore first, and check the message count of each restored stream. */
   verify: boolean;
 };
 
 /**
- * Installs the description with the data of a backup, which may be of other hosts or of the other store.
+ * Installs from colonnade.yaml using the data of a backup, which may come from other hosts or from the other kind of
+ * store.
  * @throws ColonnadeError `misconfigured` or `unprocessable` before anything is changed; `unavailable`
  */
 export async function restoreBackup(
@@ -41,12 +42,12 @@ export async function restoreBackup(
 ): Promise<{ restored: string } & Partial<Proof>> {
   const manifest = await readManifest(dir);
   checkStaysRetired(site);
-  requireNamedFiles(site, 'No backup holds "files": bring your copy');
+  requireNamedFiles(site, 'Backups do not include "files", so use your own copy');
   await requireRootKey(site, dir, manifest);
   if (manifest.streams.some(isInbox) && !site.description.exchange)
     throw new ColonnadeError(
       'misconfigured',
-      'the backup has inboxes of subscribers: add "exchange: true" to the description',
+      'the backup has inboxes of subscribers: add "exchange: true" to colonnade.yaml',
     );
   if (!options.verify) await verifyFiles(dir, manifest);
   const proof = options.verify && (await proveOrRetract(site, dir, manifest));

@@ -1,4 +1,4 @@
-// The root keys of a backup. It holds them only encrypted for the recovery keys.
+// The root keys in a backup, which are only ever stored encrypted to the recovery keys.
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
@@ -8,15 +8,15 @@ import { decryptWithRecovery } from '../root-key/programs.ts';
 import { writePrivate } from '../secrets.ts';
 import { type Manifest, verifyFiles } from './manifest.ts';
 
-/** Copies the age files into a backup, so that a recovery key alone restores it. */
+/** Copies the age files into a backup, so that a recovery key is enough to restore it. */
 export function saveRootKeys({ secrets }: Installation, dir: string): void {
   for (const file of ROOT_KEYS.map((name) => `${name}.age`).filter(secrets.has))
     writePrivate(path.join(dir, file), `${secrets.get(file)}\n`);
 }
 
 /**
- * Opens the root keys of the secrets. If those have none, a recovery key opens the backup's own.
- * @throws ColonnadeError `misconfigured` unless one is the root key of the backup; as `verifyFiles`
+ * Decrypts the root keys in `secrets`. If there are none, decrypts the backup's own with a recovery key.
+ * @throws ColonnadeError `misconfigured` if none of them is the backup's root key; any error from `verifyFiles`
  */
 export async function requireRootKey(site: Installation, dir: string, manifest: Manifest): Promise<void> {
   if (!ROOT_KEYS.some((name) => hasRootKey(site, name))) await openOwnKeys(site, dir, manifest);
@@ -25,10 +25,10 @@ export async function requireRootKey(site: Installation, dir: string, manifest: 
   if (ids.includes(manifest.root_key)) return;
   const fault = ids.length === 0 ? 'is missing' : 'is not the root key of this backup';
   const other =
-    'root-key.age' in manifest.files ? ', or give --recovery-key FILE in a folder without secrets' : '';
+    'root-key.age' in manifest.files ? ', or pass --recovery-key FILE in a folder without secrets' : '';
   throw new ColonnadeError(
     'misconfigured',
-    `${site.secrets.path('root-key')} ${fault}: bring the secrets of its installation${other}`,
+    `${site.secrets.path('root-key')} ${fault}: use the secrets of the installation that made the backup${other}`,
   );
 }
 

@@ -12,15 +12,15 @@ import { messageOf } from '../text.ts';
 import { ESTATE } from './manifest.ts';
 
 const LIMIT_MS = 60_000;
-/** pillar-api allows only few requests without a valid token. */
+/** pillar-api rate-limits requests that have no valid token. */
 const PAUSE_MS = 1000;
 
 /**
- * Signs in to a restored copy as an operator would who has only the root key: with a new admin token, or with
- * that key once the bootstrap token is retired. It starts crypto-kms and pillar-api on the loopback address,
- * without an exchange, so that no event leaves the machine.
- * @param work has the restored estate
- * @throws Error if a service does not start, or refuses the token
+ * Signs in to a restored copy the way an operator with only the root key would: with a new admin token, or with the key
+ * itself if the bootstrap token is retired. Starts crypto-kms and pillar-api on the loopback address and without an
+ * exchange, so that no event leaves the machine.
+ * @param work the folder with the restored estate
+ * @throws Error if a service does not start or rejects the token
  */
 export async function proveSignIn(
   site: Installation,
@@ -50,7 +50,7 @@ export async function proveSignIn(
       ...common,
       KMS_STATE: 'stream',
       KMS_STATE_DIR: kmsState,
-      // Not as files beside the estate.
+      // Pass the keys in the environment, so that they are not written to disk next to the estate.
       KMS_ROOT_KEY_B64: key,
       ...(oldKey !== undefined && { OLD_KEY: oldKey, KMS_OLD_ROOT_KEY_COMMAND: 'echo "$OLD_KEY"' }),
     },

@@ -1,20 +1,20 @@
 import type { Part } from '../parts.ts';
 import type { Folder } from './folders.ts';
 
-/** What a backup needs from hosts or from Kubernetes. Each function throws if it fails. */
+/** The operations that a backup needs, implemented for hosts and for Kubernetes. Each one throws on failure. */
 export type Source = AsyncDisposable & {
-  /** Asks for every stream. */
+  /** Checks that every stream responds. */
   check(): Promise<unknown>;
-  /** The host of the hook-runner that leads, if that is known. */
+  /** The host of the leading hook-runner, if known. */
   findLeader?(): Promise<string | undefined>;
   /** Stops some parts until the result is disposed of, or this process dies. */
   pause(parts: readonly Part[]): Promise<AsyncDisposableStack>;
   /** Writes the estate and the streams into a folder. */
   saveServers(dir: string): Promise<void>;
   saveFolder(folder: Folder, file: string): Promise<void>;
-  /** Tells `doctor` the moment of the last backup. */
+  /** Records the time of the last backup for `doctor`. */
   remember(moment: string): Promise<unknown>;
-  /** Tells `colonnade health` that moment. */
+  /** Records the time of the last backup for `colonnade health`. */
   noteBackup(moment: string): Promise<unknown>;
   untilReady(parts: readonly Part[]): Promise<void>;
 };

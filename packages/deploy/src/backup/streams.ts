@@ -1,4 +1,4 @@
-// The JavaScript client of NATS has no snapshots, so this file speaks that part of the JetStream API.
+// The NATS JavaScript client does not support snapshots, so this file calls that part of the JetStream API directly.
 import { createReadStream } from 'node:fs';
 import { open, readdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -11,9 +11,9 @@ import type { Installation } from '../installation.ts';
 import { listAllStreams, withNats } from '../servers/nats.ts';
 
 const SILENCE_MS = 60_000;
-/** How long the servers of a cluster may need to learn of a subscription. */
+/** How long a subscription may take to propagate through a cluster. */
 const SPREAD_MS = 5000;
-/** The answer to the last chunk comes when the whole stream is unpacked. */
+/** The server answers the last chunk only after unpacking the whole stream. */
 const UNPACK_MS = 30 * 60_000;
 
 /** Whether a stream is a subscriber's inbox, which lives on the exchange. */
@@ -30,13 +30,19 @@ export async function saveStreams(site: Installation, dir: string): Promise<void
     await withNats(site, userFor(config.name), (nats) => saveStream(nats, config.name, created, dir));
 }
 
-/** Creates the streams that `saveStreams` wrote. @throws ColonnadeError as `loadStream` */
+/**
+ * Recreates the streams that `saveStreams` wrote.
+ * @throws ColonnadeError from `loadStream`
+ */
 export async function loadStreams(site: Installation, dir: string, verify: boolean): Promise<void> {
   for (const name of await streamsIn(dir))
     await withNats(site, userFor(name), (nats) => loadStream(nats, name, dir, verify));
 }
 
-/** In a cluster, the subject for the chunks can be named before our server knows it. Nobody got such a request, so it can be repeated. */
+/**
+ * In a cluster, the chunk subject may be announced before our server knows about it. Such a request reaches no one, so
+ * retrying is safe.
+ */
 async function send(
   nats: NatsConnection,
   subject: string,
@@ -60,7 +66,10 @@ async function ask(nats: NatsConnection, subject: string, body: string | Uint8Ar
   return answer;
 }
 
-/** Writes a stream with the positions of its readers to NAME.json and NAME.snapshot. @throws ColonnadeError `unavailable` */
+/**
+ * Writes a stream and its consumers' positions to NAME.json and NAME.snapshot.
+ * @throws ColonnadeError `unavailable`
+ */
 async function saveStream(nats: NatsConnection, name: string, created: string, dir: string): Promise<void> {
   const chunks = nats.subscribe(createInbox('_INBOX.backup'));
   const request = JSON.stringify({ deliver_subject: chunks.getSubject() });
@@ -76,12 +85,13 @@ async function saveStream(nats: NatsConnection, name: string, created: string, d
     chunk.respond();
     silence.refresh();
   }
-  throw new ColonnadeError('unavailable', `NATS broke off the snapshot of ${name}`);
+  throw new ColonnadeError('unavailable', `NATS aborted the snapshot of ${name}`);
 }
 
 /**
- * Creates a stream from what `saveStream` wrote, with one copy. Provisioning adds the others, and pillar-api those of an inbox.
- * @returns the number of its messages
+ * Recreates a stream from the output of `saveStream`, with a single copy. Provisioning adds the other copies, or
+ * pillar-api does for an inbox.
+ * @returns the number of messages
  * @throws ColonnadeError `unavailable`; with `verify`, `unprocessable` if messages are missing
  */
 export async function loadStream(
@@ -104,7 +114,10 @@ export async function loadStream(
   );
 }
 
-/** Whether messages may have expired since the backup, or may have been taken, replaced or removed for room during it. */
+/**
+ * Whether the stream may legitimately have fewer messages: they expired since the backup, or were consumed, replaced or
+ * trimmed during it.
+ */
 function mayShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
   const hasExpired = config.max_age > 0 && Date.parse(state.first_ts) + millis(config.max_age) < Date.now();
   const isEmptied = isInbox(config.name) || config.name === SERVICE_EVENTS_STREAM;

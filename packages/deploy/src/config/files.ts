@@ -17,7 +17,9 @@ const OTHERS = {
   proxy: proxyFiles,
 };
 
-/** The configuration folder of a process. Every runtime runs its shell script `start`. Creates missing secrets. */
+/**
+ * Builds a process's configuration folder, creating any missing secrets. Every runtime runs the `start` script in it.
+ */
 export function filesOf(site: Installation, { part, host }: Instance): Files {
   if (isService(part)) return serviceFiles(site, part, host);
   return { ...OTHERS[part](site, host), ...hostNames(site, part, host) };

@@ -6,21 +6,22 @@ import type { Files } from '../text.ts';
 export const HOSTS_FILE = 'hosts';
 
 /**
- * A name server that hangs would keep the servers from a failover, and HAProxy looks names up only once. These parts
- * get the addresses that their host saw at `apply`, and restart when one changes. Services keep the host's own file,
- * because they also call others.
+ * A hung name server would block a failover, and HAProxy resolves names only once. So these parts get the addresses
+ * that their host resolved during `apply`, and restart when one changes. Services keep the host's own file, because
+ * they also call other hosts.
  */
 export function hostNames(site: Installation, part: Part, host: string): Files {
   const addresses = site.facts.get(host)?.addresses;
   if (isService(part) || !site.isCluster) return {};
-  // An empty member waits until the others call it. With its old address, they would never find a replaced host.
+  // An empty member waits for the others to contact it. With its old address pinned, they would never find a replaced
+  // host.
   if (part === 'mongodb') return {};
   const needed = part === 'proxy' ? site.hosts : site.hosts.slice(0, 3);
   const lines = needed.flatMap((name) => (addresses?.has(name) ? `${addresses.get(name)} ${name}\n` : []));
   return lines.length === 0 ? {} : { [HOSTS_FILE]: `127.0.0.1 localhost\n${lines.join('')}` };
 }
 
-/** A lookup that fails today must not restart a part, or take away an address that works. */
+/** A temporary lookup failure must not restart a part or remove a working address. */
 export function keepKnownAddresses(
   site: Installation,
   installed: readonly (Instance & { files: Files })[],

@@ -6,10 +6,10 @@ import { addressesOf, hostsOf, type Installation, publicNameOf, stateDir } from 
 import { configDir, type NatsPart } from '../parts.ts';
 import type { Files } from '../text.ts';
 
-/** Room for the small streams, beside AUDIT, EVENTS and their shares. */
+/** Room for the small streams, in addition to AUDIT, EVENTS and the streams sized from them. */
 const SPARE_MIB = 4096;
 
-/** The user `backup` copies whole streams out, and into a NATS that lacks them. */
+/** The `backup` user snapshots whole streams and restores them into an empty NATS. */
 const BACKUP_RIGHTS = {
   publish: [
     '$JS.API.STREAM.NAMES',
@@ -21,7 +21,7 @@ const BACKUP_RIGHTS = {
   subscribe: ['_INBOX.backup.>'],
 };
 
-/** The only user of NATS's system account. It can do nothing but take a replaced host out of the cluster. */
+/** The only user in NATS's system account. All it can do is remove a replaced host from the cluster. */
 export const PEERS_USER = 'peers';
 export const REMOVE_PEER = '$JS.API.SERVER.REMOVE';
 const PEERS_RIGHTS = { publish: [REMOVE_PEER], subscribe: [`_INBOX.${PEERS_USER}.>`] };
@@ -32,7 +32,7 @@ export const natsUrl = (site: Installation, part: NatsPart = 'nats'): string =>
     .map((address) => `tls://${address}`)
     .join(',');
 
-/** What the streams may take of a server's disk. */
+/** The disk space that the streams may use on each server. */
 export function natsSpaceMib({ description }: Installation): number {
   const { audit_mib, events_mib, hook_history_mib, shared_files_mib = 0 } = description.streams;
   return 2 * (audit_mib + events_mib) + hook_history_mib + shared_files_mib + SPARE_MIB;
@@ -67,7 +67,7 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
   return serverFiles(site, 'exchange', host, config);
 }
 
-/** Adds TLS and routes. Routes need a certificate of their own CA, and the password of their cluster. */
+/** Adds TLS and routes. Routes require a certificate from their own CA, plus the cluster's password. */
 function serverFiles(site: Installation, part: NatsPart, host: string, config: string): Files {
   const { secrets, description } = site;
   const dir = configDir(part);
@@ -102,7 +102,7 @@ function clusterConfig(site: Installation, part: NatsPart, host: string): string
   const [dir, port] = [configDir(part), site.ports[`${part}Routes`]];
   const password = site.secrets.get(`${part}-routes`);
   const others = hostsOf(site, part).filter((other) => other !== host);
-  // Else servers pass on each other's IP addresses, which the certificates do not have.
+  // Otherwise servers advertise each other's IP addresses, which are not in the certificates.
   const advertise = isIP(host) ? '' : `  advertise: "${host}:${port}"\n`;
   const clientPings = part === 'nats' ? SERVER_PINGS : EXCHANGE_PINGS;
   const routePings = SERVER_PINGS.replaceAll(/^(?=.)/gmu, '  ');

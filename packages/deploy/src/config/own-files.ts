@@ -1,4 +1,4 @@
-// Files that the operator keeps beside the description.
+// Files that the operator keeps next to colonnade.yaml.
 import { isUtf8 } from 'node:buffer';
 import { globSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -7,9 +7,9 @@ import { type Installation, stateDir } from '../installation.ts';
 import { configDir, type Service } from '../parts.ts';
 import { type Files, quote } from '../text.ts';
 
-/** The folder beside the description, and in hook-runner's state folder. */
+/** The name of the hooks folder, both next to colonnade.yaml and in hook-runner's state folder. */
 export const HOOKS = 'hooks.d';
-/** The file in hook-runner's state folder with the path of each hook that came from the operator's folder. */
+/** A file in hook-runner's state folder that lists the hooks installed from the operator's folder. */
 export const DEPLOYED_HOOKS = 'deployed-hooks';
 
 /** The only hooks that hook-runner ships enabled. */
@@ -19,13 +19,13 @@ export const REFRESH_HOOKS = ['finished', 'failed'].map(
 /** Relative to the release, which is where every runtime starts a service. */
 const SHIPPED_HOOKS = 'services/hook-runner/hooks.d';
 
-/** `mode` is as `chmod` takes it. */
+/** `mode` is in `chmod` syntax. */
 export type OwnFile = { name: string; text: string; mode: string };
 
-/** Where the operator keeps a file of a service, seen from the description. */
+/** The path of an operator's file for a service, relative to colonnade.yaml. */
 export const ownPathOf = (service: Service, file: string): string => `files/${service}/${file}`;
 
-/** The setting for which `deploy` would write a file of this name. */
+/** The setting that corresponds to a file name written by `deploy`. */
 export const settingOf = (file: string): string => `${file.toUpperCase().replaceAll('-', '_')}_FILE`;
 
 /** The files of `files/SERVICE`, such as an audit policy. @throws ColonnadeError `misconfigured` */
@@ -40,7 +40,10 @@ export function ownFiles(site: Installation, service: Service): Files {
   return Object.fromEntries(files.map(({ name, text }) => [name, text]));
 }
 
-/** A script that puts the files of `hooks.d` into HOOKS_DIR, and removes those of its last run. @throws ColonnadeError `misconfigured` */
+/**
+ * Builds a script that installs the files of `hooks.d` into HOOKS_DIR, after removing those from its previous run.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function ownHooks(site: Installation): { files: Files; script: string } {
   const hooks = readTexts(path.join(site.dir, HOOKS));
   const list = `${stateDir(site, 'hook-runner')}/${DEPLOYED_HOOKS}`;
@@ -48,7 +51,8 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
     const target = `"$HOOKS_DIR"/${quote(name)}`;
     return `echo ${target} >>${list}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
   });
-  // hook-runner adds the refresh hook only to a folder that it creates itself, and `install` would be there first.
+  // hook-runner adds the refresh hook only to a folder that it creates itself, but `install` would create the folder
+  // first.
   const refreshes = REFRESH_HOOKS.map((name) => path.posix.dirname(name))
     .filter((event) => hooks.some(({ name }) => name.startsWith(`${event}/`)))
     .map(
@@ -63,7 +67,10 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
 
 const INSTALLS_HOOK = /install -D -m (\d+) \S+\/(hook-\d+) "\$HOOKS_DIR"\/'((?:[^']|'\\'')*)'$/gmu;
 
-/** Reads back what `ownHooks` has written. @returns each hook by the name of its file among these */
+/**
+ * Parses the output of `ownHooks`.
+ * @returns the hooks, keyed by their file name in `files`
+ */
 export function hooksIn(files: Files): Map<string, OwnFile> {
   const found = [...(files.start ?? '').matchAll(INSTALLS_HOOK)];
   return new Map(
@@ -74,7 +81,10 @@ export function hooksIn(files: Files): Map<string, OwnFile> {
   );
 }
 
-/** The files below a folder, by their names in it. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads the files under a folder, with names relative to it.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readTexts(dir: string, isWanted = (_name: string) => true): OwnFile[] {
   return globSync('**', { cwd: dir })
     .filter(isWanted)

@@ -5,10 +5,13 @@ import { configDir } from '../parts.ts';
 import type { Files } from '../text.ts';
 
 const DIR = configDir('proxy');
-/** HAProxy checks names and no IP addresses, so all proxies share this name. */
+/** HAProxy verifies host names but not IP addresses, so all proxies share this name. */
 const PEER = 'colonnade-proxy';
 
-/** The files of HAProxy: TLS for the pillar-api of its host, and for those of the other hosts if that one is down or absent. */
+/**
+ * HAProxy terminates TLS for the local pillar-api, and falls back to the other hosts if that one is down or not
+ * installed.
+ */
 export function proxyFiles(site: Installation, host: string): Files {
   const { 'tls.key': key, ...certificates } = certificate(site.secrets, `proxy-${host}`, [
     host,
@@ -23,7 +26,7 @@ export function proxyFiles(site: Installation, host: string): Files {
   const peers = site.hosts
     .filter((other) => other !== host)
     .map((other) => {
-      // Else a name without an address keeps the proxy from starting.
+      // Otherwise a name that does not resolve keeps the proxy from starting.
       const lookUp = isIP(other) ? '' : ' init-addr libc,none';
       return `  server ${other} ${other}:${site.ports.proxyPeers} backup ${mutual} verifyhost ${PEER}${lookUp}\n`;
     });

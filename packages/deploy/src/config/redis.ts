@@ -8,7 +8,10 @@ import { configDir } from '../parts.ts';
 import type { Secrets } from '../secrets.ts';
 import { type Files, sha256 } from '../text.ts';
 
-/** The name of the Redis at the Sentinels. Every certificate of both has it, since Salt checks one name. */
+/**
+ * The name under which the Sentinels know Redis. It is in every Redis and Sentinel certificate, because Salt checks
+ * only one name.
+ */
 export const BRIDGE = 'colonnade-bridge';
 
 const FAILOVER =
@@ -16,7 +19,7 @@ const FAILOVER =
 const ASK_SENTINEL =
   '+ping +hello +auth +client|setname +sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|sentinels +subscribe &+switch-master';
 
-/** The masters that have a user of Redis. */
+/** The masters that have a Redis user. */
 export const mastersIn = (secrets: Secrets): string[] =>
   globSync('*/users.acl', { cwd: secrets.path('masters') })
     .sort()
@@ -33,7 +36,7 @@ function tlsFiles({ secrets }: Installation, instance: Instance): Files {
   return certificate(secrets, name, hosts);
 }
 
-/** The lines of users.acl. Every Redis has the same, so that a failover locks no Salt master out. */
+/** The lines of users.acl. They are the same on every Redis, so that a failover never locks out a Salt master. */
 export function redisUsers({ secrets }: Installation): string[] {
   const user = (name: string) => `user colonnade-${name} reset on #${sha256(secrets.get(`redis-${name}`))}`;
   return [

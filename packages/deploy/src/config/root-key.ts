@@ -5,15 +5,18 @@ import { endingsOf, findKeyId, type RootKeyName, rootKeysInUse } from '../root-k
 import { RECIPES } from '../root-key/programs.ts';
 import { type Files, quote } from '../text.ts';
 
-/** What each host has encrypted for its TPM. It differs at each encryption, so it is not among the files of crypto-kms. */
+/**
+ * Holds the keys that each host has encrypted for its TPM. The ciphertext changes every time, so it is kept apart from
+ * crypto-kms's other files.
+ */
 export const TPM_DIR = `${CONFIG_ROOT}/credentials`;
 
 const PREFIXES = { 'root-key': 'KMS_ROOT_KEY', 'old-root-key': 'KMS_OLD_ROOT_KEY' } as const;
 
-/** The setting that has the command for a protected key. */
+/** The setting for the command that decrypts a protected key. */
 export const commandSettingOf = (name: RootKeyName): string => `${PREFIXES[name]}_COMMAND`;
 
-/** A key's file in `TPM_DIR`. It is named by the key's id, so it stays when the key becomes the old one. */
+/** A key's file in `TPM_DIR`. It is named after the key's ID, so the name survives a rotation. */
 export const tpmFileOf = (site: Installation, name: RootKeyName): string =>
   `root-key-${findKeyId(site, name)}`;
 
@@ -21,7 +24,9 @@ export const tpmFileOf = (site: Installation, name: RootKeyName): string =>
 export const tpmFilesOf = (site: Installation): string[] =>
   site.description.root_key?.tpm ? rootKeysInUse(site).map((name) => tpmFileOf(site, name)) : [];
 
-/** Each a command, or the text of a plain file. Without `root_key`, a missing root key is created. */
+/**
+ * Each setting is either a command or the contents of a plain file. Without `root_key`, a missing root key is created.
+ */
 export function rootKeySettings(site: Installation): Record<string, string | { text: string }> {
   const { secrets, description } = site;
   const settings = rootKeysInUse(site).map((name) => {
@@ -38,7 +43,9 @@ function commandOf(site: Installation, name: RootKeyName): string {
   return `base64 -d ${configDir('crypto-kms')}/${name}.wrapped | RECIPES="$PWD/${RECIPES}" sh -c ${quote(unwrap)}`;
 }
 
-/** The protected files that crypto-kms holds, under their names in `secrets`. A wrapped key is base64 here. */
+/**
+ * The protected key files that crypto-kms holds, keyed by their names in `secrets`. A wrapped key is base64-encoded.
+ */
 export function protectedKeyFiles(site: Installation): Files {
   const { root_key, kubernetes } = site.description;
   if (root_key === undefined) return {};

@@ -11,7 +11,7 @@ import { HOOKS, ownFiles, ownHooks } from './own-files.ts';
 import { protectedKeyFiles, rootKeySettings } from './root-key.ts';
 import { signInSettings } from './sign-in.ts';
 
-/** The value of a variable, or the text of the file that it names. */
+/** Each setting is either a variable's value or the contents of the file that it points to. */
 type Settings = Readonly<Record<string, string | { text: string }>>;
 
 const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a restore, or on a new disk.
@@ -21,8 +21,8 @@ const FIRST_KEYS = `# Refused, and not needed, if the stream has keys: after a r
 const RESERVED = /^(?:(?:OPS|HTTP)_(?:HOST|PORT)|KMS_(?:OLD_)?ROOT_KEY_COMMAND)$/u;
 
 /**
- * The files of a service: its settings, its secrets, and the operator's own from `files/SERVICE`.
- * @param instead a script that `start` runs with these settings, in place of the service
+ * Builds a service's files: its settings, its secrets, and the operator's files from `files/SERVICE`.
+ * @param instead a script for `start` to run with these settings, in place of the service
  * @throws ColonnadeError `misconfigured`
  */
 export function serviceFiles(site: Installation, service: Service, host: string, instead?: string): Files {
@@ -40,12 +40,12 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...ownSettings(site, service, isFirst),
     ...signInSettings(site, service),
   };
-  // A store or log in another place would be missing from every backup.
+  // These cannot be overridden, because backups would miss a store or log in another location.
   const taken = Object.keys(given).find((name) => name in fixed || RESERVED.test(name));
   if (taken)
     throw new ColonnadeError(
       'misconfigured',
-      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}${taken.endsWith('_PORT') ? '. The key "ports" changes a port' : ''}`,
+      `settings: remove ${taken}, which "colonnade deploy" sets for ${service}${taken.endsWith('_PORT') ? '. To change a port, use "ports"' : ''}`,
     );
   const defaults: Settings =
     service === 'pillar-api' ? { TRUSTED_PROXIES: '127.0.0.1' } : { OPS_HOST: '0.0.0.0' };

@@ -4,17 +4,20 @@ import { type Installation, isRetiring } from '../installation.ts';
 import type { Service } from '../parts.ts';
 import type { Secrets } from '../secrets.ts';
 
-/** The operator brings this file of `secrets` from the issuer. Without it, the client is public. */
+/** The operator gets this secret from the issuer and saves it in `secrets`. Without it, the client is public. */
 export const CLIENT_SECRET = 'oidc-client-secret';
 
-/** The file of `secrets` that signs in as an auditor once the bootstrap token is retired. */
+/** The key in `secrets` that `doctor` uses to sign in as an auditor once the bootstrap token is retired. */
 export const DOCTOR_KEY = 'doctor-key';
 const DOCTOR_LIFE_S = 900;
 
-/** A missing key is created. @throws as `Secrets.get` */
+/**
+ * Creates the key if it is missing.
+ * @throws any error from `Secrets.get`
+ */
 export const doctorKeyOf = (secrets: Secrets): Buffer => Buffer.from(secrets.get(DOCTOR_KEY));
 
-/** The files for `sign_in`, by their settings. Both services check a sign-in, but only pillar-api redeems its code. */
+/** The files for `sign_in`, keyed by setting. Both services verify a sign-in, but only pillar-api redeems its code. */
 export function signInSettings(site: Installation, service: Service): Record<string, { text: string }> {
   const { description, secrets, url } = site;
   const { sign_in: block } = description;
@@ -30,7 +33,10 @@ export function signInSettings(site: Installation, service: Service): Record<str
     : { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE: { text: secret } };
 }
 
-/** The settings in the file `sign-in` of a host, if they retire the bootstrap token. A damaged file counts as none. */
+/**
+ * Parses a host's `sign-in` file, and returns its settings only if they retire the bootstrap token. Ignores a damaged
+ * file.
+ */
 export function readRetiringSettings(text = ''): Partial<SignInSettings> | undefined {
   try {
     const settings: Partial<SignInSettings> = JSON.parse(text);

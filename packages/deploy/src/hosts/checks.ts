@@ -7,21 +7,21 @@ import { runOn, startOn } from './shell.ts';
 
 const MAX_SKEW_MS = 2000;
 
-/** @throws Error if the host's clock is more than two seconds from ours */
+/** @throws Error if the host's clock differs from ours by more than two seconds */
 export async function checkClock(site: Installation, host: string): Promise<string> {
-  // The time of the login must not count, so the clock is asked on an open connection.
+  // Read the clock over an open connection, so that login time does not count as skew.
   const { input, output, ended } = startOn(site, host, 'echo; read -r go; date +%s');
   const next = () => Promise.race([once(output, 'data'), ended]);
   await next();
   const asked = Date.now();
   input.end('\n');
-  // Programs differ in how they print a fraction. So the host's time is somewhere within this second.
+  // `date` has no portable way to print fractions, so the host's time is somewhere within this second.
   const theirs = Number(String(await next())) * 1000;
   const skewMs = Math.max(0, asked - (theirs + 1000), theirs - Date.now());
   await ended;
   if (skewMs <= MAX_SKEW_MS) return 'agrees with this machine';
   throw new Error(
-    `the clock is ${Math.round(skewMs / 1000)} s from this machine's: tokens and grants need NTP on every host`,
+    `the clock differs from this machine's by ${Math.round(skewMs / 1000)} s: tokens and grants need NTP on every host`,
   );
 }
 
@@ -41,13 +41,13 @@ export async function checkDisk(site: Installation, host: string): Promise<strin
   );
 }
 
-/** @throws Error if anybody but a part's account can read its secrets or its state */
+/** @throws Error if any account but the part's own can read its secrets or state */
 export async function checkRights(site: Installation, host: string): Promise<string> {
   const finds = partsOn(site, host).map((part) => {
     const [user] = runtimeOf(site, host).owner(part).split(':');
     return `find -H ${configDir(part)}/* ${stateDir(site, part)} -maxdepth 0 -perm /077 -o ! -user ${user}`;
   });
   const open = await runOn(site, host, finds.join('\n'));
-  if (open === '') return 'only its own account reads the files of a part';
+  if (open === '') return "each part's files are readable only by its own account";
   throw new Error(`others can read ${open.replaceAll('\n', ', ')}: run "colonnade deploy apply"`);
 }

@@ -14,8 +14,8 @@ import { runOn } from './shell.ts';
 const WIPED = PARTS.filter((part) => !FOLDERS.some((kept) => kept === part));
 
 /**
- * Stops a host that the description no longer names, and deletes its secrets and code.
- * @returns what the operator must do, if the host could not be reached
+ * Stops a host that was removed from colonnade.yaml, and deletes its secrets and code.
+ * @returns instructions for the operator if the host was unreachable
  */
 export async function dropHost(
   site: Installation,
@@ -35,7 +35,7 @@ export async function dropHost(
     const rest = ranServers(host, installed)
       ? 'If it ran crypto-kms, change the root key too.'
       : 'If "instances" put other services there, renew their SERVICE.nk too, and for crypto-kms change the root key.';
-    return `${host} was not wiped, and may still run (${messageOf(thrown)}). Unless its disk is destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${token} ${rest} Its certificates stay valid until they expire.`;
+    return `${host} was not wiped, and may still be running (${messageOf(thrown)}). Unless its disk was destroyed, run "colonnade deploy apply ${renewals.join(' ')}".${token} ${rest} Its certificates stay valid until they expire.`;
   } finally {
     for (const owner of [...SERVERS, 'proxy', 'route', 'exchange-route'])
       for (const ending of ['crt', 'key']) site.secrets.remove(`${owner}-${host}.${ending}`);
@@ -44,13 +44,13 @@ export async function dropHost(
 
 async function wipe(site: Installation, host: string): Promise<void> {
   const mark = await runOn(site, host, `cat ${MARK} 2>/dev/null || true`);
-  if (!isOwnMark(site, mark)) return site.say(`${host}: nothing of this installation is there`);
-  // The same machine may be in the description under another name.
+  if (!isOwnMark(site, mark)) return site.say(`${host}: nothing from this installation was found there`);
+  // The same machine may still be listed under another name.
   const identify = (one: string) =>
     runOn(site, one, 'cat /etc/machine-id; cat /proc/sys/kernel/random/boot_id; hostname -I || true');
   const [its, ...others] = await Promise.all([host, ...reachable(site, site.hosts)].map(identify));
   if (others.includes(its as string))
-    return site.say(`${host}: stays, since the description has it under another name`);
+    return site.say(`${host}: kept, because colonnade.yaml lists it under another name`);
   const folders = WIPED.map((part) => `${STATE_ROOT}/${part}`).join(' ');
   const units = '/etc/systemd/system/colonnade-*.service';
   await runOn(
@@ -65,7 +65,7 @@ async function wipe(site: Installation, host: string): Promise<void> {
 export const ranServers = (host: string, installed: readonly Installed[]): boolean =>
   installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
 
-/** What a host holds that opens something on the others, and that `--renew` can replace. */
+/** Lists the secrets on a host that grant access to other hosts and that `--renew` can replace. */
 function sharedSecrets(host: string, installed: readonly Installed[]): string[] {
   const isServer = ranServers(host, installed);
   const held = installed

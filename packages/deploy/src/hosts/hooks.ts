@@ -40,7 +40,8 @@ function enabledOf(files: readonly OwnFile[]): Hooks {
 
 /**
  * Checks that a new runner can take over from the existing ones.
- * @throws ColonnadeError `misconfigured` if it would lack hooks that were changed by hand, or could lead beside another
+ * @throws ColonnadeError `misconfigured` if it would lack hooks that were changed by hand, or if two runners could lead
+ * at once
  */
 export async function checkNewRunners(site: Installation, installed: readonly Installed[]): Promise<void> {
   const runners = installed.filter(({ part }) => part === 'hook-runner');
@@ -58,7 +59,7 @@ export async function checkNewRunners(site: Installation, installed: readonly In
     );
     if (byHand.length > 0)
       throw refuse(
-        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${added.join(', ')} would behave differently: ${byHand.join(', ')}. Make the same changes in ${HOOKS} beside colonnade.yaml, or undo them`,
+        `these hooks were added, edited or disabled by hand on ${host}, so hook-runner on ${added.join(', ')} would behave differently: ${byHand.join(', ')}. Make the same changes in ${HOOKS} next to colonnade.yaml, or undo them`,
       );
   }
 }
@@ -69,11 +70,11 @@ export async function compareHooks(site: Installation, hosts: readonly string[])
   const names = new Set(others.flatMap((other) => differences(first, other)));
   if (names.size === 0) return `the same on ${hosts.join(', ')}`;
   throw new Error(
-    `these differ between ${hosts.join(', ')}: ${[...names].join(', ')}. Keep hooks in ${HOOKS} beside colonnade.yaml, apply, and delete the others from the hosts`,
+    `these differ between ${hosts.join(', ')}: ${[...names].join(', ')}. Keep hooks in ${HOOKS} next to colonnade.yaml, apply, and delete the others from the hosts`,
   );
 }
 
-/** Warns of a cluster whose hooks depend on one host. */
+/** Warns if a cluster's hooks depend on a single host. */
 export function examineStandbys(site: Installation): Finding[] {
   const [only, standby] = hostsOf(site, 'hook-runner');
   if (!site.isCluster || standby !== undefined) return [];

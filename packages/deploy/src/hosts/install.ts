@@ -15,7 +15,7 @@ import { runOn } from './shell.ts';
 /** For each process, the digest of the files that it was last started with. */
 export const STARTED = `${CONFIG_ROOT}/started`;
 
-/** A NATS that cannot read its new configuration keeps the old one, and still looks ready. */
+/** If NATS cannot parse a new configuration, it keeps the old one and still looks ready. */
 const TEST_NATS_CONFIG = `nats-server -t -c ${configDir('nats')}/nats.conf >&2`;
 
 /** Shell patterns, so that they match the extra mergers too. */
@@ -23,13 +23,13 @@ const STOP_ORDER = PARTS.toReversed()
   .map((part) => `${STARTED}/${part}*`)
   .join(' ');
 
-/** What starts the parts of a host. */
 export const runtimeOf = (site: Installation, host: string): Runtime =>
   site.description.image ? compose(site, host) : systemd(site, host);
 
 /**
- * The files of a process, and their digest. A process that was started with another digest must restart.
- * @param found what runs there. If only NATS' rights differ, it `reloads`: a restart would elect new leaders
+ * Returns a process's files and their digest. A process that was started with a different digest must restart.
+ * @param found the installed process. If only the NATS permissions differ, `reloads` is set, because a restart would
+ * trigger leader elections
  */
 export function wantedOf(
   site: Installation,
@@ -42,7 +42,7 @@ export function wantedOf(
   const [files, units] = [filesOf(site, instance), runtime.files(instance, release.folder)];
   const digestWith = (other: Files) =>
     digest([{ ...files, ...other }, runtime.definition?.(instance) ?? units]);
-  // Redis gets its users while it runs.
+  // Redis users are updated without a restart.
   const wanted = digestWith(part === 'redis' ? { 'users.acl': '' } : {});
   const running = found?.files['nats.conf'] ?? '';
   const reloads =
@@ -54,8 +54,8 @@ export function wantedOf(
 }
 
 /**
- * Writes the files of a process and starts it. A running one restarts or reloads only if they changed.
- * @returns what it did, if they did
+ * Writes a process's files and starts it. A running process restarts or reloads only if its files changed.
+ * @returns the action taken, or undefined if nothing changed
  */
 export async function install(
   site: Installation,
@@ -84,9 +84,10 @@ echo changed`;
 }
 
 /**
- * Runs the script `start` of other files once, as a process would be started. The installed process is left alone.
- * @returns its standard output
- * @throws ColonnadeError `unavailable` with the end of its standard error
+ * Runs the `start` script from a trial set of files once, in the same environment as the real process, which is left
+ * alone.
+ * @returns the script's standard output
+ * @throws ColonnadeError `unavailable` with the tail of its standard error
  */
 export function tryOut(
   site: Installation,
@@ -96,7 +97,7 @@ export function tryOut(
 ): Promise<string> {
   const runtime = runtimeOf(site, host);
   const trial = runtime.trial(part, release.folder);
-  // To a restore, a host with a state folder is not empty.
+  // Remove the state folder afterward, or a restore would think that the host has data.
   const script = `clean() {
   rm -rf ${TRIAL_DIR} ${Object.keys(trial.files).join(' ')}
   [ -e ${STARTED}/${part} ] || rmdir --ignore-fail-on-non-empty ${stateDir(site, part)}
@@ -129,7 +130,7 @@ export const stopEverything = (site: Installation, host: string): string =>
   name=\${file##*/}; [ ! -e $file ] || ${runtimeOf(site, host).remove('$name')}
 done`;
 
-/** Replaces some files of a process, and restarts nothing. */
+/** Replaces some of a process's files without restarting it. */
 export async function replaceFiles(
   site: Installation,
   { part, host }: Instance,
@@ -152,7 +153,7 @@ function makeStateDir(site: Installation, runtime: Runtime, part: Part): string 
   return `mkdir -p ${dir}; chmod 700 ${dir}; chown ${runtime.owner(part)} ${dir}`;
 }
 
-/** The folder stays root's, so that no part can put a link where root writes. */
+/** The folder stays owned by root, so that no part can plant a symlink where root writes. */
 function writeConfig(runtime: Runtime, part: Part, files: Files, dir = configDir(part)): string {
   const writes = Object.entries(files).map(([name, text]) =>
     writeFile(`${dir}/${name}`, text, runtime.owner(part)),

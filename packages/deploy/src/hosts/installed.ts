@@ -7,16 +7,20 @@ import { runOn } from './shell.ts';
 /** A process on a host. `started` is the digest of the files that it was last started with. */
 export type Installed = Instance & { files: Files; started: string };
 
-/** Every process that is installed on the reachable hosts of the description. @throws ColonnadeError `unavailable` */
+/**
+ * Lists the processes installed on all reachable hosts.
+ * @throws ColonnadeError `unavailable`
+ */
 export async function readInstalled(site: Installation, hosts = site.hosts): Promise<Installed[]> {
   return (await Promise.all(reachable(site, hosts).map((host) => readHost(site, host)))).flat();
 }
 
-/** What is installed of one process, if anything. */
 export const findInstalled = (installed: readonly Installed[], instance: Instance): Installed | undefined =>
   installed.find((one) => isSameInstance(one, instance));
 
-/** The installed processes that the description no longer has. A host's extra mergers come before its first. */
+/**
+ * Lists the installed processes that are no longer in colonnade.yaml. A host's extra mergers come before its first one.
+ */
 export function surplusOf(site: Installation, installed: readonly Installed[]): Installed[] {
   const wanted = instancesOf(site);
   return installed.filter((one) => !wanted.some((other) => isSameInstance(one, other))).toReversed();
@@ -47,6 +51,6 @@ export function knownHosts(installed: readonly Installed[]): string[] {
   return [...new Set(peers)];
 }
 
-/** The known hosts that the description no longer names. */
+/** The known hosts that are no longer in colonnade.yaml. */
 export const droppedHosts = (site: Installation, installed: readonly Installed[]): string[] =>
   knownHosts(installed).filter((host) => !site.hosts.includes(host));

@@ -6,11 +6,14 @@ import { messageOf } from '../text.ts';
 import { runOn } from './shell.ts';
 
 const PROXY_WAIT_MS = 2000;
-/** What ssh prints if nothing answers. A host that refuses our key is not missing, and must not be skipped. */
+/**
+ * Matches ssh's errors for a host that does not answer. A host that rejects our key is not missing, and must not be
+ * skipped.
+ */
 const NO_ANSWER =
   /timed out|Connection refused|No route to host|Network is unreachable|Host is down|Could not resolve/u;
 
-/** The hosts on which neither the proxy nor SSH answers, each with what SSH said. */
+/** Finds the hosts on which neither the proxy nor SSH answers, along with ssh's error for each. */
 export async function findMissingHosts(site: Installation): Promise<Map<string, string>> {
   const answers = await Promise.all(
     site.hosts.map(async (host) => [host, await whyMissing(site, host)] as const),
@@ -18,7 +21,9 @@ export async function findMissingHosts(site: Installation): Promise<Map<string, 
   return new Map(answers.flatMap(([host, why]) => (why === undefined ? [] : [[host, why]])));
 }
 
-/** Fills `site.missing`, unless the servers have lost their majority. Then the command fails at its first step. */
+/**
+ * Fills `site.missing`, unless the servers have lost their majority, in which case the command fails at its first step.
+ */
 export async function noteMissingHosts(site: Installation): Promise<void> {
   if (!site.isCluster) return;
   const missing = await findMissingHosts(site);
@@ -29,7 +34,7 @@ export async function noteMissingHosts(site: Installation): Promise<void> {
   }
 }
 
-/** What the operator must do after a command that skipped some hosts. */
+/** Returns follow-up instructions for the hosts that a command skipped. */
 export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
   [...missing.keys()].map(
     (host) => `${host} was skipped. Run "colonnade deploy apply" as soon as it is back or replaced.`,
@@ -37,7 +42,7 @@ export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
 
 async function whyMissing(site: Installation, host: string): Promise<string | undefined> {
   if (await hasProxy(site, host)) return undefined;
-  // ssh takes the first value of an option, so the operator's own still counts.
+  // ssh uses the first value given for an option, so the operator's own setting still wins.
   const ssh = [...site.description.ssh, '-o', 'ConnectTimeout=10'];
   const impatient = { ...site, description: { ...site.description, ssh } };
   const said = await runOn(impatient, host, 'true').catch(messageOf);

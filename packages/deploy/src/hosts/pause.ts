@@ -9,8 +9,9 @@ import { startOn } from './shell.ts';
 const BEAT_MS = 10_000;
 
 /**
- * Stops some parts until the result is disposed of. Each host starts them again by itself if this process dies or is cut off.
- * @throws ColonnadeError `unavailable`; at the disposal too, if a part did not stay stopped
+ * Stops some parts until the result is disposed of. Each host restarts them by itself if this process dies or loses its
+ * connection.
+ * @throws ColonnadeError `unavailable`, also on disposal if a part did not stay stopped
  */
 export async function pause(site: Installation, parts: readonly Part[]): Promise<AsyncDisposableStack> {
   await using paused = new AsyncDisposableStack();

@@ -10,11 +10,11 @@ import { messageOf, quote } from '../text.ts';
 import { type Release, readRelease, uploadRelease } from './release.ts';
 import { runOn } from './shell.ts';
 
-/** Says which installation a host belongs to: the digest of the root key, the runtime, and the hosts of the servers. */
+/** This file identifies a host's installation by the root key's digest, the runtime and the server hosts. */
 export const MARK = `${CONFIG_ROOT}/installation`;
 const WRITE_MARK = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
 
-/** The members of a cluster remember these ports of each other. */
+/** Cluster members persist each other's addresses with these ports. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
 function layoutOf(site: Installation, servers = hostsOf(site, 'nats')): string {
@@ -24,9 +24,9 @@ function layoutOf(site: Installation, servers = hostsOf(site, 'nats')): string {
 }
 
 /**
- * Checks the description, the release and every host. It changes no host, and creates no secret.
- * @param mayMove whether the hosts may have another layout now
- * @throws ColonnadeError `misconfigured` with the faults of all hosts
+ * Checks colonnade.yaml, the release and every host, without changing a host or creating a secret.
+ * @param mayMove whether the hosts may currently have a different layout
+ * @throws ColonnadeError `misconfigured` with the problems on all hosts
  */
 export async function checkHosts(site: Installation, mayMove = false): Promise<Release> {
   const release = await readRelease(site);
@@ -48,7 +48,7 @@ export function prepareSecrets(site: Installation): void {
   seedBridgeKey(site.secrets);
   protectRootKeys(site);
   for (const instance of instancesOf(site)) filesOf(site, instance);
-  // No file needs it, but provisioning does.
+  // No configuration file uses this password, but provisioning does.
   if (site.isCluster) site.secrets.get('mongodb-admin');
 }
 
@@ -58,7 +58,7 @@ export async function prepareImages(site: Installation): Promise<void> {
     await Promise.all(reachable(site, site.hosts).map((host) => pullImages(site, host)));
 }
 
-/** Marks the hosts as this installation's, and gives them the release. */
+/** Marks the hosts as belonging to this installation, and uploads the release. */
 export async function prepareHosts(site: Installation, release: Release): Promise<void> {
   await writeMarks(site, WRITE_MARK);
   await uploadRelease(site, release);
@@ -77,7 +77,7 @@ async function pullImages(site: Installation, host: string): Promise<void> {
   for (const image of new Set(partsOn(site, host).map((part) => String(imageOf(site, part))))) {
     const script = `docker image inspect ${quote(image)} >/dev/null 2>&1 || docker pull --quiet ${quote(image)}`;
     await runOn(site, host, script).catch((thrown) => {
-      const fix = 'Push the image to a registry that the hosts reach, or load it there';
+      const fix = 'Push the image to a registry that the hosts can reach, or load it on each host';
       throw new ColonnadeError(
         'misconfigured',
         `nothing was changed: the image ${image} is missing on ${messageOf(thrown)}. ${fix}`,
@@ -89,7 +89,7 @@ async function pullImages(site: Installation, host: string): Promise<void> {
 const isAtLeast = (version: string, least: string) =>
   version.localeCompare(least, 'en', { numeric: true }) >= 0;
 
-/** Also notes the facts of the host. */
+/** Also records what it learns about the host in `site.facts`. */
 async function missingPrograms(site: Installation, host: string): Promise<string[]> {
   const parts = partsOn(site, host);
   const servers = parts.flatMap((part) => {
@@ -129,7 +129,7 @@ async function missingPrograms(site: Installation, host: string): Promise<string
     const fix = site.description.image
       ? 'add "images: {mongodb: mongo:7.0}" to a new installation'
       : 'give a new installation MongoDB 7.0';
-    // Distributions mend a kernel without changing its number, so this is no refusal.
+    // Distributions patch kernels without changing the version number, so this is only a warning.
     site.say(
       `warning: MongoDB 8 does not start on kernels 6.19 to 7.0.13, and ${host} has ${answer('kernel')}. Use another kernel, or ${fix}`,
     );
@@ -174,7 +174,7 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
   return [`${host} belongs to an installation with ${layout}: to change that, restore a backup${spare}`];
 }
 
-/** Whether the description differs from this layout only in that a spare has taken the place of one server host. */
+/** Whether the only change from this layout is that a spare has replaced one server host. */
 function isReplacement(site: Installation, layout: string): boolean {
   const servers = hostsOf(site, 'nats');
   const before = layout.split(/ on |, /u).slice(1, 4);

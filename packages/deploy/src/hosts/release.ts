@@ -13,12 +13,13 @@ import { runOn } from './shell.ts';
 
 export const CODE_ROOT = '/opt/colonnade';
 
-/** `folder` is where the code is on a host. Without an archive, it is this package, or in an image. */
+/** `folder` is the code's location on a host. Without an archive, the code comes from this package or from an image. */
 export type Release = { archive?: string; folder: string };
 
 /**
- * The release that the description names, or else this package.
- * @throws ColonnadeError `misconfigured` if it is no release, of another version, or not what SHA256SUMS says
+ * Returns the release named in colonnade.yaml, or else this package.
+ * @throws ColonnadeError `misconfigured` if the archive is not a release, has a different version, or does not match
+ * SHA256SUMS
  */
 export async function readRelease({ description, dir, version, say }: Installation): Promise<Release> {
   if (description.image !== undefined) return { folder: CODE_ROOT };
@@ -26,26 +27,26 @@ export async function readRelease({ description, dir, version, say }: Installati
   if (description.release === undefined) return { folder: folderOf(hashPackage()) };
   const archive = path.resolve(dir, description.release);
   if (!statSync(archive, { throwIfNoEntry: false })?.isFile()) throw noRelease(archive);
-  // First, so that tar reads nothing that was changed.
+  // Verify the checksum first, so that tar never reads a tampered archive.
   const hash = await checkedHashOf(archive, say);
   const found = versionOf(archive);
   if (found !== version) {
     throw new ColonnadeError(
       'misconfigured',
-      `${archive} has version ${found}, and this command ${version}: use the command of version ${found}`,
+      `${archive} has version ${found}, but this CLI has version ${version}: use version ${found} of the CLI`,
     );
   }
   if (readFrom(archive, bundleOf('colonnade')) === undefined)
     throw new ColonnadeError(
       'misconfigured',
-      `${archive} is from an earlier release: use the command of that release, or remove "release" to install this one`,
+      `${archive} is from an earlier release: use that release's CLI, or remove "release" to install this one`,
     );
   return { archive, folder: folderOf(hash) };
 }
 
-/** Another hash restarts every service. */
+/** Any change to this hash restarts every service. */
 function hashPackage(): string {
-  requirePackage('a description without "release" or "image"');
+  requirePackage('a colonnade.yaml without "release" or "image"');
   if (!IS_BUNDLED)
     throw new ColonnadeError(
       'misconfigured',
@@ -87,7 +88,7 @@ export async function hostsWithout(site: Installation, { folder }: Release): Pro
   return answers.filter((host) => host !== '');
 }
 
-/** Unpacks the release on each host, beside earlier ones, and makes its `colonnade` the command there. */
+/** Unpacks the release on each host alongside earlier ones, and points the host's `colonnade` command at it. */
 export async function uploadRelease(site: Installation, release: Release): Promise<void> {
   const hosts = await hostsWithout(site, release);
   if (hosts.length === 0) return;

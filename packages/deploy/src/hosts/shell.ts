@@ -8,12 +8,12 @@ const SSH_OPTIONS = ['BatchMode=yes', 'ConnectTimeout=20', 'ServerAliveInterval=
   '-o',
   one,
 ]);
-/** The PATH is that of systemd's units. */
+/** Uses the same PATH as systemd units. */
 const PRELUDE = 'export PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin; umask 022; cd /';
 
 /**
- * Starts a shell script as root on a host, over SSH. Other users of the host can see the script, but not its input.
- * `ended` rejects with ColonnadeError `unavailable`, which has the end of the script's standard error.
+ * Starts a shell script as root on a host, over SSH. Other users on the host can see the script, but not its input. On
+ * failure, `ended` rejects with ColonnadeError `unavailable` and the tail of the script's standard error.
  */
 export function startOn(site: Installation, host: string, script: string): Program {
   const command = `exec $([ "$(id -u)" = 0 ] || echo sudo -n) sh -ec ${quote(`${PRELUDE}\n${script}`)}`;
@@ -21,7 +21,7 @@ export function startOn(site: Installation, host: string, script: string): Progr
     'ssh',
     [...site.description.ssh, ...SSH_OPTIONS, '-T', host, command],
     { cwd: site.dir, signal: site.signal },
-    (why, code) => `${host}: ${why}${code === 255 ? ` ("ssh ${host}" must work without a question)` : ''}`,
+    (why, code) => `${host}: ${why}${code === 255 ? ` ("ssh ${host}" must work without prompting)` : ''}`,
   );
 }
 

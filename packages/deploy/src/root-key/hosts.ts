@@ -1,4 +1,4 @@
-// The steps of a protected root key on the hosts.
+// Sets up and verifies a protected root key on the hosts.
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { KEY_COMMAND_LIMIT_S, withoutKeys } from '@colonnade/keyring';
 import { commandSettingOf, TPM_DIR, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
@@ -14,17 +14,17 @@ import { RECIPES } from './programs.ts';
 import { deletePlainKeys, plainKeysOf } from './protect.ts';
 
 /**
- * Proves that each host of crypto-kms opens the protected keys, before anything that runs is changed.
- * With a recovery key, the TPMs get the keys first.
- * @throws ColonnadeError `misconfigured` at the first host that does not
+ * Verifies that every crypto-kms host can decrypt the protected keys, before any running process is changed. With a
+ * recovery key, the keys are first stored in the TPMs.
+ * @throws ColonnadeError `misconfigured` for the first host that cannot
  */
 export async function proveRootKeys(site: Installation, release: Release): Promise<void> {
   const { root_key } = site.description;
   if (root_key === undefined) return;
   await markNewHosts(site);
-  // It has the recipes.
+  // The release contains the recipes.
   await uploadRelease(site, release);
-  // One after the other, because the wrong PINs of three hosts would lock an HSM.
+  // Try one host at a time, because a wrong PIN from three hosts would lock an HSM.
   for (const host of reachable(site, hostsOf(site, 'crypto-kms'))) {
     try {
       if (root_key.tpm && site.recoveryKey !== undefined) await giveToTpm(site, host, release);
@@ -35,7 +35,7 @@ export async function proveRootKeys(site: Installation, release: Release): Promi
         site.recoveryKey === undefined ? '. For a new host, TPM or HSM, add --recovery-key FILE' : '';
       throw new ColonnadeError(
         'misconfigured',
-        `nothing was restarted: a host does not open the root key. ${withoutKeys(messageOf(thrown))}${advice}`,
+        `nothing was restarted: a host cannot decrypt the root key. ${withoutKeys(messageOf(thrown))}${advice}`,
       );
     }
     site.say(`${host}: opens the root key`);
@@ -49,7 +49,10 @@ async function giveToTpm(site: Installation, host: string, { folder }: Release):
   }
 }
 
-/** Only the `digest` of each key leaves the sandbox. printf is part of the shell, so no argument shows the key. */
+/**
+ * Only each key's `digest` leaves the sandbox. printf is a shell builtin, so the key never appears in a process's
+ * arguments.
+ */
 async function proveOn(site: Installation, host: string, release: Release): Promise<void> {
   const lines = rootKeysInUse(site).map(
     (
@@ -66,8 +69,8 @@ printf '"%s"' "$key" | sha256sum | cut -c 1-12\n`,
 }
 
 /**
- * Deletes what crypto-kms no longer needs once it runs: earlier keys of the TPMs, and last the operator's plain files.
- * @returns what to tell the operator
+ * Once crypto-kms is running, deletes the TPMs' earlier keys and then the operator's plain key files.
+ * @returns messages for the operator
  */
 export async function finishRootKeys(site: Installation): Promise<string[]> {
   if (site.description.root_key === undefined) return [];

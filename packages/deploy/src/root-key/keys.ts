@@ -1,17 +1,18 @@
-// The root keys in the folder `secrets`. Each is a plain file NAME, or the protected files NAME.age, NAME.id and more.
+// The root keys in the `secrets` folder. Each is either a plain file NAME, or a set of protected files such as NAME.age
+// and NAME.id.
 import { ColonnadeError } from '@colonnade/contracts';
 import { type Installation, isRetiring } from '../installation.ts';
 import { digest, messageOf } from '../text.ts';
 import { decryptWithRecovery, runProtector } from './programs.ts';
 
-/** The second is there only during a change of the root key. */
+/** The old key exists only during a rotation. */
 export const ROOT_KEYS = ['root-key', 'old-root-key'] as const;
 export type RootKeyName = (typeof ROOT_KEYS)[number];
 
-/** The endings of the protected files that hosts can hold. `pub` verifies a sign-in with the key. */
+/** The extensions of the protected files that hosts can hold. `pub` verifies sign-ins made with the key. */
 export const ENDINGS = ['age', 'wrapped', 'id', 'pub'] as const;
 
-/** The endings of the files that this description needs of a protected key. */
+/** The extensions of the protected files that this installation needs for a key. */
 export function endingsOf(site: Installation, name: RootKeyName): string[] {
   const isNeeded = {
     age: true,
@@ -33,13 +34,13 @@ export const hasRootKey = ({ secrets, openedKeys }: Installation, name: RootKeyN
 export const rootKeysInUse = (site: Installation): RootKeyName[] =>
   ROOT_KEYS.filter((name) => name === 'root-key' || hasRootKey(site, name));
 
-/** Whether the operator has renamed the protected root key, so that this run makes the next one. */
+/** Whether the operator has renamed the protected root key, which asks this run to create a new one. */
 export const isNewKeyAsked = (site: Installation): boolean =>
   site.recoveryKey !== undefined && !hasRootKey(site, 'root-key') && hasRootKey(site, 'old-root-key');
 
 /**
- * The digest by which hosts and backups name a key. It needs no protector.
- * @throws ColonnadeError `misconfigured` if the files of that name are of two keys
+ * Returns the digest that identifies a key on hosts and in backups, without having to decrypt the key.
+ * @throws ColonnadeError `misconfigured` if the files with that name belong to two different keys
  */
 export function findKeyId({ secrets, openedKeys }: Installation, name: RootKeyName): string | undefined {
   const keys = [secrets.find(name), openedKeys.get(name)].filter((key) => key !== undefined);
@@ -47,20 +48,27 @@ export function findKeyId({ secrets, openedKeys }: Installation, name: RootKeyNa
   if (other === undefined) return id;
   throw new ColonnadeError(
     'misconfigured',
-    `the files ${secrets.path(name)}* are of two different keys: move those of the wrong key away. docs/security/root-key.md says how to change the key`,
+    `the files ${secrets.path(name)}* belong to two different keys: move the wrong key's files away. See docs/security/root-key.md for how to change the key`,
   );
 }
 
-/** The digests of the root key and of the old one, where they are known. @throws as `findKeyId` */
+/**
+ * The known digests of the current and old root keys.
+ * @throws any error from `findKeyId`
+ */
 export const keyIdsOf = (site: Installation): string[] =>
   ROOT_KEYS.flatMap((name) => findKeyId(site, name) ?? []);
 
-/** The digest of the root key. @throws as `findKeyId` and `Secrets.rootKey` */
+/**
+ * The digest of the root key.
+ * @throws any error from `findKeyId` or `Secrets.rootKey`
+ */
 export const rootKeyIdOf = (site: Installation): string =>
   findKeyId(site, 'root-key') ?? digest(site.secrets.rootKey());
 
 /**
- * The key as base64: from its plain file, with the recovery key, or through `unwrap`. It stays in memory.
+ * Returns the key as base64, from its plain file, with the recovery key, or through `unwrap`. The result is cached in
+ * memory only.
  * @returns undefined if the installation has no such key
  * @throws ColonnadeError `misconfigured`
  */
@@ -72,7 +80,10 @@ export function openRootKey(site: Installation, name: RootKeyName): string | und
   return key;
 }
 
-/** Both keys for a trial restore. @throws as `openRootKey` and `Secrets.rootKey` */
+/**
+ * Returns both keys, for a test restore.
+ * @throws any error from `openRootKey` or `Secrets.rootKey`
+ */
 export const openRootKeys = (site: Installation) => ({
   key: openRootKey(site, 'root-key') ?? site.secrets.rootKey(),
   oldKey: openRootKey(site, 'old-root-key'),

@@ -1,4 +1,4 @@
-// The programs on this machine that a root key passes through. It goes by pipes, never by arguments or files.
+// Runs the local programs that handle a root key. The key is always passed through pipes, never in arguments or files.
 
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
@@ -11,7 +11,10 @@ import type { Installation } from '../installation.ts';
 /** The folder of the recipes in a release. `wrap` and `unwrap` find it as `$RECIPES`. */
 export const RECIPES = 'infra/root-key';
 
-/** Encrypts a key for recovery keys, as text. @throws ColonnadeError `misconfigured` */
+/**
+ * Encrypts a key to the recovery keys, in ASCII armor.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function encryptForRecovery(key: string, recipients: readonly string[]): string {
   const args = ['--encrypt', '--armor', ...recipients.flatMap((one) => ['--recipient', one])];
   return String(run('root_key.recovery: age', 'age', args, { input: `${key}\n` }));
@@ -19,7 +22,7 @@ export function encryptForRecovery(key: string, recipients: readonly string[]): 
 
 /**
  * Decrypts with a recovery key. There is no time limit, because age may ask for a passphrase or a touch.
- * @param what names the encrypted text in errors
+ * @param what the name of the ciphertext, for error messages
  * @throws ColonnadeError `misconfigured`
  */
 export function decryptWithRecovery(recoveryKey: string, encrypted: string, what: string): string {
@@ -29,7 +32,10 @@ export function decryptWithRecovery(recoveryKey: string, encrypted: string, what
   return String(run(`${recoveryKey} does not open ${what}: age`, 'age', args, { input: encrypted })).trim();
 }
 
-/** Runs `wrap` or `unwrap` in the folder of the description. @throws ColonnadeError `misconfigured` */
+/**
+ * Runs `wrap` or `unwrap` in the folder of colonnade.yaml.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function runProtector(site: Installation, verb: 'wrap' | 'unwrap', input: Buffer): Buffer {
   const output = run(`root_key.${verb}`, '/bin/sh', ['-c', site.description.root_key?.[verb] ?? ''], {
     input,
@@ -50,6 +56,6 @@ function run(who: string, program: string, args: readonly string[], options: Spa
   const code = (error as NodeJS.ErrnoException | undefined)?.code;
   const fault = (why: string) => new ColonnadeError('misconfigured', `${who} ${why}`);
   if (code === 'ENOENT') throw fault(`is not on the PATH of this machine: install the package "${program}"`);
-  if (code === 'ETIMEDOUT') throw fault(`did not end within ${KEY_COMMAND_LIMIT_S} s`);
+  if (code === 'ETIMEDOUT') throw fault(`did not finish within ${KEY_COMMAND_LIMIT_S} s`);
   throw fault(explainKeyCommand(status ?? signal, String(stderr ?? error?.message)));
 }

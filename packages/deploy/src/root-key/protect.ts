@@ -19,13 +19,13 @@ import { decryptWithRecovery, encryptForRecovery, runProtector } from './program
 const refuse = (why: string) => new ColonnadeError('misconfigured', `nothing was changed: ${why}`);
 
 /**
- * Checks that the description, the command's options and the files of the root keys fit together. It writes nothing.
+ * Checks that colonnade.yaml, the command's options and the root key files are consistent. Writes nothing.
  * @throws ColonnadeError `misconfigured`
  */
 export function checkRootKeys(site: Installation): void {
   const isProtected = site.description.root_key !== undefined;
   if (!isProtected && site.recoveryKey !== undefined)
-    throw refuse('--recovery-key needs "root_key" in the description: see docs/security/root-key.md');
+    throw refuse('--recovery-key needs "root_key" in colonnade.yaml: see docs/security/root-key.md');
   for (const name of rootKeysInUse(site)) {
     findKeyId(site, name);
     if (!isProtected) requirePlain(site, name);
@@ -33,7 +33,7 @@ export function checkRootKeys(site: Installation): void {
     else openRootKey(site, name);
   }
   const [id, oldId] = keyIdsOf(site);
-  // The operator has renamed the protected files, and a plain one was still there.
+  // This happens if the operator renamed the protected files but left a plain one behind.
   if (isProtected && oldId !== undefined && id === oldId)
     throw refuse(
       `${site.secrets.path('root-key')} and old-root-key are the same key. To change the key, rename all files that begin with root-key`,
@@ -43,7 +43,7 @@ export function checkRootKeys(site: Installation): void {
 function requirePlain(site: Installation, name: RootKeyName): void {
   if (site.secrets.has(name) || !hasRootKey(site, name)) return;
   throw refuse(
-    `${site.secrets.path(name)} is protected, and the description has no "root_key". Put that back, or decrypt ${name}.age into ${name}`,
+    `${site.secrets.path(name)} is protected, but colonnade.yaml has no "root_key". Put that back, or decrypt ${name}.age into ${name}`,
   );
 }
 
@@ -60,10 +60,11 @@ function requireProtected(site: Installation, name: RootKeyName): void {
         ? `${secrets.path(name)} is not protected yet: add --recovery-key FILE`
         : `${secrets.path(missing)} is missing, or empty: add --recovery-key FILE. If the file is lost, run "colonnade deploy recover"`,
     );
-  // An age file does not say for whom it is. Unnoticed, a recovery key that was removed would still open it.
+  // An age file does not list its recipients. Without this check, a removed recovery key could still decrypt it.
   if ((secrets.find(`${name}.recipients`) ?? recipientsOf(site)) !== recipientsOf(site))
     throw refuse('root_key.recovery has changed: add --recovery-key FILE');
-  // Only the recovery key can prove the files, so a run without it accepts them only as they were proved.
+  // Only the recovery key can verify the files, so a run without it requires them to be unchanged since they were last
+  // verified.
   const proved = secrets.find(`${name}.proved`);
   if (proved !== undefined && proved !== provedOf(site, name, secrets.find))
     throw refuse(`root_key.wrap, ${name}.age or ${name}.wrapped has changed: add --recovery-key FILE`);
@@ -80,31 +81,31 @@ const recipientsOf = ({ description }: Installation) =>
   (description.root_key?.recovery ?? []).toSorted().join('\n');
 
 /**
- * With a recovery key, writes the protected files anew, and makes a missing root key. Without one, it does nothing.
+ * Given a recovery key, rewrites the protected files and creates the root key if it is missing. Otherwise does nothing.
  * @throws ColonnadeError `misconfigured`
  */
 export function protectRootKeys(site: Installation): void {
   const { recoveryKey, description } = site;
   if (recoveryKey === undefined || description.root_key === undefined) return;
-  // All programs run first, so that one that fails leaves the folder as it is.
+  // Run all programs before writing, so that a failure leaves the folder untouched.
   const files = rootKeysInUse(site).flatMap((name) => protectedFiles(site, name, recoveryKey));
   for (const [file, text] of files) site.secrets.put(file, text);
   if (description.root_key.tpm) for (const name of ROOT_KEYS) site.secrets.remove(`${name}.wrapped`);
 }
 
-/** In the order of writing. After an interruption, the next run needs only the first. */
+/** Returns the files in the order they are written. After an interruption, the next run needs only the first. */
 function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
   const { secrets, description } = site;
   const key = openRootKey(site, name) ?? makeRootKey();
   const age = `${name}.age`;
   const opens = (encrypted: string, what: string) =>
     decryptWithRecovery(recoveryKey, encrypted, what) === key;
-  // Without an id, nothing else says that the file about to be replaced is of the same key.
+  // Without an ID file, decrypting is the only way to confirm that the file being replaced holds the same key.
   if (secrets.has(age) && !secrets.has(`${name}.id`) && !opens(secrets.get(age), secrets.path(age)))
     throw refuse(`${secrets.path(name)} and ${age} are two different keys: move the wrong one away`);
   const encrypted = encryptForRecovery(key, description.root_key?.recovery ?? []);
   if (!opens(encrypted, 'what is encrypted for the keys in root_key.recovery'))
-    throw refuse('age did not give the root key back');
+    throw refuse('age did not return the original root key');
   const files: [string, string][] = [[age, encrypted]];
   const endings = endingsOf(site, name);
   if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key)]);
@@ -129,7 +130,10 @@ function wrap(site: Installation, key: string): string {
 export const plainKeysOf = ({ description, secrets }: Installation): RootKeyName[] =>
   description.root_key === undefined ? [] : ROOT_KEYS.filter(secrets.has);
 
-/** The last step, once crypto-kms runs with the protected key. @throws ColonnadeError `misconfigured` */
+/**
+ * Call this last, once crypto-kms is running with the protected key.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function deletePlainKeys(site: Installation): void {
   for (const name of plainKeysOf(site)) {
     requireProtected(site, name);

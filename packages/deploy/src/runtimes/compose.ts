@@ -31,7 +31,7 @@ function removeContainer(name: string): string {
 export function compose(site: Installation, host: string): Runtime {
   const parts = partsOn(site, host);
   const owner = (part: Part) => {
-    // Made from the port, so that it stays the same when parts are added.
+    // Derived from the port, so that the ID stays the same when parts are added.
     const id = 30_000 + DEFAULT_PORTS[accountOf(site, part)];
     return `${id}:${id}`;
   };
@@ -46,9 +46,9 @@ export function compose(site: Installation, host: string): Runtime {
     read_only: true,
     cap_drop: ['ALL'],
     security_opt: ['no-new-privileges:true'],
-    // Compose then stops the services before NATS.
+    // This makes Compose stop the services before NATS.
     ...(isService(part) && parts.includes('nats') && { depends_on: ['nats'] }),
-    // The image's own signal closes the port, and then waits for every open console.
+    // The image's default stop signal closes the port, and then waits for every open console session.
     ...(part === 'proxy' && { stop_signal: 'SIGTERM' }),
     ...(stopsByKill(site, part) && { stop_signal: 'SIGKILL' }),
     stop_grace_period: '40s',

@@ -34,7 +34,7 @@ const CLIENTS: Partial<Record<Part, readonly string[]>> = {
 export const workloadOf = (part: Part): string =>
   `${isStateless(part) ? 'deployments' : 'statefulsets'}/${part}`;
 
-/** The claim of a pod's volume, by the name under which its StatefulSet looks for it. */
+/** A pod's volume claim, under the name that its StatefulSet expects. */
 export const claimOf = (site: Installation, { part, host }: Instance): Manifest =>
   manifest('v1', 'PersistentVolumeClaim', `state-${host.split('.')[0]}`, { spec: claimSpec(site, part) });
 
@@ -106,19 +106,22 @@ function ingestPorts({ description: { settings } }: Installation, part: Part): n
   return port ? [Number(port)] : [];
 }
 
-/** Several ports of a Service need names. */
+/** Ports need names if a Service has more than one. */
 function servicePorts(site: Installation, part: Part): object[] {
   const ingest = ingestPorts(site, part).map((port) => ({ name: 'ingest', port }));
   return [{ ...(ingest.length > 0 && { name: 'http' }), port: DEFAULT_PORTS[part] }, ...ingest];
 }
 
-/** A scrape by annotation sends no token, and pillar-api asks for one by default. */
+/** Annotation-based scraping sends no token, but pillar-api requires one by default. */
 function hasOpenMetrics({ description: { settings } }: Installation, part: Part): boolean {
   if (part !== 'pillar-api') return isService(part);
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
 }
 
-/** The size of a claim cannot change in its StatefulSet, so Kubernetes refuses streams that would outgrow the volume. */
+/**
+ * A StatefulSet's claim size is immutable, so Kubernetes rejects a change that would make the streams outgrow the
+ * volume.
+ */
 function claimSpec(site: Installation, part: Part): object {
   const gib =
     part === 'nats'
@@ -174,7 +177,8 @@ function networkPolicy(site: Installation, part: Part): Manifest {
     from: [{ podSelector: selectorOf(part) }],
     ports: [{ port: DEFAULT_PORTS[`${part}Routes`] }],
   };
-  // A kube-apiserver is in no namespace. It shows its certificate or token to audit-sink.
+  // A kube-apiserver is not in any namespace, so the port is open to all. Callers authenticate to audit-sink with a
+  // certificate or token.
   const ingest = ingestPorts(site, part).map((port) => ({ ports: [{ port }] }));
   const ingress = [clients, ...(routes ? [routes] : []), ...ingest];
   return manifest('networking.k8s.io/v1', 'NetworkPolicy', part, {
@@ -189,7 +193,7 @@ function operatorFiles(site: Installation): Files {
   };
 }
 
-/** The account of the pod `backup`. It can only scale the services that a backup pauses. */
+/** The account of the `backup` pod, which can only scale the services that a backup pauses. */
 function backupAccount(): Manifest[] {
   const [apiGroup, name] = ['rbac.authorization.k8s.io', 'backup'];
   const rules = PAUSED.map((part) => ({
@@ -214,7 +218,7 @@ function jobs(site: Installation): Manifest[] {
     spec: commandPod(site, words),
   });
   return [
-    // A Job cannot be changed, so each description has its own.
+    // Jobs are immutable, so each version of the configuration gets its own.
     manifest('batch/v1', 'Job', `provision-${digest(operatorFiles(site))}`, {
       spec: { ttlSecondsAfterFinished: 86_400, template: template('deploy', 'provision') },
     }),

@@ -7,7 +7,7 @@ import { configDir, DEFAULT_PORTS, isNats, isService, type Part, STATE_ROOT } fr
 
 export const NAME_LABEL = 'app.kubernetes.io/name';
 
-/** Paths in the pods of commands and backups. */
+/** Paths inside the command and backup pods. */
 export const IN_POD = bundleOf('in-pod');
 export const SITE_FILE = '/site/colonnade.yaml';
 export const ACCOUNT_DIR = '/var/run/secrets/kubernetes.io/serviceaccount';
@@ -31,7 +31,7 @@ const OPERATOR_SECRETS = [
   'mongodb-pillar-merger',
 ];
 
-/** The token with which `unwrap` signs in. Its audience keeps it from working at the kube-apiserver. */
+/** The token that `unwrap` signs in with. Its audience keeps the kube-apiserver from accepting it. */
 const UNWRAP_TOKEN = {
   mount: { name: 'token', mountPath: '/var/run/secrets/colonnade', readOnly: true },
   volume: {
@@ -44,7 +44,7 @@ const UNWRAP_TOKEN = {
   },
 };
 
-/** Whether a part has a service account of its name, which a protector of the root key can admit. */
+/** Whether a part has its own service account, which the root key's protector can then authorize. */
 export const hasOwnAccount = ({ description }: Installation, part: Part): boolean =>
   part === 'crypto-kms' && description.root_key !== undefined;
 
@@ -80,11 +80,11 @@ const MEMORY: Partial<Record<Part, string>> = {
 /** Selects the pods of a part or a job. */
 export const selectorOf = (name: string) => ({ matchLabels: { [NAME_LABEL]: name } });
 
-/** The pod of a part. Its Secret has the files of pod N as `N.FILE`. */
+/** Builds a part's pod. Its Secret stores the files of pod N as `N.FILE`. */
 export function partPod(site: Installation, part: Part) {
   const dir = configDir(part);
-  // A mounted Secret is readable by a group, and the services refuse such files.
-  // A core dump would hold decrypted secrets, and a pod has no field for that limit.
+  // Copy the files, because a mounted Secret is group-readable and the services reject that. Disable core dumps here,
+  // because they would hold decrypted secrets and a pod has no field for that limit.
   const script = `umask 077; ulimit -c 0
 pod=${isStateless(part) ? '0' : `\${POD_NAME##*-}`}
 for file in /secret/$pod.*; do cat "$file" >"${dir}/\${file#/secret/$pod.}"; done
@@ -98,7 +98,7 @@ exec sh -e ${dir}/start`;
     env: [{ name: 'POD_NAME', valueFrom: { fieldRef: { fieldPath: 'metadata.name' } } }],
     ports: [{ name: isService(part) ? 'http' : part, containerPort: DEFAULT_PORTS[part] }],
     ...probesOf(part),
-    // Proxies learn late that a pod is going.
+    // Give proxies time to notice that the pod is terminating.
     ...(part === 'pillar-api' && { lifecycle: { preStop: { exec: { command: ['sleep', '5'] } } } }),
     resources: { requests: { cpu: isStateless(part) ? '500m' : '100m', memory: MEMORY[part] ?? '256Mi' } },
     securityContext,
@@ -116,9 +116,9 @@ exec sh -e ${dir}/start`;
     ...POD,
     ...(hasOwnAccount(site, part) && { serviceAccountName: part }),
     terminationGracePeriodSeconds: 45,
-    // The pause container then reaps what hooks leave behind.
+    // This lets the pause container reap processes that hooks leave behind.
     shareProcessNamespace: part === 'hook-runner',
-    // Sentinel looks names up in its only thread, and fails nothing over after a pause of two seconds.
+    // Sentinel resolves names in its only thread, and suspends failovers after being blocked for two seconds.
     ...((part === 'sentinel' || part === 'redis') && { dnsConfig: { options: QUICK_LOOKUPS } }),
     topologySpreadConstraints: [{ ...spread, labelSelector: selectorOf(part) }],
     containers: [container],
@@ -142,25 +142,28 @@ function probesOf(part: Part) {
   };
 }
 
-/** A pod that runs `colonnade` with the description and its secrets. */
+/** A pod that runs `colonnade` with colonnade.yaml and its secrets. */
 export function commandPod(site: Installation, words: readonly string[]) {
   return toolPod(site, [bundleOf('colonnade'), ...words, '--file', SITE_FILE], [siteVolume(site)]);
 }
 
-/** The pod of a backup that reaches the servers. @param scales what it starts if the command dies, each as `KIND/NAME=REPLICAS` */
+/**
+ * The backup pod that connects to the servers.
+ * @param scales the workloads to restart if the CLI dies, each as `KIND/NAME=REPLICAS`
+ */
 export function serversPod(site: Installation, scales: readonly string[]) {
   const env = [{ name: 'NODE_EXTRA_CA_CERTS', value: `${ACCOUNT_DIR}/ca.crt` }];
   const pod = toolPod(site, [IN_POD, 'guard', ...scales], [siteVolume(site), SCRATCH], env);
   return { ...pod, ...OF_BACKUP, serviceAccountName: 'backup', automountServiceAccountToken: true };
 }
 
-/** The pod of a backup that has the volume of a stopped part. */
+/** The backup pod that mounts the volume of a stopped part. */
 export function volumePod(site: Installation, claimName: string) {
   const state = { name: 'state', mountPath: STATE_ROOT, persistentVolumeClaim: { claimName } };
   return { ...toolPod(site, [IN_POD, 'guard'], [state, SCRATCH]), ...OF_BACKUP };
 }
 
-/** The names of the secrets that pods of commands get: neither the root key nor the key of a CA. */
+/** The secrets that command pods get, which never include the root key or a CA's key. */
 export function operatorSecrets(site: Installation): string[] {
   const { description, secrets } = site;
   // The folder may also have the certificates of an installation whose backup was restored here.
@@ -179,7 +182,8 @@ function siteVolume(site: Installation): Volume {
     ...[...operatorSecrets(site), LAST_BACKUP, LAST_PROVEN].map((key) => ({ key, path: `secrets/${key}` })),
     { key: 'colonnade.yaml', path: 'colonnade.yaml' },
   ];
-  // The times of backups may be missing, and so may a secret that was not applied yet.
+  // The Secret is optional, because the backup timestamps may be missing, and so may a secret that has not been applied
+  // yet.
   const secret = { secretName: 'operator', defaultMode: 0o440, optional: true, items };
   return { name: 'site', mountPath: '/site', secret };
 }

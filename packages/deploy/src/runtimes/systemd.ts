@@ -16,7 +16,7 @@ const unitOf = (name: string) => `colonnade-${name}.service`;
 const fileOf = (name: string) => `/etc/systemd/system/${unitOf(name)}`;
 
 const TRIAL_UNIT = 'colonnade-trial.service';
-/** Added to the unit of a part. If two lines have the same name, the later line counts. */
+/** Appended to a part's unit. If a setting appears twice, the later line wins. */
 const trialSection = (part: Part) => `[Service]
 Type=oneshot
 Restart=no
@@ -24,7 +24,7 @@ BindReadOnlyPaths=${TRIAL_DIR}/config:${configDir(part)}
 StandardOutput=file:${TRIAL_DIR}/output
 StandardError=file:${TRIAL_DIR}/errors
 `;
-/** If the script has said nothing, systemd could not start it. */
+/** If the script printed no error, systemd failed to start it, so show the journal instead. */
 const RUN_TRIAL = `if ! systemctl start ${TRIAL_UNIT} 2>/dev/null; then
   grep -s . ${TRIAL_DIR}/errors >&2 || journalctl --no-pager -o cat -n 4 -u ${TRIAL_UNIT} >&2
   systemctl reset-failed ${TRIAL_UNIT}; exit 1

@@ -18,7 +18,7 @@ import { messageOf } from '../text.ts';
 const LIMIT_MS = 15_000;
 const SIGN_IN = 'run "colonnade login", or "colonnade deploy login" while the issuer is down';
 
-/** Not `fetch`, which takes no CA and no client certificate for one request. */
+/** Avoids `fetch`, which cannot take a CA or a client certificate per request. */
 async function send(site: Installation, url: string, options: RequestOptions = {}, body?: string) {
   const isTls = url.startsWith('https:');
   // An ingress usually has a public certificate.
@@ -56,12 +56,18 @@ export async function probeService(site: Installation, instance: Instance): Prom
   );
 }
 
-/** The text that Prometheus gets from a service with an own port for it. @throws ColonnadeError `unavailable` */
+/**
+ * Fetches the Prometheus metrics of a service that has a separate metrics port.
+ * @throws ColonnadeError `unavailable`
+ */
 export async function readMetrics(site: Installation, instance: Instance): Promise<string> {
   const { host } = instance;
   const { status, body } = await send(site, `http://${host}:${portOf(site, instance)}/metrics`);
   if (status === 200) return body;
-  throw new ColonnadeError('unavailable', `the metrics of ${nameOf(instance)} on ${host} answer ${status}`);
+  throw new ColonnadeError(
+    'unavailable',
+    `the metrics endpoint of ${nameOf(instance)} on ${host} returned ${status}`,
+  );
 }
 
 /** @throws Error unless the proxy answers, whatever the state of pillar-api */
@@ -70,7 +76,7 @@ export async function probeProxy(site: Installation, host: string): Promise<stri
   return 'answers';
 }
 
-/** The address of the API at the host that answers first, so that nothing here needs a load balancer. */
+/** Returns the API address of the first host to answer, so that no load balancer is needed. */
 export async function findApi(site: Installation): Promise<string> {
   const done = new AbortController();
   const signal = AbortSignal.any([done.signal, AbortSignal.timeout(site.timeoutMs ?? LIMIT_MS)]);
@@ -79,7 +85,7 @@ export async function findApi(site: Installation): Promise<string> {
     return { url, ...(await send(site, `${url}/healthz`, { signal })) };
   });
   const working = tries.map(async (one) => ((await one).status === 200 ? one : Promise.reject()));
-  // A proxy without an API still explains more than `url`, which may be the lost host.
+  // Even a proxy without an API gives a more useful error than `url`, which may point to the lost host.
   const found = await Promise.any(working).catch(() => Promise.any(tries).catch(() => site));
   done.abort();
   return found.url;
@@ -90,12 +96,15 @@ function tokenOf(site: Installation): string | null {
   if (!isRetiring(site)) return site.secrets.adminToken();
   const given = site.operatorToken?.(site);
   const own = [site.url, ...addressesOf(site, 'proxy').map((address) => `https://${address}`)];
-  // The token of another installation must not come here.
+  // Never send a token that belongs to another installation.
   if (given && own.some((url) => new URL(url).origin === new URL(given.url).origin)) return given.token;
   throw new ColonnadeError('misconfigured', `you are not signed in at ${site.url}: ${SIGN_IN}`);
 }
 
-/** GET, or POST with a body. @throws ColonnadeError of the API, `misconfigured` without a token, or `unavailable` */
+/**
+ * Sends a GET, or a POST if there is a body.
+ * @throws ColonnadeError from the API, `misconfigured` without a token, or `unavailable`
+ */
 export async function callApi<T>(site: Installation, url: string, sent?: object): Promise<T> {
   const token = tokenOf(site);
   const headers = {
@@ -111,12 +120,12 @@ export async function callApi<T>(site: Installation, url: string, sent?: object)
   if (!body.startsWith('{')) throw new ColonnadeError('unavailable', `${url} answers ${status}`);
   const answer = JSON.parse(body);
   if (status === 401 && isRetiring(site) && site.apiToken === undefined)
-    throw new ColonnadeError(answer.code, `your sign-in has ended: ${SIGN_IN}`);
+    throw new ColonnadeError(answer.code, `your sign-in has expired: ${SIGN_IN}`);
   if (status >= 400) throw new ColonnadeError(answer.code, answer.detail);
   return answer;
 }
 
-/** All pages of a list of the API. */
+/** Fetches every page of an API list. */
 export async function listApi<T>(site: Installation, url: string, query = ''): Promise<T[]> {
   const { items, next_cursor: next } = await callApi<{ items: T[]; next_cursor: string | null }>(
     site,

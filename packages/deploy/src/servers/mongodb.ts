@@ -7,7 +7,7 @@ const directUrl = (site: Installation, host: string) =>
   `mongodb://${host}:${site.ports.mongodb}/?directConnection=true`;
 
 function connect({ secrets, timeoutMs = 3000 }: Installation, url: string, asMember = false): MongoClient {
-  // Before the first user exists, only the members' key opens the replica set from another host.
+  // Until the first user exists, the members' key is the only way to log in from another host.
   const login = asMember && {
     auth: { username: '__system', password: secrets.get('mongodb-members') },
     authSource: 'local',
@@ -39,7 +39,10 @@ export async function probeMongodb(site: Installation, host: string): Promise<st
   );
 }
 
-/** Founds the replica set, unless any member knows one. @throws Error if a member does not answer */
+/**
+ * Initiates the replica set, unless a member already belongs to one.
+ * @throws Error if a member does not answer
+ */
 export async function initiateReplicaSet(site: Installation): Promise<void> {
   const hosts = reachable(site, hostsOf(site, 'mongodb'));
   const answers = await Promise.all(hosts.map((host) => hello(site, host)));
@@ -50,7 +53,7 @@ export async function initiateReplicaSet(site: Installation): Promise<void> {
   await client.db('admin').command({ replSetInitiate: { _id: DATABASE, members, settings } });
 }
 
-/** Finds a host that is still a member of the replica set, although a spare has its place in the description. */
+/** Finds a host that is still in the replica set although a spare has replaced it in colonnade.yaml. */
 export async function findReplacedMember(
   site: Installation,
 ): Promise<{ lost: string; spare: string } | undefined> {
@@ -65,7 +68,7 @@ export async function findReplacedMember(
   return undefined;
 }
 
-/** Gives each member the address that the description has at its position. The new one copies the data by itself. */
+/** Gives each member the address at its position in colonnade.yaml. The new member syncs the data by itself. */
 export async function readdressMembers(site: Installation): Promise<void> {
   await using client = connect(site, mongodbUrl(site), true);
   const admin = client.db('admin');
@@ -78,7 +81,7 @@ export async function readdressMembers(site: Installation): Promise<void> {
   });
 }
 
-/** Creates or updates the users: two services with their least rights, and `admin` for backups. */
+/** Creates or updates the users: one with minimal privileges for each of the two services, and `admin` for backups. */
 export async function provisionMongodb(site: Installation): Promise<void> {
   await using client = connect(site, mongodbUrl(site), true);
   const db = client.db(DATABASE);
@@ -103,7 +106,7 @@ async function put(db: Db, kind: 'Role' | 'User', name: string, body: object): P
   await db.command({ [verb + kind]: name, ...body, writeConcern: { w: 'majority' } });
 }
 
-/** The estate in MongoDB, as its owner. */
+/** The estate's location in MongoDB, with the owner's credentials. */
 export function mongodbEstate(site: Installation): EstatePlace {
   const login = {
     user: 'admin',

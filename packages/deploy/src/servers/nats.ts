@@ -8,17 +8,17 @@ import { hostsOf, type Installation, instancesOf, reachable } from '../installat
 import { LEAST_CLUSTER_NATS, type NatsPart, SERVICES } from '../parts.ts';
 import { listUnseenCertificates } from '../unseen-certificates.ts';
 
-/** A logger for the bus of a command, which reports faults itself. */
+/** A silent bus logger, for commands that report errors themselves. */
 export const QUIET = { info() {}, warn() {}, error() {} };
 
-/** Never empty, because the client would then connect to this machine. */
+/** Never returns an empty list, because the client would then connect to localhost. */
 function serversOf(site: Installation, part: NatsPart): string[] {
   const hosts = hostsOf(site, part);
   const left = reachable(site, hosts);
   return (left.length > 0 ? left : hosts).map((host) => `tls://${host}:${site.ports[part]}`);
 }
 
-/** Does some work as a NATS user, at one host or at any. The user `exchange` owns the inboxes on the exchange. */
+/** Runs `work` as a NATS user, on the given host or on any. The `exchange` user owns the inboxes on the exchange. */
 export async function withNats<T>(
   site: Installation,
   user: 'operator' | 'backup' | 'exchange',
@@ -75,7 +75,6 @@ export async function probeNats(site: Installation, part: NatsPart, host: string
   return `${streams.length} streams`;
 }
 
-/** The error of JetStream for a server that is not a member. */
 const NOT_A_MEMBER = 10_044;
 
 /**
@@ -109,7 +108,6 @@ export async function removePeer(
   if (error && error.err_code !== NOT_A_MEMBER) throw new Error(error.description);
 }
 
-/** The names of the services that answer over NATS right now. */
 export async function listRunningServices(site: Installation): Promise<string[]> {
   await using inspector = await connectInspector(loginOf(site, 'operator'));
   return (await inspector.services(1000)).map(({ name }) => name);
@@ -141,11 +139,14 @@ export async function checkStoring(site: Installation): Promise<string> {
     limitMs: site.timeoutMs ?? 5000,
   });
   const { unstored } = await inspector.storage();
-  if (unstored.length === 0) return 'no service waits in vain for a stream';
+  if (unstored.length === 0) return 'no service is stuck waiting for a stream';
   throw new Error(`NATS stores nothing in ${unstored.join(', ')}. ${RESTART_NATS}`);
 }
 
-/** Tells `colonnade health` the moment of a backup. @throws Error if NATS does not answer */
+/**
+ * Records the time of a backup for `colonnade health`.
+ * @throws Error if NATS does not answer
+ */
 export async function noteBackup(site: Installation, moment: string): Promise<void> {
   await using bus = await connectBus({ ...loginOf(site, 'provisioner'), user: 'provisioner' });
   await bus.writeDeployNotes({ backupAt: moment });
@@ -162,7 +163,10 @@ function loginOf(site: Installation, user: 'operator' | 'provisioner') {
   };
 }
 
-/** Creates or updates the streams. @throws ColonnadeError `misconfigured` if that removes space or a reader, without `mayRemove` */
+/**
+ * Creates or updates the streams.
+ * @throws ColonnadeError `misconfigured` if that would remove space or a reader and `mayRemove` is false
+ */
 export async function provisionStreams(site: Installation, mayRemove: boolean): Promise<void> {
   const { streams, settings } = site.description;
   await using bus = await connectBus({ ...loginOf(site, 'provisioner'), user: 'provisioner' });
@@ -180,14 +184,14 @@ export async function provisionStreams(site: Installation, mayRemove: boolean): 
   if (losses.length > 0 && !mayRemove) {
     throw new ColonnadeError(
       'misconfigured',
-      `the description removes something (${losses.join('; ')}). If you mean it, run "colonnade deploy provision --shrink", then "colonnade deploy apply"`,
+      `colonnade.yaml removes something (${losses.join('; ')}). If that is intended, run "colonnade deploy provision --shrink", then "colonnade deploy apply"`,
     );
   }
   await plan.apply();
   await bus.writeDeployNotes({
     backupAt: site.secrets.find(LAST_BACKUP) || undefined,
     certificates: listUnseenCertificates(site),
-    // Kubernetes chooses the nodes of its pods, and replaces those that it loses.
+    // Kubernetes schedules and replaces pods itself, so there is no placement to record.
     placement: site.description.kubernetes
       ? []
       : instancesOf(site, SERVICES).map(({ part, host }) => ({ service: part, host })),

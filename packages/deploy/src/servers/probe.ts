@@ -12,7 +12,11 @@ const PROBES = {
   proxy: probeProxy,
 };
 
-/** Asks a process whether it does its share of the work. @returns its state @throws Error that says what is wrong */
+/**
+ * Checks that a process is working.
+ * @returns its state
+ * @throws Error describing the problem
+ */
 export function probe(site: Installation, instance: Instance): Promise<string> {
   const { part, host } = instance;
   if (isNats(part)) return probeNats(site, part, host);

@@ -21,7 +21,7 @@ async function connect(site: Installation, part: keyof typeof LOGINS, host: stri
     connectTimeout: timeoutMs,
     commandTimeout: timeoutMs,
   });
-  // `connect` says only that the connection is closed. The event has the reason.
+  // `connect` only reports that the connection closed. The error event has the reason.
   await new Promise((resolve, reject) => redis.on('error', reject).connect().then(resolve, reject));
   return Object.assign(redis, { [Symbol.dispose]: () => redis.disconnect() });
 }
@@ -44,13 +44,12 @@ export async function probeSentinel(site: Installation, host: string): Promise<s
   return 'has a quorum';
 }
 
-/** The names of the users of a running Redis. */
 export async function listRedisUsers(site: Installation, host: string): Promise<string[]> {
   using redis = await connect(site, 'redis', host);
   return (await redis.call('ACL', 'USERS')) as string[];
 }
 
-/** Gives every running Redis exactly the users of users.acl. ACL LOAD would close the connections of all clients. */
+/** Syncs the users of every running Redis with users.acl. Avoids ACL LOAD, which would disconnect all clients. */
 export async function provisionRedis(site: Installation): Promise<void> {
   const users = redisUsers(site).map((line) => line.split(' ').slice(1));
   for (const host of reachable(site, hostsOf(site, 'redis'))) {

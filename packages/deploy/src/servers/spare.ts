@@ -4,9 +4,9 @@ import { findReplacedMember, readdressMembers } from './mongodb.ts';
 import { removePeer } from './nats.ts';
 
 /**
- * Makes a spare host a member of the clusters in place of the one that the description has dropped. Its servers must run.
- * MongoDB comes last, because its members tell the next run that an interrupted replacement is unfinished.
- * Redis needs nothing: the spare's Sentinel learns the primary from the others.
+ * Adds a spare host to the clusters in place of the one removed from colonnade.yaml. The spare's servers must be
+ * running. MongoDB comes last, because its member list tells the next run that an interrupted replacement is
+ * unfinished. Redis needs no step, because the spare's Sentinel learns the primary from the others.
  */
 export async function admitSpare(site: Installation): Promise<void> {
   const replaced = await retry(site, 'MongoDB', () => findReplacedMember(site));
