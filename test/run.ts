@@ -1,4 +1,5 @@
-// `npm test`, `test:long` and `test:soak`: runs each file once, and ends with one line that says how it went.
+// The runner behind `npm test`, `test:long` and `test:soak`. It runs each file once and ends with a one-line count of
+// the results.
 
 import { randomInt } from 'node:crypto';
 import { writeSync } from 'node:fs';
@@ -28,7 +29,7 @@ if (process.argv.includes('--help')) {
   process.exit(0);
 }
 
-// Whatever happens, the last line counts it; a run in which nothing ran has failed.
+// Print the final count however the process exits. A run with no tests counts as a failure.
 process.on('exit', () => {
   const failed = crashed + failedCount(tally, requireAll);
   const nothing = passedCount(tally) + failed === 0 ? 1 : 0;
@@ -45,16 +46,17 @@ for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     console.error(`stopped by ${signal}`);
     crashed += 1;
     stopping.abort();
-    // A second one does not wait for the files that are running.
+    // A second signal exits without waiting for the running files.
     process.once(signal, () => process.exit(1));
   });
 }
 
-// Hundreds of processes load the same modules: each is made JavaScript, and compiled, only once.
+// Hundreds of processes load the same modules, so cache the stripped and compiled code.
 process.env.NODE_COMPILE_CACHE ??= path.join(toolsCache(process.env), 'compiled');
-// The same for Python. Many container images forbid it, and then each start of Salt compiles hundreds of modules.
+// Let Python cache bytecode too. Many container images disable that, which makes every Salt start recompile hundreds of
+// modules.
 delete process.env.PYTHONDONTWRITEBYTECODE;
-// The servers in Go live for a minute: they may collect their garbage less often.
+// The Go servers run for only about a minute, so they can collect garbage less often.
 process.env.GOGC ??= '300';
 
 const files = await chooseFiles().catch((error: Error) => {
@@ -62,7 +64,10 @@ const files = await chooseFiles().catch((error: Error) => {
   process.exit(1);
 });
 
-/** Reads the command line, and sets the seed. @throws Error for a wrong option, path or seed */
+/**
+ * Reads the command line and sets the seed.
+ * @throws Error for an invalid option, path or seed
+ */
 async function chooseFiles(): Promise<string[]> {
   const options = readRunOptions(process.argv.slice(2));
   const seed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;

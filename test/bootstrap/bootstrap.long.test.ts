@@ -10,11 +10,11 @@ import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 
-/** Nobody listens here: what still works needs no network. */
+/** Nothing listens at this address, so anything that still works needs no network. */
 const nowhere = 'http://127.0.0.1:9';
 const offline = { npm_config_registry: nowhere, npm_config_fetch_retries: '0', PIP_INDEX_URL: nowhere };
 
-/** A fresh checkout with the files of this one as they are now, without anything that was installed. */
+/** Copies the tracked files of this checkout in their current state, without any installed packages. */
 async function copyCheckout(to: string): Promise<void> {
   for (const file of await trackedFiles(checkout)) {
     await mkdir(path.dirname(path.join(to, file)), { recursive: true });
@@ -22,7 +22,7 @@ async function copyCheckout(to: string): Promise<void> {
   }
 }
 
-/** Nothing of this run, nor of the npm above it; the PATH without the Node.js we brought along, which has no npm. */
+/** Drops the variables set by this run and by npm, and removes our own Node.js from PATH because it has no npm. */
 function newcomersEnv(): NodeJS.ProcessEnv {
   const kept = /^(LANG|TZ|TMPDIR|PIP_|SSL_|NODE_EXTRA_CA|https?_proxy$|no_proxy$)/i;
   const ours = path.dirname(process.execPath);
@@ -52,11 +52,11 @@ async function run(
 
 describe('the bootstrap', () => {
   soakTest(
-    'keeps everything in the checkout when the home cannot be written, and starts again without a network',
+    'keeps everything in the checkout when the home directory is not writable, and restarts offline',
     async () => {
       await using dir = await tempDir('bootstrap');
       await copyCheckout(dir.path);
-      // A folder below a file: not even root can make it.
+      // Not even root can create a directory inside a file.
       const env = { ...newcomersEnv(), HOME: path.join(dir.path, 'package.json', 'home') };
       const start = (more: NodeJS.ProcessEnv) =>
         run('npm', ['start', '--', '--help'], dir.path, { ...env, ...more });
@@ -78,7 +78,7 @@ describe('the bootstrap', () => {
     },
   );
 
-  it('says what failed, where and what to do, and counts a test run that could not begin', async () => {
+  it('reports what failed, where, and what to do, and counts a test run that could not start as a failure', async () => {
     await using dir = await tempDir('bootstrap');
     await copyCheckout(dir.path);
     const env = {
@@ -95,7 +95,7 @@ describe('the bootstrap', () => {
     assert.equal(stdout, '0 passed, 1 failed\n');
   });
 
-  it('refuses what it does not know, and a cache it cannot write', async () => {
+  it('rejects an unknown command and an unwritable cache', async () => {
     await using dir = await tempDir('bootstrap');
     await writeFile(path.join(dir.path, 'file'), '');
     const script = path.join(checkout, 'scripts', 'run.mjs');

@@ -23,7 +23,7 @@ import { waitFor } from '../support/wait-for.ts';
 const CLI = cliProgram();
 const WAIT = { limitMs: 60_000 };
 
-test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and takes more', {
+test('a cluster that loses the AUDIT leader keeps acknowledged records and accepts new ones', {
   skip: await skipWithout('nats'),
 }, async () => {
   await using bus = await startRealBus({ cluster: true });
@@ -39,7 +39,7 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   assert.equal(config.num_replicas, 3);
   const leader = cluster?.leader ?? '';
   await bus.cluster?.named(leader).kill('SIGKILL');
-  // No caller sees the change of the leader.
+  // The leader change is invisible to callers.
   const message = { subject: auditSubject('pillar-api'), msgId: 'after', payload: Buffer.from('after') };
   await api.publishDurable(message, startCall(WAIT.limitMs));
   const now = await waitFor('the new leader', async () => (await streams()).info(AUDIT_STREAM), WAIT);
@@ -54,7 +54,7 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   const namesIt = async () =>
     (await inspector.streams()).every(({ copies, behind }) => copies === 3 && behind.includes(leader));
   await waitFor('the operator to see which server is gone', namesIt, WAIT);
-  // Each consumer elects a leader of its own, and status asks them too.
+  // Each consumer elects its own leader, and `status` queries the consumers too.
   await waitFor('the leaders of the consumers', () => inspector.consumers(), WAIT);
   const inHealth = async () => judgeCopies('NATS server', (await api.survey()).streams)[0]?.problem?.title;
   assert.match(
@@ -71,17 +71,17 @@ test('a cluster that loses the leader of AUDIT keeps what it acknowledged, and t
   assert.match(stdout, /^AUDIT .* 2\/3$/mu);
 });
 
-test('three copies become one and three again, with those of the consumers, and no record is lost', {
+test('streams and consumers scale from three replicas to one and back without losing a record', {
   skip: await skipWithout('nats'),
 }, async () => {
-  // For a moment, the cluster still counts the space of copies that were removed.
+  // The cluster briefly keeps counting the space used by removed replicas.
   await using bus = await startRealBus({ cluster: true, auditWebhook: true, maxFileBytes: 256 * 1024 ** 2 });
   const api = await bus.as('pillar-api');
   const message = { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('kept') };
   await api.publishDurable(message, startCall(WAIT.limitMs));
   const provisioner = await bus.as('provisioner');
   const manager = await jetstreamManager(await bus.witness());
-  // As consumers were once made: with a number of their own.
+  // Earlier releases created consumers with their own replica count.
   for (const { stream, durable } of CONSUMERS)
     await waitFor(durable, () => manager.consumers.update(stream, durable, { num_replicas: 3 }), WAIT);
   for (const replicas of [1, 3, 1, 3]) {
@@ -103,7 +103,7 @@ test('three copies become one and three again, with those of the consumers, and 
   }
 });
 
-test('of two writers of one new entry, one writes it and the other hears so', {
+test('when two writers create the same entry, one succeeds and the other is told that it lost', {
   skip: await skipWithout('nats'),
 }, async () => {
   await using bus = await startRealBus({ cluster: true });

@@ -40,7 +40,7 @@ describe('a durable consumer', () => {
   };
   const textOf = ({ payload }: Delivery) => Buffer.from(payload).toString();
 
-  /** Reads until the work is done, with what each batch was given. */
+  /** Consumes until the work is done, and returns the batches that were delivered. */
   const reading = async (
     consumer: typeof auditFileConsumer,
     handle: ConsumeOptions['handle'],
@@ -72,7 +72,7 @@ describe('a durable consumer', () => {
     return batches;
   };
   const allDone: ConsumeOptions['handle'] = async (batch) => batch.map(() => DONE);
-  /** Empties both consumers, so that each test begins with nothing waiting. */
+  /** Drain both consumers so that each test starts with no pending messages. */
   beforeEach(async () => {
     for (const consumer of [auditFileConsumer, auditWebhookConsumer]) {
       await reading(consumer, allDone, async () => {
@@ -81,7 +81,7 @@ describe('a durable consumer', () => {
     }
   });
 
-  test('gives batches in the order of the stream, of the size asked for, and trims what both have', async () => {
+  test('delivers batches of the requested size in stream order, and trims messages that both consumers have', async () => {
     const texts = Array.from({ length: 35 }, (_, i) => `m${i}`);
     await publish(...texts);
     for (const consumer of [auditFileConsumer, auditWebhookConsumer]) {
@@ -95,7 +95,7 @@ describe('a durable consumer', () => {
     assert.deepEqual([waiting, stream.bytes], [0, 0]);
   });
 
-  test('an unknown failure is an alert, and everything comes again', async () => {
+  test('an unexpected failure raises an alert, and the whole batch is redelivered', async () => {
     await publish('one', 'two');
     const alerts: [string, number][] = [];
     let left = 2;
@@ -115,7 +115,7 @@ describe('a durable consumer', () => {
     assert.deepEqual(new Set(batches.flat()), new Set(['one', 'two']));
   });
 
-  test('poison is given up only after its dead letter is stored', async () => {
+  test('a poison message is dropped only after its dead letter is stored', async () => {
     await publish('good', 'poison', 'better');
     let tries = 0;
     const batches = await reading(
@@ -143,7 +143,7 @@ describe('a durable consumer', () => {
     assert.deepEqual(batches.flat().filter((text) => text === 'good').length, 1);
   });
 
-  test('with one acknowledgement for all, nothing after a message that comes again is acknowledged', async () => {
+  test('with cumulative acknowledgment, nothing is acknowledged past a message that must be redelivered', async () => {
     await publish('a', 'b', 'c', 'd');
     let first = true;
     const batches = await reading(
@@ -165,8 +165,8 @@ describe('a durable consumer', () => {
     assert.deepEqual([times('a'), times('b'), times('c'), times('d')], [1, 2, 2, 2]);
   });
 
-  test('a batch that takes longer than the wait does not come twice', async () => {
-    // Long enough that a stall does not cost the heartbeats of a whole wait.
+  test('a batch that takes longer than the ack wait is not delivered twice', async () => {
+    // Long enough that a stalled machine cannot miss every heartbeat within one ack wait.
     const patient = { ...auditFileConsumer, ackWaitMs: 6000 };
     const manager = await jetstreamManager(await bus.witness());
     await manager.consumers.update(patient.stream, patient.durable, { ack_wait: patient.ackWaitMs * 1e6 });
@@ -178,7 +178,7 @@ describe('a durable consumer', () => {
         return batch.map(() => DONE);
       },
       async (seen) => {
-        // The server counts a message as waiting a moment after it has acknowledged it.
+        // The server briefly counts a message as pending after confirming its acknowledgment.
         await waitFor('the batch', () => seen.length > 0);
         await waitFor('it', async () => (await sink.consumerState(auditFileConsumer)).waiting === 0);
       },
@@ -186,7 +186,7 @@ describe('a durable consumer', () => {
     assert.deepEqual(batches, [['slow']]);
   });
 
-  test('waits for a full batch as long as it may, and not longer', async () => {
+  test('waits for a full batch up to the time limit, and no longer', async () => {
     await publish('x1');
     const batches = await reading(
       auditWebhookConsumer,
@@ -200,7 +200,7 @@ describe('a durable consumer', () => {
     assert.deepEqual(batches[0], ['x1', 'x2', 'x3']);
   });
 
-  test('spaces its batches', async () => {
+  test('pauses between batches', async () => {
     const sinceMs = performance.now();
     await publish('s1');
     const spacingMs = 300;
@@ -218,7 +218,7 @@ describe('a durable consumer', () => {
     assert.ok(handledMs - sinceMs >= spacingMs - 10);
   });
 
-  test('what was being fetched at the end is given to the next reader at once', async () => {
+  test('messages being fetched at shutdown go to the next reader immediately', async () => {
     await neverRedeliver(bus, auditWebhookConsumer);
     await publish('p1', 'p2', 'p3');
     const one = () => ({ ...PULL, maxMessages: 1 });
@@ -244,7 +244,7 @@ describe('a durable consumer', () => {
     assert.deepEqual([...seen, ...rest.flat()], ['p1', 'p2', 'p3']);
   });
 
-  test('a message that the server sends to the last pull of a reader that ends is given to the next reader', async () => {
+  test('a message sent to the last pull of a stopping reader goes to the next reader', async () => {
     await neverRedeliver(bus, auditWebhookConsumer);
     const manager = await jetstreamManager(await bus.witness());
     const { stream, durable } = auditWebhookConsumer;
@@ -263,7 +263,7 @@ describe('a durable consumer', () => {
           stop.abort();
           throw new Error('the message is to come again');
         },
-        // A busy process: meanwhile the server sends the message again, and it lies unread in the socket.
+        // Simulate a busy process. Meanwhile the server redelivers the message, which sits unread in the socket.
         onFailure: () => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 600),
       },
       stop.signal,
@@ -273,7 +273,7 @@ describe('a durable consumer', () => {
     });
   });
 
-  test('goes on after a restart of the server', async () => {
+  test('continues after a server restart', async () => {
     await reading(auditFileConsumer, allDone, async (seen) => {
       await publish('before');
       await waitFor('before', () => seen.flat().includes('before'));
@@ -287,7 +287,7 @@ describe('a durable consumer', () => {
     });
   });
 
-  test('a confirmation that does not come costs none of the batches behind it', async () => {
+  test('a missing confirmation does not lose the batches after it', async () => {
     const texts = Array.from({ length: 40 }, (_, i) => `kept-${i}`);
     await publish(...texts);
     const manager = await jetstreamManager(await bus.witness());
@@ -319,7 +319,7 @@ describe('a durable consumer', () => {
     );
   });
 
-  test('while a confirmation is waited for, the next batch is handled, and no third one', async () => {
+  test('handles only one more batch while waiting for a confirmation', async () => {
     await publish(...Array.from({ length: 40 }, (_, i) => `ahead-${i}`));
     const manager = await jetstreamManager(await bus.witness());
     const taken = async () => (await manager.consumers.info(AUDIT_STREAM, 'webhook')).num_ack_pending;
@@ -330,7 +330,7 @@ describe('a durable consumer', () => {
       async (batch) => {
         if (handled === 0) {
           await waitFor('the next batch to be sent', async () => (await taken()) >= 20);
-          // Behind it on the same connection: then the batch is here too.
+          // The ping follows the batch on the same connection, so the batch has arrived once the ping returns.
           await sink.ping();
           await bus.nats.kill('SIGSTOP');
         }
@@ -355,7 +355,7 @@ describe('a durable consumer', () => {
     );
   });
 
-  test('who is not there yet says so', async () => {
+  test('a consumer that does not exist yet is reported as not found', async () => {
     const manager = await jetstreamManager(await bus.witness());
     const { stream, durable } = auditWebhookConsumer;
     await manager.consumers.delete(stream, durable);
@@ -365,8 +365,8 @@ describe('a durable consumer', () => {
     assert.equal((await sink.consumerState(auditWebhookConsumer)).waiting, 0);
   });
 
-  test('a reader that names a foreign reply subject reaches no API and no endpoint with it', async () => {
-    // The server delivers to whatever subject a pull names, with its own rights: NATS has no fence there.
+  test('a reader cannot reach an API or an endpoint by naming it as the reply subject', async () => {
+    // The server delivers to any subject that a pull names, using its own permissions. NATS cannot restrict this.
     let handled = 0;
     const kms = await bus.as('crypto-kms');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test' }, [
@@ -403,8 +403,8 @@ describe('a durable consumer', () => {
   });
 });
 
-test('of a consumer that is not there the reader is told how to make it', async () => {
-  // Without a webhook its consumer is not made.
+test('the reader of a missing consumer is told how to create it', async () => {
+  // The webhook consumer is created only when a webhook is configured.
   await using bus = await startRealBus({ auditWebhook: false });
   const sink = await bus.as('audit-sink');
   const stop = new AbortController();

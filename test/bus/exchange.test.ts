@@ -46,7 +46,9 @@ const outside = (user: string) => ({
   subscribes: [`_INBOX.${user}.x`],
 });
 
-/** Written by hand, so that a change of the rights shows here. One service has the name of Colonnade's own user. */
+/**
+ * Written by hand so that any change in permissions shows up here. One service shares its name with a Colonnade user.
+ */
 const SERVICES = ['shop', 'shop-eu', 'pillar-api'];
 const USERS = {
   ...Object.fromEntries(SERVICES.map((name) => [`the service ${name}`, outside(name)])),
@@ -91,7 +93,7 @@ for (const [name, { login, publishes, subscribes }] of Object.entries(USERS)) {
   });
 }
 
-test('EXCHANGE can use its whole account, but hears no login and reaches no other user', async () => {
+test('EXCHANGE can use its whole account, but cannot see logins or reach other users', async () => {
   const [inboxes, namesake] = [await open(own('EXCHANGE')), await open(outside('pillar-api').login)];
   const heard = [inboxes.subscribe('$SYS.REQ.USER.AUTH'), namesake.subscribe('_INBOX.pillar-api.>')];
   await Promise.all([inboxes.flush(), namesake.flush()]);
@@ -113,7 +115,7 @@ test('a login without a known key is refused', async () => {
     await assert.rejects(open(login), /Authorization/u);
 });
 
-test('a page that is copied again after a crash adds only its new events, in order', async () => {
+test('copying a page again after a crash adds only its new events, in order', async () => {
   const inbox = exchange.inboxOf('copied');
   await inbox.prepare('first');
   const ids = Array.from({ length: 60 }, (_, at) => `e${at}`);
@@ -126,7 +128,7 @@ test('a page that is copied again after a crash adds only its new events, in ord
   );
 });
 
-test('a plain nak waits for the pause of its attempt, and one with a delay for that delay', async () => {
+test('a plain nak waits for the backoff of its attempt, and a nak with a delay waits for that delay', async () => {
   const inbox = exchange.inboxOf('naks');
   await inbox.prepare('first');
   await inbox.put(['plain', 'delayed'].map((id) => ({ id, payload: id })));

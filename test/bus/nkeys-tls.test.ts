@@ -21,7 +21,7 @@ const cli = cliProgram();
 const creds = (dir: string, ...args: string[]) =>
   execFileSync(process.execPath, [cli, 'bus', 'creds', '--dir', dir, ...args]);
 
-describe('the shipped configuration of NATS', { skip: await skipWithout('nats') }, () => {
+describe('the shipped NATS configuration', { skip: await skipWithout('nats') }, () => {
   let dir: TempDir;
   let nats: NatsServer;
   let binary: string;
@@ -55,14 +55,14 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     await dir[Symbol.asyncDispose]();
   });
 
-  test('lets every user in with the nkey that "bus creds" made', async () => {
+  test('accepts every user with the nkey that "bus creds" created', async () => {
     for (const user of BUS_USERS) {
       await using bus = await connectAs(user, await seedOf(user));
       assert.ok(bus.isConnected(), user);
     }
   });
 
-  test('lets nobody in with another nkey, with a password, or without anything', async () => {
+  test('rejects an unknown nkey, a password, and a login without credentials', async () => {
     await assert.rejects(connectAs('operator', createUserNkey().seed), { code: 'bus_unavailable' });
     const tls = { caFile: at('ca.crt') };
     await assert.rejects(connect({ servers: nats.url, tls, maxReconnectAttempts: 0 }));
@@ -71,7 +71,7 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     );
   });
 
-  test('a server of another authority is not spoken to', async () => {
+  test('the client rejects a server certificate from another CA', async () => {
     const other = await makeAuthority(dir.path, 'other');
     await assert.rejects(connectAs('operator', await seedOf('operator'), { caFile: other.certFile }), {
       code: 'bus_unavailable',
@@ -79,7 +79,7 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     });
   });
 
-  test('a new certificate of a new authority is taken without a restart of the client', async () => {
+  test('the client accepts a certificate from a new CA without restarting', async () => {
     await using bus = await connectAs('hook-runner', await seedOf('hook-runner'));
     const ca = await makeAuthority(dir.path, 'second');
     await install(await ca.issue('nats'), ca.certFile);
@@ -93,16 +93,16 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     );
   });
 
-  /** As in `docs/operate/install-by-hand.md`. */
+  /** Reloads the server as described in `docs/operate/install-by-hand.md`. */
   const reload = () => execFileSync(binary, ['--signal', `reload=${nats.pid}`]);
   const logged = async (text: RegExp) => (await readFile(nats.logFile, 'utf8')).match(text)?.length ?? 0;
 
-  test('a new certificate is taken at a reload: who is connected stays so, and who comes next is shown it', async () => {
+  test('a reload keeps existing connections and presents the new certificate to new ones', async () => {
     const ca = at('ca.crt');
     const old = path.join(dir.path, 'before.crt');
     await copyFile(ca, old);
     const shown = await certificateOf(nats);
-    // One that would not come again: a lost connection is the end of it.
+    // This client never reconnects, so a dropped connection cannot go unnoticed.
     const stays = await connect({
       servers: nats.url,
       tls: { caFile: ca },
@@ -130,7 +130,7 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     await stays.close();
   });
 
-  test('a file that is no certificate changes nothing at a reload, and the server says so', async () => {
+  test('a reload with an invalid certificate file changes nothing, and the server logs the failure', async () => {
     const shown = await certificateOf(nats);
     const kept = await readFile(at('tls.crt'));
     const failed = /Failed to reload/gu;
@@ -144,7 +144,7 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
     await writeFile(at('tls.crt'), kept);
   });
 
-  test('a new nkey shuts the old one out once the server has read its configuration anew', async () => {
+  test('a new nkey locks out the old one once the server reloads its configuration', async () => {
     const stolen = await seedOf('tls-rotator');
     creds(dir.path, 'tls-rotator', '--new');
     process.kill(nats.pid, 'SIGHUP');
@@ -158,7 +158,9 @@ describe('the shipped configuration of NATS', { skip: await skipWithout('nats') 
   });
 });
 
-/** The certificate that a server shows to who connects now: it greets in the clear, and TLS begins after that. */
+/**
+ * Returns the certificate that the server currently presents. NATS sends its greeting in plaintext before TLS starts.
+ */
 async function certificateOf({ port }: NatsServer): Promise<string> {
   const socket = connectTcp(port, '127.0.0.1');
   await once(socket, 'data');
@@ -169,7 +171,7 @@ async function certificateOf({ port }: NatsServer): Promise<string> {
   return fingerprint256;
 }
 
-test('off this host nothing is said to a server without TLS', {
+test('the client sends nothing to a remote server without TLS', {
   skip: await skipWithout('nats'),
 }, async () => {
   const { seed, publicKey } = createUserNkey();
@@ -179,7 +181,7 @@ test('off this host nothing is said to a server without TLS', {
   const options = { user: 'operator', nkeySeed: seed, name: 'test', logger: silent } as const;
   await using here = await connectBus({ ...options, servers: nats.url });
   assert.ok(here.isConnected());
-  // The same server under an address that does not say it is this host.
+  // The same server, at an address that the client does not recognize as local.
   const elsewhere = nats.url.replace('127.0.0.1', '0.0.0.0');
   await assert.rejects(connectBus({ ...options, servers: elsewhere }), {
     code: 'bus_unavailable',

@@ -21,7 +21,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { isRefused } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
-/** Subjects that would do harm in the wrong hands, beside those of the endpoints. */
+/** Subjects, other than those of the endpoints, that would do harm in the wrong hands. */
 const DANGEROUS = [
   ...STREAMS.flatMap((stream) => [
     `$JS.API.STREAM.PURGE.${stream}`,
@@ -70,13 +70,13 @@ function matches(pattern: string, subject: string): boolean {
   );
 }
 
-/** Makes and takes away what others depend on: the last ones to try. */
+/** These subjects create and delete consumers that other tests depend on, so they are tried last. */
 const CONSUMER_CHANGES = CONSUMERS.flatMap(({ stream, durable }) => [
   `$JS.API.CONSUMER.CREATE.${stream}.${durable}`,
   `$JS.API.CONSUMER.DELETE.${stream}.${durable}`,
 ]);
 
-describe('NATS rights', () => {
+describe('NATS permissions', () => {
   let bus: RealBus;
   before(async () => {
     bus = await startRealBus({ auditWebhook: true });
@@ -84,7 +84,7 @@ describe('NATS rights', () => {
   after(async () => bus[Symbol.asyncDispose]());
 
   for (const user of BUS_USERS) {
-    test(`${user} publishes only what its rights name`, async () => {
+    test(`${user} can publish only to permitted subjects`, async () => {
       const connection = await bus.raw(user);
       const allowed = busRights(user).publish;
       for (const subject of DANGEROUS) {
@@ -93,7 +93,7 @@ describe('NATS rights', () => {
       }
     });
 
-    test(`${user} subscribes only to what its rights name`, async () => {
+    test(`${user} can subscribe only to permitted subjects`, async () => {
       const connection = await bus.raw(user);
       const allowed = busRights(user).subscribe.filter((s) => !s.includes(' '));
       for (const subject of SPIED) {
@@ -127,7 +127,7 @@ describe('NATS rights', () => {
     );
   });
 
-  test('nobody but the provisioner makes or changes a stream', async () => {
+  test('only the provisioner can create or change a stream', async () => {
     for (const user of BUS_USERS.filter((u) => u !== 'provisioner')) {
       const connection = await bus.raw(user);
       const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 500 });
@@ -137,7 +137,7 @@ describe('NATS rights', () => {
     }
   });
 
-  test('every user can do what it is for: publish its own audit record', async () => {
+  test('every service can publish its own audit records', async () => {
     for (const user of ['pillar-api', 'pillar-merger', 'crypto-kms', 'audit-sink', 'hook-runner'] as const) {
       const one = await bus.as(user);
       const ack = await one.publishDurable(
@@ -148,7 +148,7 @@ describe('NATS rights', () => {
     }
   });
 
-  test('only the provisioner makes consumers, and takes away only optional ones', async () => {
+  test('only the provisioner can create consumers, and it can delete only optional ones', async () => {
     for (const user of BUS_USERS) {
       const connection = await bus.raw(user);
       const allowed = busRights(user).publish;

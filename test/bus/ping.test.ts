@@ -33,7 +33,7 @@ test('a server that hangs behind an open connection does not answer a ping', asy
   await waitFor('an answer', answers);
 });
 
-test('who connects is told a server that hangs from one that refuses, and from none', async () => {
+test('connecting distinguishes between a server that hangs, one that refuses the login, and no server', async () => {
   const logger = { info: () => {}, warn: () => {}, error: () => {} };
   const seedOf = { right: bus.nkeySeedOf('operator'), wrong: createUserNkey().seed };
   const connect = (which: keyof typeof seedOf, servers = bus.nats.url) =>
@@ -50,7 +50,7 @@ test('who connects is told a server that hangs from one that refuses, and from n
   await waitFor('an answer', answers);
 });
 
-test('a server that is gone does not answer, and one that came back does', async () => {
+test('a ping fails while the server is down and succeeds once it is back', async () => {
   await bus.nats.kill('SIGKILL');
   await waitFor('the loss of the connection', () => !api.isConnected());
   await assert.rejects(api.ping(), { code: 'bus_unavailable', message: 'the bus is not connected' });

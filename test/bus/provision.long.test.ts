@@ -47,13 +47,13 @@ describe('provision.ts streams', () => {
       () => false,
     );
 
-  test('with too little space it says how much is needed, and what sets it', async () => {
+  test('reports how much space is needed, and which settings control it, when there is too little', async () => {
     const { code, stderr } = await provision([], { AUDIT_MAX_MIB: '8000' });
     assert.equal(code, 1);
     assert.match(stderr, /need 9\d{3} MiB on each NATS server: raise max_file_store.*AUDIT_MAX_MIB/u);
   });
 
-  test('without a setting everything stays; a consumer gets the definition of this version', async () => {
+  test("changes nothing without a setting, except to update consumers to this version's definition", async () => {
     const { stream, durable, ackWaitMs } = hooksConsumer;
     await manager.consumers.update(stream, durable, { ack_wait: 15_000_000_000 });
     const bytes = await space();
@@ -64,7 +64,7 @@ describe('provision.ts streams', () => {
     assert.deepEqual(await provision([]), { code: 0, stdout: DONE, stderr: '' });
   });
 
-  test('only an option removes space or a reader, and the dry run removes nothing', async () => {
+  test('shrinks a stream or removes a reader only with an explicit option, and never in a dry run', async () => {
     const bytes = await space();
     const less = { AUDIT_MAX_MIB: '8', AUDIT_WEBHOOK: 'false' };
     const refused = await provision([], less);
@@ -80,7 +80,7 @@ describe('provision.ts streams', () => {
     assert.deepEqual([await space(), await hasWebhook()], [bytes / 2, true]);
   });
 
-  test('a removed reader leaves a record of what it did not get', async () => {
+  test('removing a reader records the messages that it never received', async () => {
     const api = await bus.as('pillar-api');
     for (const msgId of ['one', 'two']) {
       const message = { subject: auditSubject('pillar-api'), msgId, payload: Buffer.from(msgId) };

@@ -12,7 +12,7 @@ import { waitFor } from '../support/wait-for.ts';
 const logger = { info: () => {}, warn: () => {}, error: () => {} };
 const skip = await skipWithout('nats');
 
-test('a login that the server refuses again and again succeeds when the server knows the nkey again', {
+test('a repeatedly refused login succeeds once the server knows the nkey again', {
   skip,
 }, async () => {
   const { seed, publicKey } = createUserNkey();
@@ -38,7 +38,7 @@ test('a login that the server refuses again and again succeeds when the server k
   await waitFor('the connection', () => bus.isConnected(), { limitMs: 30_000 });
 });
 
-test('a connection that ends for good is told, unless its end was expected', { skip }, async () => {
+test('a permanently closed connection is reported, unless the close was expected', { skip }, async () => {
   await using nats = await natsForTests({ configText: '' });
   const told: ColonnadeError[] = [];
   const open = async () => {

@@ -57,7 +57,7 @@ describe('a service on the bus', () => {
   test('a request waits for a hook-runner that takes over, and arrives once', async () => {
     const runner = await bus.as('hook-runner');
     const waiting = api.request(hooksGenerate, { all: true }, startCall(30_000));
-    // NATS answers in order, so it has refused the first request too.
+    // NATS responds in order, so by now it has rejected the first request too.
     await assert.rejects(api.request(hooksGenerate, { all: false }, startCall(1000)), {
       code: 'unavailable',
     });
@@ -72,14 +72,14 @@ describe('a service on the bus', () => {
     assert.deepEqual(arrived, [true]);
   });
 
-  test('requests stop waiting for a hook-runner that stays away', async () => {
+  test('requests stop waiting for a hook-runner that does not come back', async () => {
     const ask = () => api.request(hooksGenerate, { all: true }, startCall(60_000));
     await assert.rejects(ask(), /no service answers/u);
     const later = () => api.request(kmsJwks, {}, startCall(30_000));
     await assert.rejects(Promise.race([ask(), later().then(later)]), /no service answers/u);
   });
 
-  test('an error keeps its code and reason; an unexpected one says nothing of its cause', async () => {
+  test('an error keeps its code and reason, and an unexpected error does not reveal its cause', async () => {
     await assert.rejects(api.request(kmsMac, { sha256_hex: `ee${HEX.slice(2)}` }, startCall(AMPLE_MS)), {
       code: 'forbidden',
       message: 'not for you',
@@ -115,7 +115,7 @@ describe('a service on the bus', () => {
     });
   }
 
-  test('an error text that is cut in the middle of a character does not end the service', async () => {
+  test('an error message truncated in the middle of a character does not crash the service', async () => {
     const fields = Array.from({ length: 40 }, (_, i) => `"${'x'.repeat(i % 3)}${'😀'.repeat(32)}${i}":1`);
     for (let shift = 0; shift < 2; shift += 1) {
       const payload = `{${fields.map((f) => f.replace('"', `"${'y'.repeat(shift)}`)).join(',')}}`;
@@ -125,7 +125,7 @@ describe('a service on the bus', () => {
     assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS)), { mac_hex: HEX });
   });
 
-  test('whoever stole a password hears the answers of that user, and understands none that holds a secret', async () => {
+  test("a stolen credential can overhear its user's responses, but cannot read those that contain a secret", async () => {
     const heard: Msg[] = [];
     attacker.subscribe('_INBOX.pillar-api.>', { callback: (_, message) => void heard.push(message) });
     await attacker.flush();
@@ -139,13 +139,13 @@ describe('a service on the bus', () => {
     assert.ok(heard.every((m) => !Buffer.from(m.data).includes('a-token')));
   });
 
-  test('an answer with a secret is given only to someone who can open it', async () => {
+  test('a response with a secret is sent only to a caller that can decrypt it', async () => {
     const payload = '{"grant":"x","lifetime_s":60,"master":"m1"}';
     const answer = await attacker.request(kmsIssueMaster.subject, payload, { timeout: AMPLE_MS });
     assert.equal(answer.headers?.get('Nats-Service-Error'), 'bad_request');
   });
 
-  test('a request without time left is not sent, one without a server fails at once', async () => {
+  test('a request with no time left is not sent, and one with no responder fails immediately', async () => {
     await assert.rejects(api.request(kmsMac, { sha256_hex: HEX }, startCall(0)), { code: 'unavailable' });
     const merger = await bus.as('pillar-merger');
     await assert.rejects(
@@ -155,7 +155,7 @@ describe('a service on the bus', () => {
     assert.ok(merger.isConnected());
   });
 
-  test('a request whose time is up is not worked on, and its answer is not written', async (t) => {
+  test('an expired request is neither handled nor answered', async (t) => {
     frozenMs = performance.now();
     t.mock.method(performance, 'now', () => frozenMs);
     const ask = (sha256_hex: string, budgetMs: number) => {
@@ -167,7 +167,7 @@ describe('a service on the bus', () => {
       });
     };
     const before = handled;
-    // They come together; the first holds up the loop for longer than the others have.
+    // The requests arrive together, and the first blocks the event loop past the deadlines of the others.
     const [long, second, third] = await Promise.all([
       ask(`bb${HEX.slice(2)}`, 100),
       ask(HEX, 100),
@@ -179,7 +179,7 @@ describe('a service on the bus', () => {
     assert.equal(handled, before + 2);
   });
 
-  test('an answer that is none is a fault of the service, not of who asked', async () => {
+  test('a malformed response is blamed on the service, not the caller', async () => {
     const merger = await bus.raw('pillar-merger');
     let payload = '';
     const subscription = merger.subscribe(mergerExplain.subject, {
@@ -195,7 +195,7 @@ describe('a service on the bus', () => {
     await merger.flush();
   });
 
-  test('a reply subject that is no inbox of a caller is dropped, the purge of a stream included', async () => {
+  test("a reply subject that is not a caller's inbox is dropped, including one that would purge a stream", async () => {
     const provisioner = await bus.raw('provisioner');
     const manager = await jetstreamManager(provisioner, { checkAPI: false });
     await api.publishDurable(
@@ -217,7 +217,7 @@ describe('a service on the bus', () => {
     }
     await attacker.flush();
     await operator.flush();
-    // Everything above was handled before this answer.
+    // Once this response arrives, every request above has been handled.
     await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS));
     const state = (await manager.streams.info('AUDIT')).state;
     assert.deepEqual([state.messages, state.last_seq], [before.messages, before.last_seq]);
@@ -231,7 +231,7 @@ describe('a service on the bus', () => {
     }
   });
 
-  test('too many requests at once are answered overloaded', async () => {
+  test('too many concurrent requests get an overloaded error', async () => {
     const codes: string[] = [];
     const all = Array.from({ length: 60 }, () =>
       api.request(kmsMac, { sha256_hex: `dd${HEX.slice(2)}` }, startCall(AMPLE_MS)).then(
@@ -259,7 +259,7 @@ describe('a service on the bus', () => {
     );
   });
 
-  test('a message id used twice is a failure, unless the sender says it may have sent it before', async () => {
+  test('a reused message ID is an error, unless the sender allows duplicates', async () => {
     const message = { subject: auditSubject('pillar-api'), msgId: 'twice', payload: Buffer.from('{}') };
     await api.publishDurable(message, startCall(AMPLE_MS));
     await assert.rejects(api.publishDurable(message, startCall(AMPLE_MS)), { code: 'duplicate' });
@@ -267,7 +267,7 @@ describe('a service on the bus', () => {
     assert.equal(again.duplicate, true);
   });
 
-  test('a header of a foreign trace does not get in', async () => {
+  test('malformed trace and budget headers are ignored', async () => {
     const head = headers();
     head.set('traceparent', 'garbage');
     head.set('Colonnade-Budget-Ms', '-5');
@@ -278,7 +278,7 @@ describe('a service on the bus', () => {
     assert.equal(answer.headers?.get('Nats-Service-Error') ?? '', '');
   });
 
-  test('after a restart of the server the service answers again', async () => {
+  test('the service responds again after a server restart', async () => {
     await bus.nats.restart();
     const deadline = performance.now() + 15_000;
     for (;;) {

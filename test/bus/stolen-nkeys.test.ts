@@ -26,15 +26,16 @@ import { isRefused } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 /**
- * What docs/security/security.md says the nkey of each user reaches, written down by hand: whatever is not here must be refused. The other
- * test of rights holds the server to the rights that are computed; this one holds those to what is promised.
+ * The access that docs/security/security.md promises for each user's nkey, written out by hand. Anything not listed
+ * must be refused. permissions.test.ts checks the server against the computed permissions, while this file checks those
+ * permissions against the promise.
  */
 type Reach = {
-  /** Endpoints it may ask, without `colonnade.` and the version; `*` stands for the rest. */
+  /** The endpoints that the user may call, without `colonnade.` and the version. `*` matches the rest of the name. */
   asks: readonly string[];
-  /** Events it may publish. */
+  /** The events that the user may publish. */
   events?: readonly string[];
-  /** Rights on streams, such as `read AUDIT as file`. */
+  /** Stream permissions, such as `read AUDIT as file`. */
   streams?: readonly string[];
   deadLetters?: boolean;
 };
@@ -117,7 +118,10 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
   },
 };
 
-/** What can be done to streams. Only that of services' events can be emptied. Nobody deletes one, takes out a message, or reads all of one. */
+/**
+ * Operations on streams. Only the stream of service events can be purged. No user can delete a stream, remove a message
+ * or read a whole stream.
+ */
 const ACTS: Readonly<Record<string, string>> = {
   'say that a task lives': taskStateSubject('t1'),
   'read which tasks live': `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}`,
@@ -172,7 +176,7 @@ describe('a stolen nkey', () => {
     const publishes = (connection: NatsConnection, subject: string) =>
       isRefused(connection, (c) => c.publish(subject, '{}')).then((refused) => !refused);
 
-    test(`of ${user} asks the endpoints it is said to, and no other`, async () => {
+    test(`of ${user} can call only the documented endpoints`, async () => {
       const connection = await bus.raw(user);
       for (const { subject } of ENDPOINTS) {
         const name = subject.replace(/^colonnade\.([a-z-]+)\.v1/u, '$1');
@@ -191,7 +195,7 @@ describe('a stolen nkey', () => {
         );
     });
 
-    test(`of ${user} writes and reads of the streams what it is said to`, async () => {
+    test(`of ${user} has only the documented access to streams`, async () => {
       const connection = await bus.raw(user);
       for (const [act, subject] of Object.entries(ACTS))
         assert.equal(await publishes(connection, subject), streams.includes(act), act);
@@ -202,13 +206,13 @@ describe('a stolen nkey', () => {
         assert.equal(await publishes(connection, auditDeadSubject(kind)), deadLetters, `dead letter ${kind}`);
     });
 
-    test(`of ${user} writes no record of another, and hears and answers for nobody else`, async () => {
+    test(`of ${user} cannot write records, subscribe or respond as another user`, async () => {
       const connection = await bus.raw(user);
       for (const other of BUS_USERS) {
         const isOwn = other === user;
         assert.equal(
           await publishes(connection, auditSubject(other)),
-          // The operator only looks.
+          // The operator is read-only.
           isOwn && user !== 'operator',
           `record of ${other}`,
         );

@@ -5,13 +5,16 @@ import { AckPolicy, DeliverPolicy, type JetStreamManager, jetstreamManager } fro
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-/** What a value looks like on its way to be sealed. */
+/** A request to encrypt a value, as it appears on the bus. */
 const ON_ITS_WAY = '{"items":[{"value":"correct horse"}]}';
 
 const SECOND_NS = 1_000_000_000;
 
-/** NATS has no finer right than to change a stream, or to make a consumer of one: so much is in the provisioner's hands. */
-describe('a stolen nkey of the provisioner', () => {
+/**
+ * NATS has no permission narrower than updating a stream or creating a consumer, so the provisioner can do all of the
+ * following.
+ */
+describe('a stolen provisioner nkey', () => {
   let bus: RealBus;
   let manager: JetStreamManager;
   const heard: string[] = [];
@@ -32,7 +35,7 @@ describe('a stolen nkey of the provisioner', () => {
   };
   const held = async (stream: string) => (await manager.streams.info(stream)).state.messages;
 
-  test('reads records, by a consumer that delivers to its own inbox', async () => {
+  test('can read records through a consumer that delivers to its own inbox', async () => {
     await manager.consumers.delete(AUDIT_STREAM, 'webhook');
     await manager.consumers.add(AUDIT_STREAM, {
       durable_name: 'webhook',
@@ -44,7 +47,7 @@ describe('a stolen nkey of the provisioner', () => {
     await waitFor('the record', () => heard.includes('{"a":"record"}'));
   });
 
-  test('has a stream take in requests, so it reads what is on its way to be sealed', async () => {
+  test('can make a stream capture requests, and so read values before they are encrypted', async () => {
     const { config } = await manager.streams.info(AUDIT_STREAM);
     await manager.streams.update(AUDIT_STREAM, {
       ...config,
@@ -55,7 +58,7 @@ describe('a stolen nkey of the provisioner', () => {
     await waitFor('the value', () => heard.includes(ON_ITS_WAY));
   });
 
-  test('makes a stream forget', async () => {
+  test('can make a stream discard its messages', async () => {
     for (let i = 0; i < 3; i += 1) await publish('pillar-api', 'colonnade.events.v1.pillar.created', '{}');
     await waitFor('the events', async () => (await held(EVENTS_STREAM)) === 3);
     const { config } = await manager.streams.info(EVENTS_STREAM);
@@ -67,7 +70,7 @@ describe('a stolen nkey of the provisioner', () => {
     await waitFor('them to be gone', async () => (await held(EVENTS_STREAM)) === 0);
   });
 
-  test('asks no service anything, publishes nothing, and empties or deletes no stream', async () => {
+  test('cannot call a service, publish, or purge or delete a stream', async () => {
     const raw = await bus.raw('provisioner');
     await assert.rejects(raw.request(kmsSeal.subject, ON_ITS_WAY, { timeout: 500 }));
     for (const stream of [AUDIT_STREAM, EVENTS_STREAM]) {

@@ -18,7 +18,9 @@ import { waitFor } from '../support/wait-for.ts';
 const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
 const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
 
-/** Whose nkey, what it answers in the place of that service, who asks, and what the thief is told by it. */
+/**
+ * Each row has the nkey's user, the endpoint that the thief serves, the caller, the request, and what the thief learns.
+ */
 const ANSWERED: readonly (readonly [BusUser, { subject: string }, BusUser, object, string])[] = [
   ['crypto-kms', kmsSeal, 'pillar-api', { items: [{ context, value: 'correct horse' }] }, 'correct horse'],
   [
@@ -67,7 +69,7 @@ describe('a stolen nkey of a service', () => {
   after(() => bus[Symbol.asyncDispose]());
 
   for (const [user, { subject }, caller, request, told] of ANSWERED) {
-    test(`of ${user} answers ${subject} in its place, and is told what ${caller} asks with`, async () => {
+    test(`of ${user} can serve ${subject} in its place and read the request from ${caller}`, async () => {
       const heard: string[] = [];
       const thief = await bus.raw(user);
       const answer = JSON.stringify({ a: 'lie' });
@@ -83,13 +85,13 @@ describe('a stolen nkey of a service', () => {
       const said = await honest.request(subject, JSON.stringify(request), { timeout: 30_000 });
       assert.equal(Buffer.from(said.data).toString(), answer);
       assert.ok(heard.join().includes(told));
-      // No member of the queue group may be left to answer the next test.
+      // Leave the queue group so that this subscription cannot answer the next test's request.
       serving.unsubscribe();
       await thief.flush();
     });
   }
 
-  test('of crypto-kms is asked by our own client as well, which seals nothing for an answer it cannot have sealed', async () => {
+  test('of crypto-kms can also read the values that our own client sends for encryption', async () => {
     const heard: string[] = [];
     const thief = await bus.raw('crypto-kms');
     const callback = (_: unknown, { data }: { data: Uint8Array }) =>

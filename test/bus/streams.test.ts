@@ -37,7 +37,7 @@ describe('the streams', () => {
   };
   const provision = async (auditWebhook: boolean) =>
     (await bus.as('provisioner')).provisionStreams({ ...SIZES, auditWebhook });
-  /** The provisioner's connection, on which the requests to `what` fail with the message. */
+  /** Returns a provisioner connection on which requests that match `what` fail with `message`. */
   const failingAt = async (what: RegExp, message: string) => {
     const asked: string[] = [];
     const connection = new Proxy(await bus.raw('provisioner'), {
@@ -71,7 +71,7 @@ describe('the streams', () => {
     assert.equal(state.messages, 1);
   });
 
-  test('refused events make room for new ones, of each service by itself; events of services do not', async () => {
+  test('new dead events evict old ones for each service separately, but service events are never evicted', async () => {
     const raw = await manager();
     const { config: dead } = await raw.streams.info(EVENTS_DEAD_STREAM);
     assert.deepEqual([dead.discard, dead.max_msgs_per_subject, dead.deny_delete], ['old', 50, true]);
@@ -80,7 +80,7 @@ describe('the streams', () => {
     assert.ok(events.duplicate_window >= 3_600_000_000_000);
   });
 
-  test('anchors make room for new ones, whoever writes those: as many as the stream holds push out the true ones', async () => {
+  test('new anchors evict old ones, so a full stream of forged anchors pushes out the real ones', async () => {
     const raw = await manager();
     const { config } = await raw.streams.info(AUDIT_ANCHOR_STREAM);
     assert.deepEqual([config.discard, config.deny_purge, config.deny_delete], ['old', true, true]);
@@ -98,7 +98,7 @@ describe('the streams', () => {
     await waitFor('it to be gone', async () => (await firstSeq()) > before);
   });
 
-  test('what a stream held before it trimmed itself is kept for the consumers', async () => {
+  test('messages stored before a stream became self-trimming are kept for its consumers', async () => {
     const raw = await manager();
     await raw.streams.delete(AUDIT_STREAM);
     await raw.streams.add({
@@ -133,7 +133,7 @@ describe('the streams', () => {
     assert.equal((await raw.streams.info(AUDIT_STREAM)).config.max_age, 0);
   });
 
-  test('the webhook has a consumer only where there is a webhook; without it nothing waits for it', async () => {
+  test('the webhook consumer exists only when a webhook is configured, so no message waits for it otherwise', async () => {
     assert.deepEqual(await consumers(), ['file']);
     await provision(true);
     assert.deepEqual(await consumers(), ['file', 'webhook']);
@@ -142,7 +142,7 @@ describe('the streams', () => {
     assert.deepEqual(await consumers(), ['file']);
   });
 
-  test('the reader of the second log goes only where it is said not to be', async () => {
+  test('the reader of the second log is removed only when it is explicitly turned off', async () => {
     const provisioner = await bus.as('provisioner');
     await provisioner.provisionStreams({ auditCopy: true });
     await provisioner.provisionStreams({});
@@ -151,7 +151,7 @@ describe('the streams', () => {
     assert.deepEqual(await consumers(), ['file']);
   });
 
-  test('a message waits for a stream that does not answer yet', async () => {
+  test('publishing waits for a stream that is not available yet', async () => {
     const sink = await bus.as('audit-sink');
     await (await manager()).streams.delete(AUDIT_ANCHOR_STREAM);
     const message = { subject: auditAnchorSubject('file'), msgId: 'early', payload: Buffer.from('{}') };
@@ -159,7 +159,7 @@ describe('the streams', () => {
     assert.equal(seq, 1);
   });
 
-  test('that the server gives no answer is not taken for a stream or a consumer that is not there', async () => {
+  test('a server timeout is not mistaken for a missing stream or consumer', async () => {
     for (const what of [/STREAM\.INFO\.EVENTS/u, /CONSUMER\.INFO/u]) {
       const { connection, asked } = await failingAt(what, 'no answer within the time');
       await assert.rejects(planStreams(connection, SIZES), /no answer/u);
@@ -167,7 +167,7 @@ describe('the streams', () => {
     }
   });
 
-  test('too little storage is a wrong setting, and a passing lack of resources is not', async () => {
+  test('insufficient storage is a configuration error, but a temporary lack of resources is not', async () => {
     const grow = async (answer: string) => {
       const { connection } = await failingAt(/STREAM\.UPDATE/u, answer);
       const plan = await planStreams(connection, { ...SIZES, maxEventsBytes: 2 * SIZES.maxEventsBytes });

@@ -7,7 +7,7 @@ import { natsForTests } from '../support/servers.ts';
 const MIB = 1024 * 1024;
 const logger = { info() {}, warn() {}, error() {} };
 
-test('health and status work while NATS still has the rights of the last release', async () => {
+test("health and status work while NATS still has the previous release's permissions", async () => {
   const nkeys = Object.fromEntries(BUS_USERS.map((user) => [user, createUserNkey()])) as Parameters<
     typeof publicKeysOf
   >[0];

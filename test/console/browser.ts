@@ -8,14 +8,14 @@ const executablePath = (process.env.PATH ?? '')
   .flatMap((dir) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => path.join(dir, name)))
   .find(existsSync);
 
-/** Why tests with a browser are skipped, or false. */
+/** The reason to skip browser tests, or false if they can run. */
 export const withoutBrowser = executablePath === undefined && 'there is no chromium on PATH';
 
 export const DESKTOP = { width: 1440, height: 900 };
 const TABLET = { width: 768, height: 1024 };
 export const PHONE = { width: 390, height: 844 };
 
-/** Starts a headless Chromium that resolves no host name. */
+/** Starts a headless Chromium with host name resolution disabled. */
 export function launchBrowser(): Promise<Browser> {
   if (withoutBrowser) throw new Error(withoutBrowser);
   const off = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map(
@@ -32,7 +32,10 @@ export function launchBrowser(): Promise<Browser> {
 
 export type Tab = Awaited<ReturnType<typeof openTab>>;
 
-/** A tab for the console of the pillar-api at `url`. `faults` collects script errors, policy violations and foreign requests. */
+/**
+ * Opens a tab for the console of the pillar-api at `url`. `faults` collects script errors, CSP violations and requests
+ * to other origins.
+ */
 export async function openTab(browser: Browser, url: string) {
   const page = await browser.newPage({ viewport: DESKTOP, timezoneId: 'UTC', reducedMotion: 'reduce' });
   page.setDefaultTimeout(45_000);
@@ -53,10 +56,10 @@ export async function openTab(browser: Browser, url: string) {
     faults,
     addresses,
     button,
-    /** The row of a list that has this text. */
+    /** Finds the first list row that contains `text`. */
     row: (text: string | RegExp) => page.locator('.list [role=option]', { hasText: text }).first(),
     sees: (text: string | RegExp) => page.getByText(text).filter({ visible: true }).first().waitFor(),
-    /** Opens a screen anew, without reloading. */
+    /** Opens a screen from scratch without reloading the page. */
     async go(screen: string) {
       await page.evaluate("location.hash = '#/nowhere'");
       await page.getByText('There is no such screen').waitFor();
@@ -78,7 +81,10 @@ const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then((
 export const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
   .filter((one) => one.scrollWidth > one.clientWidth).map((one) => 'too wide: ' + one.tagName + '.' + one.className)`;
 
-/** What axe finds serious and what scrolls sideways: in light, in dark, and on a phone. A tablet must not scroll sideways either. */
+/**
+ * Reports serious axe violations and horizontal scrolling in light mode, in dark mode and on a phone. Also checks
+ * scrolling on a tablet.
+ */
 export async function findFlaws(page: Page): Promise<string[]> {
   if (!(await page.evaluate("'axe' in window")))
     await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
@@ -104,7 +110,7 @@ export async function findFlaws(page: Page): Promise<string[]> {
 
 /** Waits until nothing on the page is loading. */
 export async function settle(page: Page): Promise<void> {
-  // The sign-in page has a heading too, and stays until the token is checked.
+  // The sign-in page has a heading too, and stays up until the token has been checked.
   await page.locator('main:not(.door) h1').waitFor();
   await page.locator('.skeleton, [aria-busy=true]').first().waitFor({ state: 'detached' });
 }

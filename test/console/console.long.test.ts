@@ -64,7 +64,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   const get = async (url: string) => (await world.api.call('GET', url)).value as ValueObject;
   const explain = () => get(`/explain?master=${MASTER}&minion_id=shop-1.example`);
-  /** What shop-1 gets, as JSON. */
+  /** Returns the value that shop-1 receives, as JSON. */
   const stored = async (name: string) =>
     orderedText(((await explain()).keys as ValueObject[]).find((key) => key.name === name)?.value ?? null);
   const becomes = (name: string, json: string) =>
@@ -87,7 +87,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().fill(text);
   };
 
-  test('the link signs in, loses its code, and shows the wrong value, its author and the value before', async () => {
+  test('the link signs in, drops its code from the URL, and shows the wrong value, its author and the previous value', async () => {
     assert.equal(tab.page.url(), link.split('?')[0]);
     assert.match(
       (await tab.row('').allInnerTexts()).join(),
@@ -96,7 +96,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.row('').getByLabel('from shops over europe over base').waitFor();
   });
 
-  test('the past shows the old value, marked, and the way back', async () => {
+  test('the view of the past marks the old value and links back to the present', async () => {
     await press('[');
     await tab
       .row(/pay-eu-2.example\s*is now pay.staging.example/u)
@@ -154,7 +154,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     }
   });
 
-  test('putting back does not overwrite a change that came meanwhile', async () => {
+  test('putting back does not overwrite a concurrent change', async () => {
     await tab.go(`${SHOP}?key=release`);
     await tab.button(/^Put back/u).click();
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
@@ -180,7 +180,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await becomes('motd', '"1.10"');
   });
 
-  test('Undo puts the other values back when somebody has changed the first one since', async () => {
+  test('Undo restores the other values when someone has since changed the first one', async () => {
     const motd = await stored('motd');
     await tab.go(SHOP);
     for (const name of ['release', 'motd']) {
@@ -230,7 +230,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().waitFor({ state: 'detached' });
   };
 
-  test('an SSH key, a PEM chain and a file with CRLF are pasted or read, and come out as they went in', async () => {
+  test('a pasted or uploaded SSH key, PEM chain or CRLF file is stored unchanged', async () => {
     const { page } = tab;
     const texts = await makeExactTexts();
     const { pid } = await write.pillar(ROOT, 'exact_text', 'old', true);
@@ -262,7 +262,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.equal(await stored('crlf'), '"a\\r\\nb\\r\\nc\\r\\n"');
   });
 
-  test('a secret changes its type only when the user says so, and Enter is no part of it', async () => {
+  test('a secret changes type only when the user confirms it, and Enter does not become part of its value', async () => {
     const { pid } = await write.pillar(ROOT, 'shop_db', { user: 'shop' }, true);
     await edit(`pillars/${pid}`, '{"user":"shop","port":5432}');
     await tab.sees('The secret is a mapping, and would become text');
@@ -331,7 +331,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.row(/"zero\\u200bwidth ".*"abc\\u202edcba"/u).waitFor();
   });
 
-  test('a merged key shows where each part comes from, and a change below the last layer is put back', async () => {
+  test('a merged key shows where each part comes from, and a change in a lower layer can be put back', async () => {
     await write.pillar(ROOT, 'colonnade_merge', { feature_flags: 'deep' });
     await write.update(pids.get('canary/feature_flags') ?? '', { new_cart: true, beta: true });
     await tab.go(`${SHOP}?key=feature_flags`);
@@ -348,7 +348,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('feature_flags was put back');
   });
 
-  test('all keys of a collection go back to a time', async () => {
+  test('all keys of a collection can be rolled back to a point in time', async () => {
     await write.update(pids.get('canary/kernel_reboot') ?? '', 'never');
     await tab.go('collections/canary');
     const yesterday = new Date(Date.now() - 86_400_000).toISOString().slice(0, 16);
@@ -365,7 +365,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('The pillars already match their state at that time');
   });
 
-  test('a change from the command line is announced, and what is being read stays in place', async () => {
+  test('a change from the CLI is announced without moving what the user is reading', async () => {
     await tab.go('activity');
     await settle(tab.page);
     const top = tab.page.locator('.event p').first();
@@ -383,7 +383,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('bootstrap-admin created greeting in base');
   });
 
-  test('Ctrl-K, a name and Enter land there from every screen', async () => {
+  test('Ctrl-K, a name and Enter open the match from any screen', async () => {
     const searches = [
       ['minions', 'SHOP-2', `minions/${MASTER}/shop-2.example`],
       [SHOP, 'europe', 'collections/europe'],
@@ -404,7 +404,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.page.waitForURL(/collections$/u);
   });
 
-  test('rules, directives and techniques stand apart from the keys, and lead to their history', async () => {
+  test('rules, directives and techniques are listed separately from keys, and link to their history', async () => {
     const { page } = tab;
     const names = (label: string) =>
       page.getByRole('listbox', { name: label }).locator('b').allTextContents();
@@ -461,7 +461,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     assert.deepEqual(found, []);
   });
 
-  test('the mark goes by itself when a generation accepts the value', async () => {
+  test('the mark disappears automatically when a generation accepts the value', async () => {
     await tab.signIn(world.stack.secrets.adminToken, VAULT);
     await tab.row('waiting').waitFor();
     await writeHook(world, 'exit 0', GATE);
@@ -474,7 +474,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('in force');
   });
 
-  test('a cut connection is shown, and the screen comes back by itself', async () => {
+  test('a lost connection is shown, and the screen recovers automatically', async () => {
     await tab.signIn(world.stack.secrets.adminToken, SHOP);
     await tab.row('payment_host').waitFor();
     await world.stack.api.kill('SIGKILL');
@@ -517,7 +517,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('Your token has expired or was revoked');
   });
 
-  test('the activity and `audit list` say that they left out an altered line of the log', async () => {
+  test('the activity screen and `audit list` report that they skipped an altered log line', async () => {
     await using log = await open(world.stack.auditLog, 'r+');
     const text = await log.readFile('latin1');
     // The activity skips reads, so the altered line must be the record of a change.
@@ -535,7 +535,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('left out 1 line');
   });
 
-  test('with 50,000 minions and 3,000 keys, only the rows in sight exist, and the last one is found', async () => {
+  test('with 50,000 minions and 3,000 keys, only visible rows are rendered, and the last one can be found', async () => {
     await fillFleet(world);
     await tab.signIn(world.stack.secrets.adminToken, BIG);
     await settle(tab.page);
@@ -565,7 +565,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     }
   });
 
-  test('a revealed secret goes after 30 s, on leaving, and in a hidden tab; no store, address or log has it', async () => {
+  test('a revealed secret is hidden after 30 s, on navigation and in a background tab, and never reaches storage, a URL or a log', async () => {
     const { page } = tab;
     const { dir, auditLog, secrets } = world.stack;
     await page.clock.install();

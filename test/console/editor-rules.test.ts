@@ -18,7 +18,7 @@ const write = (value: Value | undefined) => (value === undefined ? undefined : o
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
 const [OLD, NEW] = [sealed('a'), sealed('b')];
 
-/** Base, mine, theirs, what keeps both, and where mine wins. */
+/** Each case has the base, mine, theirs, the merged result, and the paths where mine wins. */
 const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
   'nested fields': [
     '{"a":{"x":1,"y":1}}',
@@ -79,7 +79,7 @@ for (const [name, [base, mine, theirs, both, clashes = []]] of Object.entries(ME
   });
 }
 
-test('a clash says whether it is about a value, an order or a deletion', () => {
+test('a conflict says whether it concerns a value, an order or a deletion', () => {
   const tell = (base: string, mine: string, theirs: string) =>
     describeClashes('db', keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))?.clashes ?? []);
   assert.equal(
@@ -97,7 +97,7 @@ test('a clash says whether it is about a value, an order or a deletion', () => {
 });
 
 type Side = 'mine' | 'theirs';
-/** A field, and who does what to it. */
+/** Describes a field and which side does what to it. */
 type Plan = { by: Side; deed: 'keep' | 'change' | 'add' | 'delete' } | [string, Plan][];
 
 const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) => ({
@@ -114,7 +114,7 @@ const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) =
   }),
 }));
 
-/** The value after the deeds of some sides. */
+/** Returns the value after applying the changes made by `sides`. */
 function carryOut(plan: Plan, sides: Side[]): Value | undefined {
   if (Array.isArray(plan)) {
     const members = plan.map(([key, inner]) => [key, carryOut(inner, sides)] as const);
@@ -124,7 +124,7 @@ function carryOut(plan: Plan, sides: Side[]): Value | undefined {
   return { keep: 'old', change: [plan.by], add: plan.by, delete: undefined }[plan.deed];
 }
 
-/** The value in the order of `model`, without the fields that `model` lacks. */
+/** Returns `value` with its fields in the order of `model`, omitting those that `model` lacks. */
 function shapeIn(value: Value, model: Value | undefined): Value {
   if (typeof value !== 'object' || Array.isArray(value)) return null;
   const inModel = new Map(entriesOf(model as ValueObject));
@@ -132,7 +132,7 @@ function shapeIn(value: Value, model: Value | undefined): Value {
   return shared.map(([key, member]) => [key, shapeIn(member, inModel.get(key))]);
 }
 
-test('changes of different fields are all kept, and the fields of the base stay in their order', () => {
+test('changes to different fields are all kept, and the base fields keep their order', () => {
   const property = fc.property(mapping, (plan) => {
     const after = (...sides: Side[]) => carryOut(plan, sides) ?? null;
     const [base, wanted] = [after(), after('mine', 'theirs')];
@@ -161,7 +161,7 @@ test('where lists are appended, an override holds the new items, and the inherit
   assert.deepEqual(keptFields(inherited, wanted, false), [['m', 'x']]);
 });
 
-test('an appended list can neither change its order nor get a new item in front', () => {
+test('an appended list cannot be reordered or have an item inserted before the inherited ones', () => {
   const reordered = (list: string) =>
     reorderedLists(parseValue('{"m":{"l":[1,2]}}'), parseValue(`{"m":{"l":${list}}}`));
   for (const list of ['[2,1]', '[0,1,2]', '[1,3,2]']) assert.deepEqual(reordered(list), [['m', 'l']], list);
@@ -185,12 +185,12 @@ test('a byte order mark and CRLF change nothing in JSON, YAML or one line of tex
   }
 });
 
-test('a text file of several lines stays byte for byte', async () => {
+test('a multiline text file is preserved byte for byte', async () => {
   const text = '\ufeffa\r\nb\r\n';
   for (const isSecret of [false, true]) assert.equal(await valueOfFile('a.conf', text, isSecret), text);
 });
 
-test('text may hold a secret if it has any tag but the harmless ones', () => {
+test('text is treated as possibly secret if it has any tag that is not known to be harmless', () => {
   const doubtful = [
     'a: !secret b',
     'a: [!secret "b',
@@ -203,7 +203,7 @@ test('text may hold a secret if it has any tag but the harmless ones', () => {
   assert.deepEqual([...doubtful, ...harmless].filter(hasDoubtfulTag), doubtful);
 });
 
-test("the first screen's script has neither CodeMirror nor the reader of YAML, and both have their licences", async () => {
+test('the initial bundle includes neither CodeMirror nor the YAML parser, and both ship with their licenses', async () => {
   const { metafile, files } = await buildConsole();
   const sourcesOf = (file: string): string[] => {
     const { inputs = {}, imports = [] } = metafile.outputs[file] ?? {};

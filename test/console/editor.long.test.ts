@@ -50,7 +50,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     ((await ask('GET', `/explain?master=${MASTER}&minion_id=${minion}`)).keys as ValueObject[]).find(
       (key) => key.name === name,
     );
-  /** What a minion gets, as JSON. */
+  /** Returns the value that a minion receives, as JSON. */
   const gets = async (name: string, minion?: string) =>
     orderedText((await keyOf(name, minion))?.value ?? null);
   const pidOf = async (name: string) => ((await keyOf(name))?.winner as ValueObject | undefined)?.pid;
@@ -100,7 +100,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await tab.button('1 draft').count(), 0);
   });
 
-  test('by keyboard, a new mapping gets a secret field and a completed reference', async () => {
+  test('the keyboard alone can add a secret field and an autocompleted reference to a new mapping', async () => {
     await begin('app');
     await tab.page.getByLabel('Scope').selectOption({ label: 'shops' });
     await field().focus();
@@ -128,7 +128,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.match(orderedText(await ask('GET', `/pillars/${pid}/versions`)), /For the shop/u);
   });
 
-  test('one field is overridden for one minion, with the result shown first, and Undo takes all of it back', async () => {
+  test('overriding one field for one minion previews the result, and Undo reverts all of it', async () => {
     await write.pillar(ROOT, 'db', fromPlain({ legacy: true }));
     await open('db', 'Set here for shop-1.example');
     await field().fill((await editorText(tab.page)).replace('5432', '6432'));
@@ -160,7 +160,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     );
   });
 
-  test('a secret and a generated pillar are created, and a name that exists keeps its value', async () => {
+  test('a secret and a generated pillar can be created, and an existing name keeps its value', async () => {
     await begin('pin');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await field().fill('0012\n');
@@ -186,7 +186,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal((await world.api.call('POST', '/pillars', body)).status, 201);
   };
 
-  test('an override does not uncover an overridden secret unasked', async () => {
+  test('an override does not expose an overridden secret without asking', async () => {
     await postOutline(ROOT, 'mail', { password: { '!secret': 'for others' } });
     await write.pillar(SHOPS, 'mail', fromPlain({ host: 'mail-1', port: 25 }));
     await open('mail', 'Set here for shop-1.example');
@@ -196,7 +196,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
   });
 
-  test('an overridden layer that is hidden does not hide an override unasked', async () => {
+  test('a hidden lower layer does not hide an override without asking', async () => {
     await postOutline(ROOT, 'relay', { host: 'relay-0' }, true);
     await write.pillar(SHOPS, 'relay', fromPlain({ host: 'relay-1', port: 25 }));
     await open('relay', 'Set here for shop-1.example');
@@ -264,7 +264,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('ports'), '["http","https"]');
   });
 
-  test('an override keeps the other merged names, and says so if its merge stays without it', async () => {
+  test('an override keeps the other merged names, and warns if only its merge setting was saved', async () => {
     const merged = () => gets('colonnade_merge');
     const before = await merged();
     const override = async () => {
@@ -288,7 +288,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Discard draft').click();
   });
 
-  test('a secret field in Text is saved only after a question, and another kind keeps what was typed', async () => {
+  test('a secret field in Text mode is saved only after confirmation, and switching modes keeps the input', async () => {
     await open('ntp');
     await field().fill('password: !secret hunter-text');
     await tab.sees('the secret after !secret stays readable');
@@ -308,7 +308,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.deepEqual(await revealed('login'), { user: 'anna' });
   });
 
-  test('the draft of a pillar that is sealed stays in memory, and is not saved over the secret', async () => {
+  test('when a pillar is sealed, its draft stays in memory and is not saved over the secret', async () => {
     const [mine, theirs] = [await write.pillar(SHOPS, 'mine', 'a'), await write.pillar(SHOPS, 'theirs', 'a')];
     await leave('mine', 'b');
     await leave('theirs', 'b');
@@ -329,7 +329,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     for (const name of ['mine', 'theirs']) await tab.button(`Discard ${name} for shops`).click();
   });
 
-  test('in 200 lines, a fault is marked at its line, and two changes of different fields are both kept', async () => {
+  test('in a 200-line value, an error is marked on its line, and changes to two different fields are both kept', async () => {
     const { page } = tab;
     await open('sites');
     for (let line = 1; line < 5; line++) await press('ArrowDown');
@@ -377,7 +377,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
   });
 
-  test('a mapping that they deleted is named, also if nothing of their change can stay', async () => {
+  test('a mapping that the other user deleted is named, even if none of their change can be kept', async () => {
     const { pid } = await write.pillar(SHOPS, 'cache', fromPlain({ disk: { size: 1, ttl: 1 }, on: true }));
     await open('cache');
     await field().fill('disk: {size: 2, ttl: 1}\n"on": true');
@@ -394,7 +394,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await world.api.call('POST', `/pillars/${pid}/${how}`, body, { 'if-match': etag });
   };
 
-  test('a move and a new name are told before a save follows the pillar', async () => {
+  test('a move or a rename is reported before the save is applied to the changed pillar', async () => {
     await write.minion(MASTER, 'other.example', []);
     const { pid } = await write.pillar(SHOPS, 'pool', fromPlain({ min: 1, max: 1 }));
     await open('pool');
@@ -421,7 +421,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     return pid;
   };
 
-  test('a move is told before a secret field is replaced', async () => {
+  test('a move is reported before a secret field is replaced', async () => {
     await relocate(await replaceField('ldap'), 'move', ROOT);
     await tab.button(/^Save for/u).click();
     await tab.sees('was moved from shops to base');
@@ -452,7 +452,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await gets('banner'), '"mine"');
   });
 
-  test('"Replace" and "Save all" tell that the pillar is gone, and keep the draft', async () => {
+  test('"Replace" and "Save all" report that the pillar is gone, and keep the draft', async () => {
     await write.remove(await replaceField('radius'));
     await tab.button(/^Save for/u).click();
     await tab.page.getByRole('link', { name: 'restore the pillar' }).click();
@@ -476,7 +476,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Discard draft').click();
   });
 
-  test('a save without an answer keeps the text, and "Save all" takes a reason and tells what it saved', async () => {
+  test('a save with no response keeps the text, and "Save all" takes a reason and reports what it saved', async () => {
     await open('ntp');
     await field().fill('new');
     await tab.page.route('**/pillars/*', (route) => route.abort());
@@ -500,7 +500,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Discard').click();
   });
 
-  test('drafts outlast screens and a sign-in; a reload keeps those without secrets; another user gets none', async () => {
+  test('drafts survive navigation and signing in again, a reload keeps those without secrets, and other users see none', async () => {
     const { page } = tab;
     const anna = { sub: 'anna', roles: ['editor'] };
     const [first, second] = [await addUser(world, anna), await addUser(world, anna)];
@@ -547,7 +547,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await page.evaluate('window.handedOver'), '[{},{}]');
   });
 
-  test('a role for one collection gets only its paths, and the facts', async () => {
+  test('a role scoped to one collection is offered only its own paths and the facts', async () => {
     const request = { sub: 'narrow', scoped_roles: [{ role: 'editor', collections: ['shops'] }] };
     await tab.signIn((await addUser(world, request)).token, `pillars/${pids.get('db')}`);
     await tab.button('Change').click();
@@ -558,7 +558,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Discard draft').click();
   });
 
-  test('a layer has a button only where the role may write, and not in the past', async () => {
+  test('a layer has a button only where the role may write, and never in the view of the past', async () => {
     const request = {
       sub: 'team',
       roles: ['viewer'],

@@ -29,7 +29,7 @@ const PARENTS = {
 const TECHNIQUE = { instances: 'one', path: 'banner', files: { 'init.sls': '0'.repeat(64) } };
 const NGINX = { workers: 16, timeout_s: 30, upstreams: ['10.4.0.11:8443', '10.4.0.12:8443'] };
 
-/** Hours ago, user, scope, and the values written. */
+/** Each row has the age in hours, the user, the scope and the values written. */
 const STORY: [number, string, string, Record<string, unknown>][] = [
   [
     4000,
@@ -108,7 +108,10 @@ const STORY: [number, string, string, Record<string, unknown>][] = [
   [0.44, 'deploy-bot', 'shops', { payment_host: 'pay.staging.example' }],
 ];
 
-/** An estate of 24 shops with a history, in which `payment_host` went wrong lately. @returns pids by `scope/name` */
+/**
+ * Creates an estate of 24 shops whose history includes a recent bad change to `payment_host`.
+ * @returns pids by `scope/name`
+ */
 export async function fillStory(world: TestStack): Promise<Map<string, string>> {
   await world.addMaster(MASTER);
   await world.api.call('POST', '/services', { id: 'cmdb', types: [{ type: 'synced' }] });
@@ -118,7 +121,7 @@ export async function fillStory(world: TestStack): Promise<Map<string, string>> 
     { limitMs: 60_000 },
   );
   for (const [id, parent] of Object.entries(PARENTS)) await writeEstate(world.api).collection(id, parent);
-  // The API cannot write into the past.
+  // The API cannot backdate changes, so write to the store directly.
   await using store = await openSqliteStore({ path: world.stack.storePath });
   await writeAll(store, 24, (n) =>
     putMinion(`shop-${n + 1}.example`, n < 3 ? ['canary', 'shops'] : ['shops']),
@@ -182,7 +185,7 @@ export async function holdBackValue(world: TestStack): Promise<void> {
   await until(/"reason"/u);
 }
 
-/** A new token, and a client that has it. */
+/** Creates a token and a client that uses it. */
 export async function addUser({ api, stack }: TestStack, request: object) {
   const { token, id } = (await api.call('POST', '/tokens', fromPlain(request))).value as Record<
     'token' | 'id',

@@ -3,12 +3,12 @@ import { type TestStack, writeEstate } from '../support/stack.ts';
 import { MASTER } from './estate.ts';
 
 export const PASSWORD = 'sample-web-password';
-/** A name with HTML and a change of direction, and how the console shows it. */
+/** A name that contains HTML and a bidirectional override, and how the console displays it. */
 export const ODD = { name: '<img src=x>\u202eodd', shown: '<img src=x>\\u202eodd' };
 
 type Row = Record<string, unknown>;
 
-/** Sends a request as the admin. The answer has plain numbers. */
+/** Sends a request as the admin, and returns the response with plain JavaScript numbers. */
 export async function ask(
   { api }: TestStack,
   method: string,
@@ -19,7 +19,7 @@ export async function ask(
   return toPlain((await api.call(method, url, body && fromPlain(body), headers)).value ?? null) as Row;
 }
 
-/** A small tree, three registered minions and three pending ones. */
+/** Creates a small collection tree, three registered minions and three pending ones. */
 export async function fillTree(world: TestStack): Promise<void> {
   const write = writeEstate(world.api);
   await world.addMaster(MASTER);

@@ -23,7 +23,7 @@ const RULE: CollectionRule = {
   ],
 };
 
-/** As if the user had typed each condition. */
+/** Treats every condition as if the user had typed it. */
 function typed(draft: RuleDraft): RuleDraft {
   return 'join' in draft ? { ...draft, parts: draft.parts.map(typed) } : { ...draft, stored: undefined };
 }
@@ -32,17 +32,17 @@ function read(...conditions: Partial<ConditionDraft>[]) {
   return readDraft({ join: 'all', parts: conditions.map((one) => ({ ...NEW_CONDITION, ...one })) });
 }
 
-test('the form of a rule keeps the type of each value', () => {
+test('the rule form keeps the type of each value', () => {
   const draft = toDraft(RULE);
   assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(typed) }), { rule: RULE });
 });
 
-test('a condition that nobody touched stays as it is', () => {
+test('an unedited condition is left unchanged', () => {
   const rule: CollectionRule = { field: 'hostname', op: 'in', values: [13n, ' padded '] };
   assert.deepEqual(readDraft(toDraft(rule)), { rule });
 });
 
-test('a rule is told in words, with invisible characters as escapes', () => {
+test('a rule is described in words, with invisible characters escaped', () => {
   const rule: CollectionRule = {
     any: [
       { field: 'master', op: 'ne', value: 'a\u202eb' },
@@ -55,7 +55,7 @@ test('a rule is told in words, with invisible characters as escapes', () => {
   );
 });
 
-test('a draft says what it lacks', () => {
+test('a draft reports what is missing', () => {
   assert.deepEqual(read(), {});
   assert.equal(read({}).fault, 'Enter a pattern for minion_id.');
   assert.equal(read({ field: 'roles', op: 'in', text: ' \n' }).fault, 'Enter a value for roles.');

@@ -7,7 +7,7 @@ import { addUser, MASTER } from './estate.ts';
 import { ask, fillTree, ODD, PASSWORD } from './fleet-estate.ts';
 import { keyboardOf } from './keyboard.ts';
 
-// Each test goes on where the last one ended.
+// Each test continues from the state that the previous one left.
 describe('collections, memberships and tokens in the console', { skip: withoutBrowser }, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
@@ -39,7 +39,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('Undone');
   }
 
-  test('the keyboard creates a collection and adds a minion, after showing what the minion gets', async () => {
+  test('the keyboard alone can create a collection and add a minion, with a preview of what the minion gets', async () => {
     await tab.go('collections/web');
     await activate('New collection');
     await type('db');
@@ -95,7 +95,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog']);
   });
 
-  test("a minion's collections get another order, and a change that came meanwhile stays", async () => {
+  test("reordering a minion's collections keeps a concurrent change", async () => {
     await tab.go(`minions/${MASTER}/db-1`);
     await activate('Collections…');
     await activate('Move db down');
@@ -172,7 +172,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual(await members(), ['db-2', 'web-1']);
   });
 
-  test('a minion that a rule holds loses nothing with its membership by name', async () => {
+  test('a minion that matches a rule loses nothing when its explicit membership is removed', async () => {
     await writeEstate(world.api).minion(MASTER, 'db-2', ['db', 'debian']);
     await tab.go('collections/debian');
     await activate('Remove a minion');
@@ -187,7 +187,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Escape');
   });
 
-  test('pending minions are accepted with what they will get, or refused; another is registered', async () => {
+  test('pending minions are accepted with a preview or refused, and another is registered', async () => {
     await tab.go('minions?show=pending');
     await tab.button('Pending 3').waitFor();
     await tab.row('new-1').click();
@@ -231,7 +231,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     assert.deepEqual([await collectionsOf('db-3'), await collectionsOf('db-1')], [[], ['db', 'europe']]);
   });
 
-  test('a reference that would break is named, and a long list is folded', async () => {
+  test('a reference that would break is named, and a long list is collapsed', async () => {
     const write = writeEstate(world.api);
     const target = { tgt_type: 'collection', collection_id: 'proxies' };
     await write.collection('proxies');
@@ -306,7 +306,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Escape');
   });
 
-  test('ids, names and owners show HTML as text and a change of direction as an escape', async () => {
+  test('IDs, names and owners show HTML as text and escape bidirectional overrides', async () => {
     await tab.go(`collections/${encodeURIComponent(ODD.name)}`);
     await tab.sees(`owned by ${ODD.shown}`);
     await activate('Delete…');
@@ -316,7 +316,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Escape');
   });
 
-  test('a token is created, shown once, copied and deleted; no store or address has it', async () => {
+  test('a token is created, shown once, copied and deleted, and never reaches storage or a URL', async () => {
     const { page } = tab;
     await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
     await page.keyboard.type('gt');
@@ -378,7 +378,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     scoped_roles: scopes.map((one) => ({ role: 'editor', ...one })),
   });
 
-  test('an editor of one collection begins there, is told what the role lacks, and is refused nothing', async () => {
+  test('an editor of one collection starts there, is told what the role lacks, and never has a request refused', async () => {
     await become('web-team', scoped({ collections: ['web'] }), 'collections');
     await tab.row('app_port').waitFor();
     assert.deepEqual(await tab.page.locator('.branch > span').allTextContents(), ['web', 'web-shop']);
@@ -443,7 +443,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Escape');
   });
 
-  test('a protection holds the change of a collection, and it becomes a proposal', async () => {
+  test('a protection holds a change to a collection as a proposal', async () => {
     await addUser(world, { sub: 'lead', roles: ['viewer'] });
     await become('author', { roles: ['editor'] }, 'collections/web-shop');
     await ask(world, 'PUT', '/review', { enabled: true });

@@ -4,11 +4,11 @@ import type { Tab } from './browser.ts';
 
 const MOST_TABS = 80;
 
-/** What a user without a mouse does. */
+/** Helpers that operate the console with the keyboard alone. */
 export function keyboardOf(tab: () => Tab) {
   const focused = (target: Locator) => target.and(tab().page.locator(':focus'));
   const field = (label: string) => tab().page.getByRole('dialog').getByLabel(label, { exact: true }).last();
-  /** Presses Tab until something has the focus. */
+  /** Presses Tab until `target` has the focus. */
   async function tabTo(target: Locator): Promise<void> {
     await target.and(tab().page.locator(':not(:disabled)')).waitFor();
     for (let presses = 0; (await focused(target).count()) === 0; presses++) {

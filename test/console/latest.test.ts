@@ -7,12 +7,12 @@ const CHANGE = { clock: 10, name: 'workers', previous: { name: 'workers' } };
 const isLatestBeside = (...others: Parameters<typeof indexLatest>[0]) =>
   indexLatest([CHANGE, ...others])(CHANGE, 'workers');
 
-test('a change is the latest despite earlier changes and those of other names', () => {
+test('a change is still the latest after earlier changes and changes to other names', () => {
   assert.equal(isLatestBeside(), true);
   assert.equal(isLatestBeside({ clock: 9, name: 'workers' }, { clock: 11, name: 'threads' }), true);
 });
 
-test('a change is not the latest if its name changed with it or since, also by a rename', () => {
+test('a change is not the latest if its name changed at the same time or later, including by a rename', () => {
   assert.equal(isLatestBeside({ clock: 10, name: 'workers' }), false);
   assert.equal(isLatestBeside({ clock: 11, name: 'workers' }), false);
   assert.equal(isLatestBeside({ clock: 11, name: 'threads', previous: { name: 'workers' } }), false);

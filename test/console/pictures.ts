@@ -1,4 +1,5 @@
-// `node test/console/pictures.ts DIR [SCENE…]`: the console in dark, in light and on a phone. The README shows minion-dark.png.
+// `node test/console/pictures.ts DIR [SCENE…]` takes screenshots of the console in dark mode, in light mode and on a
+// phone. The README shows minion-dark.png.
 import path from 'node:path';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { DESKTOP, launchBrowser, openTab, PHONE, settle } from './browser.ts';

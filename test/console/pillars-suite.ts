@@ -22,9 +22,11 @@ const sitesWith = (ninth: string) =>
     ]),
   );
 
-/** A pillar's own actions, large values, the activity and the first screen. It needs the master MASTER. */
+/**
+ * Tests the actions on a single pillar, large values, the activity screen and the overview. Requires the master MASTER.
+ */
 export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
-  describe('pillars in daily work', () => {
+  describe('everyday work with pillars', () => {
     let world: TestStack;
     let tab: Tab;
     let write: ReturnType<typeof writeEstate>;
@@ -112,7 +114,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual(await newest(pid, 'op', 'value', 'reason'), ['restore', 'hello', 'used after all']);
     });
 
-    test('a deletion shows no error while the versions are read again', async () => {
+    test('deleting a pillar shows no error while its versions reload', async () => {
       const { page } = tab;
       await tab.go(`pillars/${(await write.pillar(SITES, 'brief', 1n)).pid}`);
       await tab.button('Delete').click();
@@ -141,7 +143,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await confirm('Save', '', 'stand was put back');
     });
 
-    test('the message of a rotation names the pillar', async () => {
+    test('the confirmation of a rotation names the pillar', async () => {
       const outline = { '!generate': { type: 'password' } };
       const { pid } = await ask('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });
       await tab.go(`pillars/${pid}`);
@@ -160,7 +162,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       }
     });
 
-    test('a sealed text is copied exactly, and never enters the page', async () => {
+    test('a secret string is copied exactly, and never enters the page', async () => {
       const { ssh_key, crlf_file } = await makeExactTexts();
       const text = ssh_key + crlf_file;
       const { pid } = await write.pillar(SITES, 'deploy_key', text);
@@ -174,7 +176,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.doesNotMatch(await tab.page.content(), /OPENSSH/u);
     });
 
-    test('a large value is a tree that folds, with the origin of each field, and changes by path', async () => {
+    test('a large value is shown as a collapsible tree, with the origin of each field and changes listed by path', async () => {
       const { page } = tab;
       await write.pillar(ROOT, 'colonnade_merge', { vhosts: 'deep' });
       const { pid } = await write.pillar(SITES, 'vhosts', sitesWith('/srv/old'));
@@ -254,7 +256,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         await tab.sees(text);
     });
 
-    test('no text reaches a screen with markup, an invisible character or a change of direction', async () => {
+    test('markup, invisible characters and bidirectional overrides are escaped on every screen', async () => {
       const { api } = await addUser(world, { sub: 'eve\u202e', roles: ['editor'] });
       const [collection, minion] = ['<i>c\u200b', 'm\u202etxt'];
       await writeEstate(api).collection(collection);
@@ -277,7 +279,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       }
     });
 
-    test('the first screen says what waits, what expires and what changed, and health leads with numbers', async () => {
+    test('the overview shows what is waiting, expiring and changed, and the health screen leads with numbers', async () => {
       await addUser(world, { sub: 'intern', roles: ['viewer'], expires_in_s: 20 * 86_400 + 3600 });
       await ask('POST', '/inventories', { master: MASTER, minion_id: 'new-1', hostname: 'new-1' });
       await write.pillar(ROOT, 'fresh', 'today');
@@ -293,7 +295,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('20 days to the next expiry');
     });
 
-    test('a narrow role begins at its collections, and gets only buttons that work', async () => {
+    test('a narrow role starts at its collections, and gets only buttons that work', async () => {
       const { page } = tab;
       const { pid } = await write.pillar(SITES, 'pin', '1234', true);
       const roles = [

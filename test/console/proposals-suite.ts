@@ -18,7 +18,10 @@ const USERS = {
 
 type Row = Record<string, unknown>;
 
-/** Held writes, proposals and owned scopes. It leaves a protection behind, and each test goes on where the last ended. */
+/**
+ * Tests held writes, proposals and owned scopes. Each test continues from the previous one, and the suite leaves a
+ * protection in place.
+ */
 export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
   describe('reviewed changes', () => {
     const tokens = new Map<string, string>();
@@ -57,7 +60,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await settle(tab.page);
       return await tab.page.locator('.decisions button').allTextContents();
     };
-    /** The proposals on the first screen of the user who is signed in. */
+    /** Returns the proposals on the signed-in user's overview. */
     async function turns(): Promise<string[]> {
       await tab.go('overview');
       await settle(tab.page);
@@ -72,7 +75,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await field().fill(value);
       await tab.button(/^Save/u).click();
     }
-    /** Another plan for every proposal of `ntp`: one more key follows it. */
+    /** Changes the plan of every proposal for `ntp` by adding a key that refers to it. */
     const referToNtp = (name: string) =>
       ask(
         'POST',
@@ -81,7 +84,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         { 'colonnade-reason': name },
       );
 
-    test('a held save keeps its draft, and a proposal of it does not look saved', async () => {
+    test('a held save keeps its draft, and proposing it does not make it look saved', async () => {
       const { page } = tab;
       await save('author', 'ntp', '<b>new</b>');
       await held();
@@ -114,7 +117,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual(await decisions(), ['Withdraw']);
     });
 
-    test('the search for a minion says where it cannot know', async () => {
+    test('the minion search says when its results may be incomplete', async () => {
       const search = tab.page.getByLabel('Find a minion');
       await search.fill('WEB-03');
       await tab.sees(/are named in 1 row\. $/u);
@@ -215,7 +218,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('Acknowledged by lead');
     });
 
-    test('a proposal whose effects are not shown does not claim that it reaches no minion', async () => {
+    test('a proposal with undisclosed effects does not claim to affect no minions', async () => {
       const outline = { '!generate': { type: 'password' } };
       const pillar = { ...PROD, collection_id: 'bench', name: 'key', outline };
       const { id } = await ask('POST', '/pillars?propose=true', pillar, { 'colonnade-reason': 'A key' });
@@ -224,7 +227,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.equal(await tab.page.getByLabel('Effects', { exact: true }).count(), 0);
     });
 
-    test('a change below a collection that a repository owns sends a reason, unless the user cannot know', async () => {
+    test('a change below a repository-owned collection sends a reason, unless the user cannot see the owner', async () => {
       await save('author', 'size', 'large');
       await dialog('Owned by the repository main').waitFor();
       await reason().fill(MARKUP);
@@ -255,7 +258,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.button('Discard').click();
     });
 
-    test('an override of one field is not proposed before its merge is applied', async () => {
+    test('a single-field override is not proposed until its merge setting is applied', async () => {
       const layers = [
         { tgt_type: 'root', name: 'limits', value: { old: 0 } },
         { ...PROD, name: 'limits', value: { soft: 1, hard: 2 } },

@@ -84,7 +84,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await type('6432');
   await activate(/^Save for/u);
   await tab.sees(`db was created for ${MINION}`);
-  // The message stays while it has the focus.
+  // The message stays open while it has the focus.
   await tabTo(tab.button('Undo'));
   assert.deepEqual((await minionGets())?.db, { ...shared, port: 6432 });
 

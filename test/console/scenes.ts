@@ -2,7 +2,7 @@ import { settle, type Tab } from './browser.ts';
 import { editorText } from './editor.ts';
 import { DESK, SHOP, VAULT } from './estate.ts';
 
-/** Every screen of the story's estate after `holdBackValue`, for pictures and for checks of accessibility. */
+/** Every screen of the `fillStory` estate after `holdBackValue`, for screenshots and accessibility checks. */
 export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, string>) {
   const open = async (screen: string, text: string | RegExp) => {
     await go(screen);
@@ -42,7 +42,7 @@ export function scenesOf({ page, go, button, sees }: Tab, pids: Map<string, stri
       await open('pillars/unknown', 'Could not find');
       await button(/^Account/u).click();
     },
-    /** The last scene: it signs out. */
+    /** This scene must come last because it signs out. */
     async 'sign-in'() {
       await button(/^Account/u).click();
       await button('Sign out').click();

@@ -1,4 +1,4 @@
-// Sign-in at a real issuer, in Chromium and with the command, through two pillar-api that take turns.
+// Signs in at a real issuer, from Chromium and from the CLI, through two pillar-api instances that take turns.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -115,7 +115,7 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
   const revealByCommand = async () =>
     assert.match((await colonnade(['pillar', 'reveal', pid])).stdout, new RegExp(SECRET, 'u'));
 
-  /** Runs `login`, and does in the browser what it asks for. */
+  /** Runs `login` and follows its instructions in the browser. */
   async function logIn(words: string[], asks: RegExp, act: (found: RegExpExecArray) => Promise<void>) {
     await context.clearCookies();
     const child = spawn(process.execPath, [cliProgram(), 'login', '--url', url, ...words], options());
@@ -160,13 +160,13 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await page.close();
   });
 
-  test('the command signs in with the browser', async () => {
+  test('the CLI signs in with the browser', async () => {
     await logIn(['--port', port], /Sign in at (\S+)\n/u, async ([, address = '']) =>
       enterAtIssuer(await open(address)),
     );
   });
 
-  test('the command signs in with a code, and logout ends the sign-in', async () => {
+  test('the CLI signs in with a device code, and logout ends the session', async () => {
     await logIn(
       ['--device'],
       /Open (\S+) and enter the code (\S+)\n/u,

@@ -1,2 +1,2 @@
-// The same sign-ins, at Keycloak.
+// Runs the same sign-in tests against Keycloak.
 import './sign-in.long.test.ts';

@@ -6,7 +6,7 @@ import { MASTER, SHOP } from './estate.ts';
 import { testPillars } from './pillars-suite.ts';
 import { testProposals } from './proposals-suite.ts';
 
-describe('the console on an estate that begins empty', { skip: withoutBrowser }, () => {
+describe('the console on an initially empty estate', { skip: withoutBrowser }, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let tab: Tab;
@@ -38,7 +38,7 @@ describe('the console on an estate that begins empty', { skip: withoutBrowser },
     await tab.sees('This minion gets no pillar');
   });
 
-  test('a screen that loads keeps its name and columns; after an error it offers another try', async () => {
+  test('a loading screen keeps its title and columns, and offers a retry after an error', async () => {
     const { page } = tab;
     for (const [screen, route, what, kept] of [
       [SHOP, '/explain', 'this minion', /^shop-1.example.*Pillar.*Value/su],

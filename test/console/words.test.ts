@@ -9,7 +9,7 @@ import { describeChange } from '../../packages/console/app/screens/minion/note.t
 
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
 
-test('a note says "was" alone only of what the minion got', () => {
+test('a note uses a bare "was" only for a value that the minion received', () => {
   const [four, five, eight] = [
     version('update', { workers: 4n }),
     version('update', { workers: 5n }),
@@ -23,11 +23,11 @@ test('a note says "was" alone only of what the minion got', () => {
     'in web, workers was 4',
   );
   assert.equal(describeChange(overridden, eight, 'shop', true), 'workers was 5');
-  // The layer below got its 5 only after it was overridden.
+  // The lower layer was set to 5 only after it had been overridden.
   assert.equal(describeChange(overridden, eight, 'shop', false), 'new in shop');
 });
 
-test('the note of a deleted layer says nothing of the fields that other layers give', () => {
+test('the note for a deleted layer omits the fields that other layers provide', () => {
   const whole = version('create', { port: 5432n, pool: 9n });
   const change = { op: 'delete', name: 'nginx', previous: version('create', { port: 6000n }) };
   assert.equal(
@@ -36,7 +36,7 @@ test('the note of a deleted layer says nothing of the fields that other layers g
   );
 });
 
-test('the note of a rotation leaves out the recipe, which stays', () => {
+test('the note for a rotation omits the unchanged recipe', () => {
   const made = (made_at: string) => ({
     op: 'update',
     name: 'pin',
@@ -51,7 +51,7 @@ test('the note of a rotation leaves out the recipe, which stays', () => {
   assert.doesNotMatch(same, /another/u);
 });
 
-test('a reference whose target changes is told by its path', () => {
+test('a reference whose target changes is described by its path', () => {
   const resolved = (connections: bigint) => ({
     outline: { user: 'shop', connections: { '!ref': 'nginx:workers' } },
     fields: [
@@ -85,7 +85,7 @@ function tell(request: string, more: Partial<Parameters<typeof describeDeed>[0]>
   return [deed, object, summary].filter(Boolean).join(' ');
 }
 
-test('a record of the audit log is told in plain words', () => {
+test('an audit record is described in plain words', () => {
   const notes = { summary: 'minion: east/db-2', reason: '', minion: '' };
   for (const [told, expected] of [
     [
@@ -106,7 +106,7 @@ test('a record of the audit log is told in plain words', () => {
     assert.equal(told, expected);
 });
 
-test('no operation is told with a clipped plural, or as the creation of a verb', () => {
+test('no operation is described with a truncated plural or as "created the" followed by a verb', () => {
   for (const { name } of OPERATIONS) {
     assert.doesNotMatch(tell(name), /ie\b|^created the |undefined/u, name);
   }

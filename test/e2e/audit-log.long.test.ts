@@ -18,7 +18,7 @@ type Line = {
   user: { username: string };
 };
 
-describe('the audit log of a whole Colonnade', () => {
+describe('the audit log of a full installation', () => {
   let stack: TestStack;
   before(async () => {
     stack = await stackForTests();
@@ -31,7 +31,7 @@ describe('the audit log of a whole Colonnade', () => {
       .split('\n')
       .map((line) => JSON.parse(line) as Line);
 
-  test('has a write with both its stages, also one made while the sink was dead', async () => {
+  test('records both stages of a write, even one made while the sink was down', async () => {
     const { api } = stack;
     await api.call('POST', '/collections', fromPlain({ id: 'web', name: 'web' }));
     await stack.stack.sink.kill('SIGKILL');
@@ -51,7 +51,7 @@ describe('the audit log of a whole Colonnade', () => {
   });
 });
 
-describe('the example of docs/security/audit.md', () => {
+describe('the example in docs/security/audit.md', () => {
   let stack: TestStack;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
   const owned = new AsyncDisposableStack();
@@ -66,7 +66,7 @@ describe('the example of docs/security/audit.md', () => {
   });
   after(() => owned.disposeAsync());
 
-  test('is on record as it says, in the log and at the webhook', async () => {
+  test('produces the documented records in the log and at the webhook', async () => {
     const { api } = stack;
     const create = (name: string, more: object) =>
       api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name, ...more }));
@@ -85,7 +85,7 @@ describe('the example of docs/security/audit.md', () => {
           request: (bodies.requestObject as { value?: unknown } | undefined)?.value,
           response: (bodies.responseObject as { value?: unknown } | undefined)?.value,
         }));
-    // All three have a floor, so the stage that the policy omits is there.
+    // All three requests have an audit floor, so they are recorded even at the stage that the policy omits.
     const begun = (what: string) => ({ what, request: undefined, response: undefined });
     const wanted = [
       begun('create motd_today RequestReceived'),
@@ -110,7 +110,7 @@ describe('the example of docs/security/audit.md', () => {
   });
 });
 
-test('every metric of the audit that has an alert rule is there from the start', async () => {
+test('every audit metric that has an alert rule is exported from startup', async () => {
   await using stack = await stackForTests();
   const rules = await readFile(path.join(import.meta.dirname, '../../infra/monitoring/alerts.yaml'), 'utf8');
   const namesIn = (text: string) => new Set(text.match(/colonnade_audit_[a-z_]+(?:\{[a-z]+="[a-z]+"\})?/gu));
@@ -138,7 +138,7 @@ type Recorded = {
   responseObject?: unknown;
 };
 
-/** The blocks of YAML of a page, in their order. */
+/** Returns the YAML blocks of a page, in order. */
 async function yamlOf(page: string): Promise<string[]> {
   const text = await readFile(path.join(import.meta.dirname, '../..', page), 'utf8');
   return [...text.matchAll(/```yaml\n(.*?)```/gsu)].map(([, block]) => block ?? '');

@@ -17,7 +17,7 @@ type Page = { ids: string[]; cursor: string | null };
 const LIMIT = { limitMs: 60_000 };
 const owner = new AsyncDisposableStack();
 const sinks = new Map<Log, ServiceProcess>();
-/** Alice's records, the newest first. */
+/** Alice's records, newest first. */
 const stored: string[] = [];
 let world: ApiWorld;
 let publisher: Bus;
@@ -85,7 +85,7 @@ async function assertFinishes(begun: Page, api?: ApiClient): Promise<void> {
   assert.deepEqual(page.ids, stored);
 }
 
-test('a search finishes without gaps or repeats when the first log falls silent, and then the copy', async () => {
+test('a search finishes without gaps or repeats when the first log stops responding, and then the copy does', async () => {
   const begun = await readPage();
   await signal('first', 'SIGSTOP');
   const continued = await readPage(begun).finally(() => signal('first', 'SIGCONT'));
@@ -93,7 +93,7 @@ test('a search finishes without gaps or repeats when the first log falls silent,
   await assertFinishes(continued).finally(() => signal('copy', 'SIGCONT'));
 });
 
-test('cursors work between this release and the last one', async () => {
+test('cursors work between this release and the previous one', async () => {
   const release = await installRelease(LAST_RELEASE);
   await using oldProcess = await world.startApi({}, programIn(release, 'pillar-api'));
   const oldApi = createApiClient(oldProcess.url, world.adminToken);

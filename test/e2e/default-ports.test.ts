@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SERVICE_SETTINGS } from '../../scripts/reference/settings.ts';
 
-test('services that run on one host with their defaults do not take each other’s port', () => {
+test('services on one host have distinct default ports', () => {
   const ports = Object.values(SERVICE_SETTINGS)
     .flatMap((settings) => Object.values(settings))
     .filter(({ env }) => env === 'OPS_PORT' || env === 'HTTP_PORT')

@@ -1,4 +1,4 @@
-// Follows each page of the manual from top to bottom, as a reader does beside `colonnade start`.
+// Follows each page of the manual from top to bottom, as a reader would with `colonnade start` running.
 import { describe, test } from 'node:test';
 import { loadSample } from '@colonnade/embedded';
 import { openShell } from '../../packages/cli/test/shell.ts';
@@ -11,8 +11,8 @@ import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
 
 /**
- * The pages of one row share an installation, because a start takes longer than most pages. No page may change what a
- * later page of its row shows.
+ * The pages in a row share an installation, because starting one takes longer than most pages do. No page may change
+ * the output of a later page in its row.
  */
 const ROWS = [
   [
@@ -49,7 +49,7 @@ const ROWS = [
 
 const withoutMongod = await skipWithoutMongod();
 
-/** A new installation with the sample estate, and a terminal as docs/pillars/command-line.md sets it up. */
+/** Starts a new installation with the sample estate, and a shell set up as in docs/pillars/command-line.md. */
 async function openSample(owned: AsyncDisposableStack): Promise<{ world: TestStack; reader: Reader }> {
   const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
   const { dir, redis } = world.stack;
@@ -60,18 +60,18 @@ async function openSample(owned: AsyncDisposableStack): Promise<{ world: TestSta
   return { world, reader: { cwd: cli.dir, env: cli.env } };
 }
 
-describe('the examples of the pages', { timeout: 1_200_000 }, () => {
+describe('the examples in the manual', { timeout: 1_200_000 }, () => {
   for (const pages of ROWS) {
     test(`with ${pages[0]}`, async (t) => {
       await using owned = new AsyncDisposableStack();
       const { reader } = await openSample(owned);
-      // Below that heading, the blocks are hooks, which hooks-docs.long.test.ts runs.
+      // The blocks below this heading are hooks, which hooks-docs.long.test.ts runs.
       const above = (page: string) => (page === 'optional/hooks.md' ? { above: '## Events' } : {});
       for (const page of pages) await t.test(page, () => followPage(page, { ...reader, ...above(page) }));
     });
   }
 
-  test('with other servers, and with stopped ones', async (t) => {
+  test('with additional or stopped servers', async (t) => {
     await using owned = new AsyncDisposableStack();
     const { world, reader } = await openSample(owned);
     await t.test('salt-box.md', { skip: withoutMongod }, async () => {

@@ -10,9 +10,9 @@ const root = { tgt_type: 'root' };
 const web = { tgt_type: 'collection', collection_id: 'web' };
 const own = { tgt_type: 'minion', ...MINION };
 
-describe('what a minion would have got at a clock', () => {
+describe('what a minion would have received at a past clock', () => {
   let stack: TestStack;
-  /** What was explained at the time, by clock. */
+  /** The explanation returned at the time, by clock. */
   const then = new Map<number, Explained>();
 
   const send = async (method: string, url: string, body?: unknown, etag?: string) => {
@@ -36,7 +36,7 @@ describe('what a minion would have got at a clock', () => {
     then.set(Number(found.clock), found);
     return Number(found.clock);
   };
-  /** Without what only a look back has, or lacks: a purged value. */
+  /** Strips the details that differ only because the explanation looks back, such as purged values. */
   const told = ({ keys }: Explained) =>
     keys.map(({ purged: _, winner, overrode, ...key }) => ({
       ...key,
@@ -53,7 +53,7 @@ describe('what a minion would have got at a clock', () => {
   });
   after(() => stack[Symbol.asyncDispose]());
 
-  test('every clock says what was explained then: made, changed, moved, deleted, restored, secret', async () => {
+  test('each past clock matches the explanation at the time: created, changed, moved, deleted, restored and secret', async () => {
     const motd = await create(root, 'motd', { text: 'one', level: 1.5 });
     await note();
     const level = await create(web, 'level', 1);
@@ -86,7 +86,7 @@ describe('what a minion would have got at a clock', () => {
     assert.deepEqual((await explain({ at: '1' })).keys, []);
   });
 
-  test('a time is the last clock up to it, and the future is refused', async () => {
+  test('a time resolves to the last clock at or before it, and a future time is refused', async () => {
     const [first = 0, second = 0] = then.keys();
     const { items } = await send('POST', '/pillars/list', { tgt_type: 'minion' });
     const [item] = items as { created_at: string }[];
@@ -99,7 +99,7 @@ describe('what a minion would have got at a clock', () => {
     await assert.rejects(explain({ at: 'yesterday' }), refused);
   });
 
-  test('memberships are those of then, or those that are supposed, with changes on top', async () => {
+  test('uses the memberships of that time or hypothetical ones, with changes applied on top', async () => {
     const clock = await note();
     const before = then.get(clock);
     assert.ok(before);
@@ -132,7 +132,7 @@ describe('what a minion would have got at a clock', () => {
     );
   });
 
-  test('a value that was purged is said to be, and what retention removed names the oldest clock', async () => {
+  test('a purged value is marked as purged, and a clock past retention is refused with the oldest available one', async () => {
     const sealed = await create(root, 'token', SECRET);
     const plain = await note();
     await onPillar('POST', sealed.pid, '/seal');

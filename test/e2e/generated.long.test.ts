@@ -54,7 +54,10 @@ async function send(method: string, url: string, body?: object) {
   return answer.body;
 }
 
-/** A collection with these members, and a pillar of the same name in it. @returns the pillar's path */
+/**
+ * Creates a collection with these members, and a pillar of the same name in it.
+ * @returns the pillar's path
+ */
 async function share(name: string, outline: object, members: readonly string[]): Promise<string> {
   await write.collection(name);
   for (const id of members) await write.minion('east', id, [name]);
@@ -186,7 +189,7 @@ test('a schedule rotates a shared value', async () => {
   await waitFor('the next password', async () => (await received('often-1', 'often')) !== first, {
     everyMs: 200,
   });
-  // The next rotation may come between the read and the write.
+  // The next rotation may happen between the read and the write.
   await waitFor('the deletion', async () => (await trySend('DELETE', pillar)).status < 300);
 });
 
@@ -242,7 +245,7 @@ test('a move keeps a value that only the new master has, and an overridden value
   assert.ok(await generatedOf('l-1', 'west'));
 });
 
-test('the worker makes the values of imported minions, but none for an overridden recipe', async () => {
+test('the worker generates values for imported minions, but not for an overridden recipe', async () => {
   await share('probe', generate({ type: 'password', per: 'minion' }), []);
   const records = [
     ...['p-1', 'p-2'].map((id) => ({ kind: 'minion', master: 'east', id, collections: ['probe'] })),
@@ -257,7 +260,7 @@ test('the worker makes the values of imported minions, but none for an overridde
   );
 });
 
-test('the first requests of a new minion race with the worker, and all get its one certificate', async () => {
+test("a new minion's first requests race with the worker, and all get the same certificate", async () => {
   const outline = generate({ type: 'certificate', per: 'minion', ca: 'internal' });
   const { pid } = await send('POST', '/pillars?force=true', { tgt_type: 'root', name: 'host', outline });
   try {
@@ -270,7 +273,7 @@ test('the first requests of a new minion race with the worker, and all get its o
     const { cert } = await received<Tls>('newer.example', 'host');
     assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:newer.example');
 
-    // It asks its new master before it is moved, and gets values there.
+    // The minion contacts its new master before it is moved, and gets values there.
     await send('PUT', `/pillars/${pid}/outline`, { outline: generate({ type: 'password', per: 'minion' }) });
     const password = await received('new.example', 'host');
     assert.notEqual(await received('new.example', 'host', 'west'), password);
@@ -313,7 +316,7 @@ test('crypto-kms refuses the name of another minion, and the merge and health sa
   await waitFor('the end of the problem', async () => !(await isReported()), { everyMs: 200 });
 });
 
-test('a shared certificate is issued again in the write that changes its names', async () => {
+test('a shared certificate is reissued by the write that changes its names', async () => {
   const recipe = (name: string) => generate({ type: 'certificate', ca: 'internal', names: [name] });
   const pillar = await share('shop', recipe('a.svc.example'), ['shop-1']);
   await send('PUT', `${pillar}/outline`, { outline: recipe('b.svc.example') });
@@ -333,7 +336,7 @@ async function assertMutualTls(server: Tls, client: Tls): Promise<void> {
   assert.equal(await text(socket), 'DNS:right.example');
 }
 
-test('two minions keep mutual TLS through a renewal and all three steps of a change of the CA', async () => {
+test('two minions keep mutual TLS through a renewal and all three steps of a CA change', async () => {
   await send('POST', '/authorities', { name: 'mesh', hosts: ['east/*'] });
   const recipe = { type: 'certificate', per: 'minion', ca: 'mesh' };
   const pillar = await share('mesh', generate(recipe), ['left.example', 'right.example']);
@@ -356,7 +359,7 @@ test('two minions keep mutual TLS through a renewal and all three steps of a cha
     applied = next;
   };
 
-  // A certificate that lives for seconds may end before a slow host has tried it.
+  // A certificate that is valid for only seconds may expire before a slow machine has used it.
   await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, valid: '3s' }) });
   const short = await waitForNext('short certificates', first, 'key');
   await waitForNext('their renewal', short, 'key');
@@ -379,7 +382,7 @@ test('two minions keep mutual TLS through a renewal and all three steps of a cha
   await run('openssl', ['verify', '-x509_strict', '-CAfile', file('ca'), file('cert')]);
 });
 
-test('a step of a change of the CA is refused while a certificate has not followed the last one', async () => {
+test('the next step of a CA change is refused until every certificate has caught up with the previous one', async () => {
   await send('POST', '/authorities', { name: 'slow', hosts: ['east/*'] });
   const recipe = { type: 'certificate', per: 'minion', ca: 'slow' };
   const pillar = await share('slow', generate(recipe), ['slow-1']);
@@ -412,7 +415,7 @@ test('a revealed field is exposed until a rotation drops it, and again after a r
   assert.deepEqual(await listed(), [row]);
 });
 
-test('exposure, explain and history know the former collections of a minion, also once it is deleted', async () => {
+test("exposure, explain and history know a minion's former collections, even after it is deleted", async () => {
   await share('above', { key: { '!secret': 'one' }, mail: { '!secret-ref': 'used' } }, []);
   await share('later', { key: { '!secret': 'two' } }, []);
   for (const name of ['used', 'unused'])

@@ -8,13 +8,15 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 import { waitFor } from '../support/wait-for.ts';
 
 const MASTER = 'east';
-/** More than are compiled with one request, so that several batches are under way at once. */
+/** More minions than one request compiles, so that several batches run at once. */
 const MINIONS = Array.from({ length: 200 }, (_, i) => `m-${i}`);
-/** hook-runner is killed when the minion at this place has its new policies: in a batch, between two, or at the end. */
+/**
+ * hook-runner is killed once the minion at this index has its new policies: within a batch, between two, or at the end.
+ */
 const PLACES = isSoakTest ? [0, 100, 199] : [40];
 const LONG = { limitMs: 120_000, everyMs: 200 };
 
-describe('policies that come into force in batches', () => {
+describe('policies that take effect in batches', () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let estate: ReturnType<typeof writeEstate>;
@@ -27,7 +29,7 @@ describe('policies that come into force in batches', () => {
     for (const minion of MINIONS) await estate.minion(MASTER, minion, []);
     ({ pid } = await estate.pillar({ tgt_type: 'root' }, 'motd', 'value 0'));
     await inForce('value 0');
-    // Policies are in force before their generation is stored.
+    // Policies take effect before their generation is stored.
     const isIdle = async () => {
       const { value } = await world.api.call('GET', '/generations/current');
       const { running, is_due } = value as { running: unknown; is_due: boolean };
@@ -52,7 +54,7 @@ describe('policies that come into force in batches', () => {
   };
 
   for (const [round, place] of PLACES.entries()) {
-    test(`killed when ${MINIONS[place]} has its new ones: all get them once, and one generation tells of all`, async () => {
+    test(`killed once ${MINIONS[place]} has its new policies: every minion is written once, and one generation reports them all`, async () => {
       const [before, value] = [`value ${round}`, `value ${round + 1}`];
       const last = (await newest())?.id ?? '';
       await estate.update(pid, value);
@@ -72,7 +74,7 @@ describe('policies that come into force in batches', () => {
         LONG,
       );
       assert.equal(generation.updated_count, MINIONS.length);
-      // Written twice, the archive would hold what is in force.
+      // If a minion had been written twice, its archive would hold the current policies.
       assert.deepEqual(new Set(await all('rules.archive')), new Set([before]));
     });
   }

@@ -1,2 +1,2 @@
-// Kills at the places that the long run leaves out.
+// Kills hook-runner at the points that the long run skips.
 import './generation-batches.long.test.ts';

@@ -13,11 +13,11 @@ import { areGenerationsIdle } from './generations-idle.ts';
 
 const MASTER = 'east';
 const MINIONS = ['web-1', 'db-1'];
-/** One more, which a hook refuses where a generation is to fail. */
+/** An extra minion, which a hook refuses when a test needs the generation to fail. */
 const REFUSED = 'refused-1';
 const LONG = { limitMs: 60_000, everyMs: 50 };
 
-/** The steps of a generation at which something of ours runs: between any two of them lies what it does itself. */
+/** The steps of a generation at which the test's hooks run. The runner does its own work between them. */
 const STEPS = [
   'policy-generation-pre-start',
   'policy-generation-started',
@@ -28,13 +28,13 @@ const STEPS = [
 ] as const;
 const VICTIMS = ['leader', 'mergers', 'nats'] as const;
 
-/** The long run has one victim at each step, and each victim twice. The soak run has all other pairs. */
+/** The long run kills one victim at each step, and each victim twice. The soak run covers all other pairs. */
 function victimsAt(step: (typeof STEPS)[number]): (typeof VICTIMS)[number][] {
   const ofLongRun = VICTIMS[STEPS.indexOf(step) % VICTIMS.length];
   return VICTIMS.filter((victim) => (isSoakTest ? victim !== ofLongRun : victim === ofLongRun));
 }
 
-describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
+describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let estate: ReturnType<typeof writeEstate>;
@@ -42,7 +42,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   let redis: Redis;
   let pid: string;
   let watching: { faults: string[]; stop(): Promise<void> };
-  /** What the pillar has been, and is to be. */
+  /** Every value that the pillar has had or is about to have. */
   const values: string[] = [];
 
   before(async () => {
@@ -109,7 +109,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
       LONG,
     );
 
-  /** All the time: nobody has half a policy, or one that never was, and no two lead. */
+  /** Continuously checks that no minion has a partial or unknown policy, and that there is at most one leader. */
   function watch() {
     const faults: string[] = [];
     const stopping = new AbortController();
@@ -119,7 +119,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
           const seen = await motdOf(minion).catch((error: Error) => `unreadable: ${error.message}`);
           if (seen !== undefined && !values.includes(seen)) faults.push(`${minion} has ${seen}`);
         }
-        // The answers come one after the other. Two runners lead only if the first leads both before and after the
+        // The runners are asked in sequence, so both lead at once only if the first leads both before and after the
         // second.
         const [first, second] = runners as [ServiceProcess, ServiceProcess];
         if ((await leads(first)) && (await leads(second)) && (await leads(first))) faults.push('two lead');
@@ -135,7 +135,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
     };
   }
 
-  /** The minions that the master was told to refresh since an entry. */
+  /** Returns the minions that the master was told to refresh after the stream entry `since`. */
   const told = async (since: string) => {
     const entries = await redis.xrange(bridgeRefreshKey(MASTER), `(${since}`, '+');
     return new Set(
@@ -145,7 +145,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
   const lastEntry = async () =>
     (await redis.xrevrange(bridgeRefreshKey(MASTER), '+', '-', 'COUNT', 1))[0]?.[0] ?? '0-0';
 
-  /** pillar-api reaches NATS, and no generation or refresh of an earlier test is under way. */
+  /** Waits until pillar-api can reach NATS and no generation or refresh from an earlier test is running. */
   const settled = () =>
     waitFor(
       'the earlier generations and their refreshes',
@@ -175,7 +175,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
     for (const victim of victimsAt(step)) {
       test(`at ${step}, ${victim} killed`, async () => {
         await settled();
-        // These files stay, because a hook may still look for them after the test.
+        // Leave these files in place, because a hook may still look for them after the test.
         const reached = path.join(world.stack.dir, `reached-${step}-${victim}`);
         const go = path.join(world.stack.dir, `go-${step}-${victim}`);
         const hook = path.join(world.stack.hooksDir, step, '05-hold');
@@ -219,7 +219,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
     }
   }
 
-  test('a leader that is stopped keeps the lead, and nobody writes beside it', async () => {
+  test('a suspended leader keeps the lead, and no other runner writes', async () => {
     await settled();
     const stopped = await leader();
     await using _goesOn = { [Symbol.asyncDispose]: () => stopped.kill('SIGCONT') };
@@ -228,7 +228,7 @@ describe('a generation cut at each step', { timeout: 1_200_000 }, () => {
     values.push(value);
     await estate.update(pid, value);
     const other = runners.find((one) => one !== stopped) as ServiceProcess;
-    // It looks four times a second.
+    // The other runner checks four times a second.
     for (let i = 0; i < 20; i++) {
       assert.equal(await leads(other), false);
       await sleep(50);

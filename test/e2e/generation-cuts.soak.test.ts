@@ -1,2 +1,2 @@
-// The pairs of step and victim that the long run leaves out.
+// Covers the pairs of step and victim that the long run skips.
 import './generation-cuts.long.test.ts';

@@ -29,7 +29,7 @@ describe('the steps of a generation', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  /** Count and sum, by step. */
+  /** Returns the count and sum for each step. */
   const scrape = async () => {
     const text = await (await fetch(`${world.stack.hooks.url}/metrics`)).text();
     const found = new Map<string, { count: number; seconds: number }>();
@@ -46,7 +46,7 @@ describe('the steps of a generation', () => {
     return found;
   };
 
-  test('each has its metric, which moves with each generation, and its line in the log', async () => {
+  test('each step has a log line and a metric that advances with every generation', async () => {
     const estate = writeEstate(world.api);
     for (const name of ['rule/a', 'rule/b'])
       await estate.pillar({ tgt_type: 'root' }, name, { directives: [] });
@@ -59,7 +59,7 @@ describe('the steps of a generation', () => {
     const second = await waitFor('the one of the pillar', async () => {
       const steps = await scrape();
       const isMoved = ALL.every((step) => (steps.get(step)?.count ?? 0) > (first.get(step)?.count ?? 0));
-      // A late event starts a generation that moves the counts too, but writes no minion.
+      // A late event can start a generation that advances the counts without writing any minion.
       const hasWritten =
         (steps.get(STEPS.readyHooks)?.seconds ?? 0) > (first.get(STEPS.readyHooks)?.seconds ?? 0);
       return isMoved && hasWritten ? steps : undefined;
@@ -71,7 +71,7 @@ describe('the steps of a generation', () => {
     for (const step of [STEPS.startHooks, STEPS.readyHooks, STEPS.finishedHooks, STEPS.endHooks]) {
       assert.ok((second.get(step)?.seconds ?? 0) >= 0.05, `${step} has the time of its hooks`);
     }
-    // The log is written a moment after the metrics.
+    // The log is written shortly after the metrics are updated.
     const lines = await waitFor('the log of these generations', async () => {
       const log = await readFile(path.join(world.stack.dir, 'logs', 'hook-runner.log'), 'utf8');
       const found = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));

@@ -35,17 +35,17 @@ describe('when pillars change', () => {
     await chmod(file, 0o755);
     return file;
   };
-  /** Written at the end of a generation, after the policies are in force. */
+  /** The info files are written at the end of a generation, after the policies take effect. */
   const infoHas = (name: string, wanted: RegExp) =>
     waitFor(`${wanted} in ${name}`, async () => wanted.test(await info(name)));
   const has = (minion: string, name: string, value: unknown) =>
     waitFor(`${name} of ${minion}`, async () => (await read(minion))?.[name] === value, { limitMs: 90_000 });
-  /** A generation of an earlier change would take the next one along, and leave an empty generation behind. */
+  /** A generation for an earlier change would pick up the next change too, and leave an empty generation behind. */
   const idle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api));
   const inode = async (minion: string) =>
     (await stat(path.join(state(), 'share', MASTER, minion, 'rules'))).ino;
 
-  test('each minion has its policies; a secret stays sealed in them', async () => {
+  test('each minion has its policies, in which secrets stay encrypted', async () => {
     await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
     await estate.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'key', 'S3CRET', true);
     await has('db-1', 'motd', 'hello');
@@ -59,7 +59,7 @@ describe('when pillars change', () => {
     assert.equal((await read('db-1'))?.key, undefined);
   });
 
-  test('exactly those it touches are written, and their old policies are kept', async () => {
+  test('only the affected minions are written, and their old policies are kept', async () => {
     const { pid } = await estate.pillar(
       { tgt_type: 'minion', minion_id: 'web-1', master: MASTER },
       'own',
@@ -76,13 +76,13 @@ describe('when pillars change', () => {
       'last-updated-nodeids',
       /^# .*\nRUDDER_UPDATED_POLICY_SERVER_IDS=\(\)\nRUDDER_UPDATED_NODE_IDS=\('web-1'\)\nRUDDER_NODE_IDS=\('web-1'\)\n$/u,
     );
-    // One that changes nothing for anybody: overridden by the minion's own.
+    // This pillar changes nothing for web-1, whose own value overrides it.
     await estate.pillar({ tgt_type: 'root' }, 'own', 'root');
     await has('db-1', 'own', 'root');
     await infoHas('last-updated-nodeids', /RUDDER_NODE_IDS=\('db-1'\)/u);
   });
 
-  test('a node-ready hook that refuses keeps the old policies of its minion alone; the generation fails', async () => {
+  test('a refusal by a node-ready hook keeps the old policies of that minion only, and fails the generation', async () => {
     const check = await hook(
       'policy-generation-node-ready',
       '10-check',
@@ -108,7 +108,7 @@ describe('when pillars change', () => {
     await rm(mail);
   });
 
-  test('a generation asked for takes up what was refused; with all everything is written', async () => {
+  test('a requested generation retries refused minions, and with "all" it writes every minion', async () => {
     await world.api.call('POST', '/generations');
     await has('web-1', 'state', 'bad');
     const before = await inode('db-1');
@@ -121,7 +121,7 @@ describe('when pillars change', () => {
     assert.ok(ids);
   });
 
-  test('a runner killed in a generation: the next one ends it, and nobody has half a policy', async () => {
+  test('when a runner is killed, the next one finishes its generation, and no minion has a partial policy', async () => {
     const started = path.join(world.stack.dir, 'started');
     const hang = await hook('policy-generation-node-ready', '10-hang', `echo > ${started}; sleep 600`);
     await estate.pillar({ tgt_type: 'root' }, 'after', 'kill');
@@ -133,7 +133,7 @@ describe('when pillars change', () => {
     for (const minion of ['web-1', 'db-1']) await has(minion, 'after', 'kill');
   });
 
-  test('mergers and NATS that were away: what changed meanwhile is generated when they are back', async () => {
+  test('changes made while the mergers and NATS were down are generated once they are back', async () => {
     const { mergers, nats } = world.stack;
     for (const merger of mergers) await merger.kill('SIGKILL');
     await estate.pillar({ tgt_type: 'root' }, 'meanwhile', 1n);
@@ -143,7 +143,7 @@ describe('when pillars change', () => {
     for (const minion of ['web-1', 'db-1']) await has(minion, 'meanwhile', 1);
   });
 
-  test('an import is generated for whom it concerns; a pillar and a minion that move, at both their places', async () => {
+  test('an import regenerates the affected minions, and moving a pillar or a minion regenerates both sides', async () => {
     const before = await inode('db-1');
     const records = [
       { kind: 'pillar', tgt_type: 'collection', collection_id: 'web', name: 'imported', value: 1 },
@@ -182,7 +182,7 @@ describe('when pillars change', () => {
     );
   });
 
-  test('a minion that is deleted keeps its folder until its hooks have ended, also when everybody is generated meanwhile', async () => {
+  test('a deleted minion keeps its folder until its hooks finish, even during a full generation', async () => {
     await estate.minion(MASTER, 'gone-2', []);
     await has('gone-2', 'motd', 'hello');
     const at = (name: string) => path.join(world.stack.dir, name);
@@ -194,7 +194,7 @@ describe('when pillars change', () => {
     const etag = (await world.api.call('GET', url)).headers.get('etag') ?? '';
     await world.api.call('DELETE', url, undefined, { 'if-match': etag });
     await waitFor('the hook', () => stat(at('asked')));
-    // Its event is not taken for hooks before that one ends, and generated all the same.
+    // This change's hooks wait for the deletion's hooks to finish, but its generation does not.
     await estate.pillar({ tgt_type: 'root' }, 'beside', 'a deletion');
     await waitFor('a generation of everybody', async () => {
       const { value } = await world.api.call('GET', '/generations?limit=1');
@@ -212,7 +212,7 @@ describe('when pillars change', () => {
     await rm(look);
   });
 
-  test('a minion that is deleted has no policies any more', async () => {
+  test('a deleted minion no longer has policies', async () => {
     await estate.minion(MASTER, 'gone-1', []);
     await has('gone-1', 'motd', 'hello');
     const url = `/masters/${MASTER}/minions/gone-1`;

@@ -11,7 +11,7 @@ import { waitFor } from '../support/wait-for.ts';
 import { areGenerationsIdle } from './generations-idle.ts';
 import { type Example, MORE_EXAMPLES } from './hook-examples.ts';
 
-/** Every section of the page that is named like an event: a script, a command, and what the script says. */
+/** Parses each section of the page that is named after an event into a script, a command and the expected output. */
 function readExamples(): Example[] {
   const text = readFileSync(new URL('../../docs/optional/hooks.md', import.meta.url), 'utf8');
   const section =
@@ -23,7 +23,7 @@ function readExamples(): Example[] {
   );
 }
 
-describe('the examples of docs/optional/hooks.md', () => {
+describe('the examples in docs/optional/hooks.md', () => {
   const owned = new AsyncDisposableStack();
   const examples = [...readExamples(), ...MORE_EXAMPLES];
   let world: TestStack;
@@ -50,7 +50,10 @@ describe('the examples of docs/optional/hooks.md', () => {
       );
     });
   });
-  /** A change may be compiled with one before it; a generation that then finds nothing new names nobody. */
+  /**
+   * A change may be compiled together with an earlier one. The next generation then finds nothing new and lists no
+   * minions.
+   */
   const updateLast = async () => {
     const ids = path.join(world.stack.dir, 'hooks', 'policy-generation-info', 'last-updated-nodeids');
     let changes = 0;

@@ -14,13 +14,15 @@ import { waitFor } from '../support/wait-for.ts';
 
 const SECRETS = 150;
 /**
- * One life of a key for each entry, in which processes are killed at that change to their files.
+ * Each entry runs one key lifecycle, and kills processes at that numbered change to their files.
  * `keyring-steps.soak.test.ts` and `rewrap-steps.soak.test.ts` try every change.
  */
 const STEPS = isSoakTest ? [1, 4, 7] : [1];
 const KMS_ENV = { KMS_KEY_PREPUBLISH_S: '1', KMS_KEY_UNDO_S: '3600' };
 const KMS = ['crypto-kms', 'crypto-kms-2'];
-/** What a merge may be told while a process it needs is killed; anything else is a secret that cannot be read. */
+/**
+ * The errors that a merge may get while a process it needs is down. Any other error means that a secret is unreadable.
+ */
 const PASSING = new Set(['kms_unavailable', 'unavailable', 'expired']);
 
 type Version = {
@@ -33,10 +35,10 @@ type Version = {
   active_from: string;
 };
 type Sample = { startMs: number; kid: string };
-/** A process that can be told where to die, and is started anew when it has. */
+/** A process that can be told where to die, and is restarted when it does. */
 type Mortal = { process: ServiceProcess; orderFile: string; back: Promise<void> };
 
-describe('keys live and die under live merges, two replicas of the KMS, and kill -9 at every step', () => {
+describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at every step', () => {
   let stack: TestStack;
   const mortals = new Map<string, Mortal>();
   let deaths = 0;
@@ -104,7 +106,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     return owned.disposeAsync();
   });
 
-  /** No answer in time is one of the ways to fail closed. */
+  /** A timeout is one way of failing closed. */
   const merge = () =>
     bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 }).catch((thrown: ColonnadeError) => {
       if (thrown.code !== 'unavailable') throw thrown;
@@ -116,7 +118,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
   const post = (url: string, body?: object) =>
     stack.api.call('POST', `/keys/pillars/${url}`, body && fromPlain(body));
 
-  /** Whole, with every secret as it was sealed. */
+  /** Describes what is wrong with a reply, which must be complete and contain every secret's original value. */
   function faultOf(reply: Awaited<ReturnType<typeof merge>>): string | undefined {
     if (!reply.ok) return PASSING.has(reply.error.code) ? '' : `${reply.error.code}: ${reply.error.message}`;
     const pillar = reply.pillar as { [name: string]: unknown };
@@ -135,7 +137,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     }
   }
 
-  /** Seals all the time, and notes which key did. */
+  /** Encrypts continuously, and records which key was used each time. */
   async function sealAllTheTime(): Promise<void> {
     for (let i = 0; !stopping.signal.aborted; i += 1) {
       const name = `w${i}`;
@@ -171,7 +173,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
 
   async function bringBack(mortal: Mortal): Promise<void> {
     const start = async () => {
-      // One that is told to die while it starts is started once more.
+      // A process that is ordered to die during startup needs one more restart.
       await callOffDeath(mortal.orderFile);
       await mortal.process.restart();
       return true;
@@ -180,7 +182,10 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     startAnew(mortal);
   }
 
-  /** Asks while each process that makes so many changes meanwhile is killed by one and started anew; until what was asked for is so. */
+  /**
+   * Repeats a request until it has taken effect. Meanwhile, any process that reaches the given number of file changes
+   * is killed and restarted.
+   */
   async function through(
     what: string,
     { step, names }: { step: number; names: readonly string[] },
@@ -219,7 +224,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
     (await versions()).find((one) => one.version === version)?.state ?? 'none';
   const left = async () => ((await get('/keys/pillars/rewrap')) as { left: number }).left;
 
-  test('each key is made, replaced, barred, destroyed and taken back', async () => {
+  test('each key is created, replaced, barred, destroyed and restored', async () => {
     const busy = [mergeAllTheTime(), sealAllTheTime()];
     for (const [life, step] of STEPS.entries()) {
       const [before, next] = [life + 1, life + 2];
@@ -256,7 +261,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
         () => post('undestroy', { version: before }),
         async () => (await stateOf(before)) === 'retired',
       );
-      // Nobody is told to die, but a replica may have died at the very end of the step before.
+      // No process is ordered to die here, but a replica may have died at the very end of the previous step.
       await through(
         `version ${before} is destroyed again`,
         { step, names: [] },
@@ -264,7 +269,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
         async () => (await stateOf(before)) === 'destroyed',
       );
     }
-    // How much the clients did meanwhile depends on the machine.
+    // The amount of work that the clients have done so far depends on the machine.
     const hasWorked = () => merges > 50 && samples.length > 20;
     await waitFor('enough whole merges and seals', hasWorked, { limitMs: 60_000 });
     stopping.abort();
@@ -276,7 +281,7 @@ describe('keys live and die under live merges, two replicas of the KMS, and kill
       all.map(({ state, values }) => [state, values > 0]),
       [...STEPS.map(() => ['destroyed', false]), ['active', true]],
     );
-    // Sealed by a version that had a successor already when it was asked for.
+    // Find values encrypted by a version that had already been superseded when the request was made.
     const late = samples.filter(({ startMs, kid }) => {
       const { version } = all.find((one) => one.kid === kid) ?? assert.fail(kid);
       const successor = all.find((one) => one.version === version + 1);

@@ -1,2 +1,2 @@
-// Three lives of a key, with kills at later steps too.
+// Runs three key lifecycles, with kills at later steps too.
 import './key-life.long.test.ts';

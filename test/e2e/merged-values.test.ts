@@ -33,7 +33,7 @@ after(async () => {
   await world?.[Symbol.asyncDispose]();
 });
 
-/** One name of the pillar, as the text that the Salt master receives. */
+/** Returns one key of the pillar, serialized as the Salt master receives it. */
 async function received(name: string, pillarenv = 'auto'): Promise<string> {
   const { master, token } = credentials;
   const asked = { v: 1, event: BRIDGE_EVENT, master, minion_id: 'web-1', pillarenv, token } as const;
@@ -98,7 +98,7 @@ test('a secret keeps its order when it is moved, restored, exported, imported an
   assert.equal(orderedText((await change(pid, 'unseal')).value ?? null), VALUE);
 });
 
-test('mappings are merged over the scopes where the merge options say so', async () => {
+test('mappings are merged across scopes when the merge options say so', async () => {
   await write.pillar(ROOT, 'nginx', parseValue('{"user":"www","ports":[80]}'));
   const web = await write.pillar(WEB, 'nginx', parseValue('{"ports":[80,443],"8":1}'));
   assert.equal(await received('nginx'), '{"ports":[80,443],"8":1}');
@@ -132,7 +132,7 @@ test('mappings are merged over the scopes where the merge options say so', async
   assert.doesNotMatch(orderedText(secret), /hidden|"key"|\$enc/u);
 });
 
-test('wrong merge options are refused on every way in', async () => {
+test('invalid merge options are refused on every write path', async () => {
   const wrong = { nginx: 'recurse' };
   const refusal = /one of whole, deep/u;
   await assert.rejects(write.pillar(OWN, 'colonnade_merge', wrong), refusal);

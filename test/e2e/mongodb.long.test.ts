@@ -29,8 +29,8 @@ async function merged(bridge: BridgeClient): Promise<Record<string, unknown>> {
   return toPlain(reply.pillar) as Record<string, unknown>;
 }
 
-describe('the whole line on MongoDB', () => {
-  test('merges are fresh on every merger, and fail closed while the database is away', {
+describe('the full stack on MongoDB', () => {
+  test('merges are fresh on every merger, and fail closed while the database is down', {
     skip: skipOwn,
   }, async () => {
     await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8' });
@@ -56,7 +56,7 @@ describe('the whole line on MongoDB', () => {
     assert.deepEqual(back, { counter: WRITES - 1, password: 'sealed and opened' });
   });
 
-  test('a key is followed by another: values come under it with their history, and the one before is barred and destroyed', {
+  test('after a key rotation, values and their history are rewrapped, and the old key is barred and destroyed', {
     skip,
   }, async () => {
     await using mongo = await mongoForTests();
@@ -82,7 +82,7 @@ describe('the whole line on MongoDB', () => {
       const { items } = toPlain((await api.call('GET', '/keys')).value ?? null) as { items: Version[] };
       return items.filter(({ name }) => name === 'pillars');
     };
-    // One pillar, its two versions, and two of what was deleted.
+    // One pillar, its two versions, and two versions of the deleted pillar.
     assert.deepEqual(
       (await versions()).map(({ values }) => values),
       [5],
@@ -108,7 +108,7 @@ describe('the whole line on MongoDB', () => {
     assert.deepEqual(await merged(bridge), { kept: 'first' });
   });
 
-  test('an accepted generation keeps the order of merged secrets, also when their old key is destroyed', {
+  test('an accepted generation keeps the order of merged secrets, even after their old key is destroyed', {
     skip,
   }, async () => {
     await using mongo = await mongoForTests();
@@ -158,7 +158,7 @@ describe('the whole line on MongoDB', () => {
     await serves(accepted);
   });
 
-  test('with CACHE=off a merge returns what another program wrote beside us', {
+  test('with CACHE=off, a merge returns what another program wrote to the database', {
     skip,
   }, async () => {
     await using mongo = await mongoForTests();

@@ -31,7 +31,7 @@ describe('the plaintext of a secret', () => {
     await rm(temporary, { recursive: true, force: true });
   });
 
-  test('is in none of our files, streams, stores, logs or lists after a whole run', async () => {
+  test('is in none of our files, streams, stores, logs or lists after a full run', async () => {
     await useSecrets(stack, bridge);
     await provokeErrors(stack, bridge);
     const { api } = stack;
@@ -56,7 +56,7 @@ describe('the plaintext of a secret', () => {
     assert.deepEqual([...shown, ...disk.traces, ...temp.traces], []);
   });
 
-  test('would be found: the search sees every form it knows', () => {
+  test('would be found, because the search detects every encoding that it knows', () => {
     const secret = SECRETS[1] as string;
     const forms = [
       secret,
@@ -74,7 +74,7 @@ function bigintAsText(_: string, value: unknown): unknown {
   return typeof value === 'bigint' ? value.toString() : value;
 }
 
-/** Seals, merges, reveals, replaces and deletes them, as an estate in use does. */
+/** Encrypts, merges, reveals, replaces and deletes the secrets, as normal use would. */
 async function useSecrets({ api, stack }: TestStack, bridge: BridgeClient): Promise<void> {
   const write = writeEstate(api);
   await write.minion('m1', 'web', []);
@@ -98,7 +98,7 @@ async function useSecrets({ api, stack }: TestStack, bridge: BridgeClient): Prom
   assert.ok((await bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })).ok);
 }
 
-/** Errors are where a value slips out: send secrets in all the wrong places. */
+/** Values tend to leak through error messages, so send secrets in all the wrong places. */
 async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): Promise<void> {
   const secret = SECRETS[0] as string;
   const wrong: readonly [string, string, Value][] = [
@@ -132,7 +132,7 @@ async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): P
   await stack.kms.restart();
 }
 
-/** Everything Redis holds: keys, streams, lists. */
+/** Searches everything in Redis: keys, streams and lists. */
 async function searchRedis({ stack }: TestStack): Promise<string[]> {
   const { host, port, adminUser, adminPassword } = stack.redis;
   const admin = new Redis({ host, port, username: adminUser, password: adminPassword });
@@ -148,7 +148,7 @@ async function searchRedis({ stack }: TestStack): Promise<string[]> {
   }
 }
 
-/** Read by type: a dump is compressed, and would hide what it holds. */
+/** Reads a key according to its type, because DUMP compresses values and would hide their contents. */
 async function readKey(admin: Redis, key: string): Promise<Buffer> {
   const read: Readonly<Record<string, () => Promise<unknown>>> = {
     string: () => admin.get(key),

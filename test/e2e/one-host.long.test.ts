@@ -7,14 +7,14 @@ import { toPlain } from '@colonnade/value';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-describe('the installation of one host', () => {
+describe('a single-host installation', () => {
   let stack: TestStack;
   before(async () => {
     stack = await stackForTests();
   });
   after(async () => stack[Symbol.asyncDispose]());
 
-  test('loads its sample once, and again after a start that lost what is shown only once', async () => {
+  test('loads its sample once, and again after a start that lost the one-time credentials', async () => {
     const folder = path.join(stack.stack.dir, 'secrets', 'masters');
     const load = () => loadSample(stack.api, stack.stack.redis, folder);
     const first = (await load()).get('salt-east');
@@ -26,7 +26,7 @@ describe('the installation of one host', () => {
     assert.ok(reply.ok);
   });
 
-  test('names in OpenID discovery the address that works', async () => {
+  test('advertises a working address in OpenID discovery', async () => {
     const { url } = stack.stack.api;
     const discovery = await (await fetch(`${url}/.well-known/openid-configuration`)).json();
     const { issuer, jwks_uri } = discovery as { issuer: string; jwks_uri: string };
@@ -35,7 +35,7 @@ describe('the installation of one host', () => {
     assert.ok(keys.length > 0);
   });
 
-  test('leaves an estate alone that its owner has changed', async () => {
+  test('does not touch an estate that its owner has changed', async () => {
     const folder = path.join(stack.stack.dir, 'secrets', 'masters');
     const list = () => stack.api.call('POST', '/pillars/list', {});
     const { items } = toPlain((await list()).value ?? null) as { items: { pid: string; name: string }[] };
@@ -46,7 +46,7 @@ describe('the installation of one host', () => {
     assert.equal(after.items.length, items.length - 1);
   });
 
-  test('starts a part again that ends by itself, and leaves one alone that was asked to end', async () => {
+  test('restarts a component that exits on its own, but not one that was asked to stop', async () => {
     const said: string[] = [];
     const stopped = new AbortController();
     const { kms } = stack.stack;

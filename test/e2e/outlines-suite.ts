@@ -26,7 +26,10 @@ const yaml = (text: string) => readTyped(text, asOutlineYaml).value;
 // biome-ignore lint/suspicious/noExplicitAny: tests read answers freely
 const plain = ({ value }: Pick<ApiAnswer, 'value'>) => toPlain(value ?? null) as any;
 
-/** The way of secret fields and references from the API to a Salt master's reply, on the store that `env` names. */
+/**
+ * Tests secret fields and references from the API through to a Salt master's reply, on the store that `envOf`
+ * configures.
+ */
 export function testOutlines(envOf: () => Promise<Record<string, string>>): void {
   let world: TestStack;
   let bridge: BridgeClient;
@@ -78,7 +81,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     return { status: answer.status, text: await answer.text() };
   }
 
-  test('an editor changes a port and reorders users, who keep their passwords, but moves no secret', async () => {
+  test('an editor can change a port and reorder users, who keep their passwords, but cannot move a secret', async () => {
     const text =
       'port: 1\nadmin: !secret first-admin-text\nusers: [{name: a, password: !secret text-of-a}, {name: b, password: !secret text-of-b}]';
     const { pid, outline, value, is_secret } = await create(DB, 'postgres', text);
@@ -132,7 +135,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.deepEqual((await searchFolder(world.stack.dir, ['first-admin-text', 'text-of-a'])).traces, []);
   });
 
-  test('a first reference keeps the history; a sealed field leaves no trace in it, or with the hooks', async () => {
+  test('adding a first reference keeps the history, and a sealed field leaves no trace in the history or with hooks', async () => {
     const { pid } = await write.pillar(ROOT, 'mail', { password: 'was-plain-at-first' });
     const purged = async () =>
       plain(await world.api.call('GET', `/pillars/${pid}/versions`)).items.map(
@@ -158,7 +161,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     });
   });
 
-  test('an override reaches references, a hidden pillar reaches nobody, and explain says both', async () => {
+  test('an override reaches references, a hidden pillar reaches no minion, and explain shows both', async () => {
     await write.pillar(ROOT, 'colonnade_merge', { db: 'deep' });
     await write.pillar(ROOT, 'db', { host: 'db.example', note: `\${db:host}` });
     const hidden = await create(ROOT, 'shared/db', '!secret shared-text', { hidden: true });
@@ -203,7 +206,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.doesNotMatch(JSON.stringify(keys), /draft-text|shared-text/u);
   });
 
-  test('a broken reference fails only its minion, and number keys are an error for an earlier module', async () => {
+  test('a broken reference fails only its minion, and numeric keys are an error for an older module', async () => {
     const forced = (name: string, text: string) =>
       world.api.call('POST', '/pillars?force=true', { ...own('db-2.example'), name, outline: yaml(text) });
     const broken = plain(await forced('loop', '{a: !ref loop:b, b: !ref loop:a}'));
@@ -227,7 +230,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     await write.remove(typed.pid);
   });
 
-  test('a task gets no outline: not by a write, a move or an import', async () => {
+  test('a task cannot get an outline through a write, a move or an import', async () => {
     await world.api.call('POST', '/tasks/templates', { id: 'job', name: 'job', schema: { type: 'object' } });
     const minions = [{ master: 'm1', minion_id: 'db-2.example' }];
     const { id } = plain(await world.api.call('POST', '/tasks', { tpl_id: 'job', minions, pillars: [] }));
@@ -241,7 +244,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.match((await bulk('/import', record)).text, refusal);
   });
 
-  test('an editor moves a minion with plain references, but none with a secret reference', async () => {
+  test('an editor can move a minion with plain references, but not one with a secret reference', async () => {
     const other = world.bridge(await world.addMaster('m2'));
     await write.minion('m1', 'mover', []);
     await create(own('mover'), 'node', '!ref colonnade:master');
@@ -255,7 +258,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.equal(reply.ok && (reply.pillar as ValueObject).node, 'm2');
   });
 
-  test('rename, move, undo, export, import and a rewrap keep the pillar right', async () => {
+  test('rename, move, undo, export, import and rewrap keep the pillar intact', async () => {
     const start = await write.pillar(ROOT, 'life', { port: 1n });
     const { pid, clock: plainClock } = plain(await world.api.call('GET', `/pillars/${start.pid}`));
     const { clock } = plain(
@@ -303,7 +306,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.deepEqual((await received()).lives, { ...expected, port: 3, key: 'other-text' });
   });
 
-  test("a new minion's first request has its own certificate, which goes with the minion", async () => {
+  test('a new minion gets its own certificate on its first request, and it is deleted with the minion', async () => {
     await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*', 'm2/*'] });
     const { pid } = await create(ROOT, 'tls', '!generate {type: certificate, per: minion, ca: internal}');
     const { tls } = await received('new-1.example');
@@ -317,7 +320,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     await write.remove(pid);
   });
 
-  test('with serve: generation, a refused change of a plain field or of a target stays undelivered', async () => {
+  test('with serve: generation, a refused change to a plain field or a reference target is not delivered', async () => {
     const target = await create(ROOT, 'shared/target', 'host: one', { hidden: true });
     const { pid } = await create(
       ROOT,

@@ -9,10 +9,10 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const LIMIT = { limitMs: 60_000 };
-/** Well above the records of the start, which may all wait on a busy machine. */
+/** Well above the number of records written at startup, all of which may be waiting on a busy machine. */
 const BACKLOG = 100;
 
-describe('hooks of what happens to the keys and to the audit, as it happens', () => {
+describe('hooks for real key and audit events', () => {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
@@ -22,7 +22,7 @@ describe('hooks of what happens to the keys and to the audit, as it happens', ()
     out = path.join(dir, 'out');
     webhook = owned.use(await startWebhook());
     const auditWebhookFile = await writeKubeconfig(dir, { server: webhook.url });
-    // Before the start, because an alert that no hook saw is not repeated for two minutes.
+    // Install the hooks before startup, because an alert that no hook saw is not repeated for two minutes.
     const hooksDir = path.join(dir, 'hooks.d');
     const script =
       '#!/bin/sh\nprintf "%s %s %s\\n" "$COLONNADE_EVENT_TYPE" "$COLONNADE_EVENT_SUBJECT" "$COLONNADE_EVENT_DATA"';
@@ -49,7 +49,7 @@ describe('hooks of what happens to the keys and to the audit, as it happens', ()
   const untilRan = (pattern: RegExp) =>
     waitFor(String(pattern), async () => (await ran()).find((line) => pattern.test(line)), LIMIT);
 
-  test('a key that is rotated by hand, and becomes the one that seals', async () => {
+  test('a key that is rotated manually and becomes active', async () => {
     await world.api.call('POST', '/keys/pillars/rotate');
     await untilRan(/^colonnade\.key\.rotated\.v1 \/keys\/pillars \{.*"version":2\}/u);
     await untilRan(/^colonnade\.key\.activated\.v1 \/keys\/pillars \{.*"version":2\}/u);
@@ -60,7 +60,7 @@ describe('hooks of what happens to the keys and to the audit, as it happens', ()
     await untilRan(/^colonnade\.key\.rotated\.v1 \/keys\/identity /u);
   });
 
-  test('a webhook of the audit that takes nothing, until its backlog is near the limit', async () => {
+  test('an audit webhook that accepts nothing until its backlog is near the limit', async () => {
     await webhook.stop();
     for (let i = 0; i < BACKLOG; i += 1)
       await world.api.call('POST', '/collections', fromPlain({ id: `c${i}`, name: `c${i}` }));

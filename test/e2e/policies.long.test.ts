@@ -33,7 +33,7 @@ before(async () => {
 });
 after(() => world[Symbol.asyncDispose]());
 
-test('explain has the policies of now, of the past and of a preview', async () => {
+test('explain shows current, past and previewed policies', async () => {
   const url = '/explain?master=live&minion_id=web-1';
   const earlier = await ask('GET', url);
   assert.match(earlier.policies?.order[1]?.error ?? '', /names the directive strict/);
@@ -46,7 +46,7 @@ test('explain has the policies of now, of the past and of a preview', async () =
   assert.deepEqual((await ask('GET', `${url}&at=${earlier.clock}`)).policies, earlier.policies);
 });
 
-test('a write is refused with the field at fault', async () => {
+test('a refused write names the invalid field', async () => {
   await assert.rejects(put('rule/typo', { directive: ['a'] }), /directives: is missing/);
   await assert.rejects(put('rule/hidden', { directives: [] }, true), /cannot be a secret/);
   await assert.rejects(put('colonnade_policies', []), /reserved/);
@@ -66,14 +66,14 @@ test('a write is refused with the field at fault', async () => {
   assert.equal(policies?.ignored[0]?.name, 'rule/firewall');
 });
 
-test('an editor writes rules, but no techniques', async () => {
+test('an editor can write rules, but not techniques', async () => {
   const { token } = await ask<{ token: string }>('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
   const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
   await pillar(ROOT, 'rule/empty', { directives: [] });
   await assert.rejects(pillar(ROOT, 'technique/own/1', SSHD), { code: 'forbidden' });
 });
 
-test('a token with a name prefix writes only the rules that have it', async () => {
+test('a token with a name prefix can write only the rules with that prefix', async () => {
   const scoped_roles = [{ role: 'editor', name_prefixes: ['rule/web-'] }];
   const { token } = await ask<{ token: string }>('POST', '/tokens', { sub: 'web', scoped_roles });
   const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
@@ -104,7 +104,7 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   await estate.collection('web');
   await estate.minion('held', 'web-1', ['web']);
   await setMaster({ serve: 'generation' });
-  // A client that does not know the field leaves it as it is.
+  // A client that does not know the field leaves it unchanged.
   await setMaster({});
   await put('colonnade_merge', { db: 'deep' });
   await put('db', { host: 'db-1' });

@@ -7,7 +7,7 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 const SECRET = 'correct horse battery staple';
 const MINION = { master: 'm1', minion_id: 'web' };
 
-describe('a preview says what the same changes then do', () => {
+describe('a preview matches the result of saving the same changes', () => {
   let stack: TestStack;
 
   const send = async (method: string, url: string, body?: unknown) => {
@@ -18,7 +18,7 @@ describe('a preview says what the same changes then do', () => {
     send('POST', '/explain/preview', { ...MINION, ...body }) as unknown as Promise<Explanation>;
   const explain = () =>
     send('GET', `/explain?${new URLSearchParams(MINION)}`) as unknown as Promise<Explanation>;
-  /** Without what only saving gives: pids; and without what only a preview has. */
+  /** Strips pids, which exist only after saving, and the fields that only a preview has. */
   const told = ({ keys }: Explanation) =>
     keys.map(({ winner, overrode, ...key }) => ({
       ...key,

@@ -25,7 +25,7 @@ describe('a merge that starts after a write was acknowledged returns that write,
     return reply.pillar as { [name: string]: Value };
   }
 
-  /** The mergers take requests in turn as they are free, so several at once reach both. */
+  /** Each request goes to whichever merger is free, so several concurrent requests reach both. */
   async function everyMerger(isFresh: (pillar: { [name: string]: Value }) => boolean): Promise<void> {
     const pillars = await Promise.all([merged('web'), merged('web'), merged('web')]);
     stale += pillars.filter((pillar) => !isFresh(pillar)).length;

@@ -8,7 +8,7 @@ import { rewrapAll } from '../../services/pillar-api/src/secrets/rewrap/run.ts';
 
 export const [OLD_KID, NEW_KID] = ['pillars-v1', 'pillars-v2'] as const;
 
-/** The keys of a KMS whose next version seals; `all` as long as the one before still opens. */
+/** Returns the keys of a KMS that encrypts with the new version. With `all`, the old version can still decrypt. */
 export function rewrapKeys(hex: readonly string[], known: 'all' | 'new' = 'all'): Keys {
   const keks = [OLD_KID, NEW_KID].map(
     (kid, i): Kek => ({ kid, key: createSecretKey(Buffer.from(hex[i] ?? '', 'hex')) }),
@@ -22,7 +22,7 @@ export function rewrapKeys(hex: readonly string[], known: 'all' | 'new' = 'all')
   };
 }
 
-/** What pillar-api does from a rotation on until the key before is closed, with the KMS in the same process. */
+/** Does what pillar-api does from a rotation until the old key is closed, with the KMS in the same process. */
 export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<void> {
   const now = Date.now();
   const progress: RewrapProgress = {

@@ -18,7 +18,7 @@ import { tempDir } from '../support/temp.ts';
 import { NEW_KID, OLD_KID, rewrapAndClose, rewrapKeys } from './rewrap-parts.ts';
 
 const program = new URL('./fixtures/rewrap-act.ts', import.meta.url).pathname;
-/** More than one step of the walk, and some with a past. */
+/** Enough pillars for more than one step of the rewrap, some of them with history. */
 const PILLARS = 130;
 const WITH_PAST = 40;
 const FEWEST = 6;
@@ -43,7 +43,7 @@ async function fill(store: EstateStore): Promise<void> {
   await store.write({ mutations: updated, events: [], by: 'ann', atMs: 2 });
 }
 
-/** As a merge reads them; every one must open, whatever happens beside it. */
+/** Reads the secrets as a merge would. Every one must decrypt, regardless of concurrent work. */
 async function mergeOnce(reader: EstateReader, keys: Keys): Promise<{ name: string; tick: number }[]> {
   const none = { since: undefined, collections: false, masters: [], minions: [] };
   const { scopes } = await reader.snapshot({ ...none, scopes: [rootTarget.pillarenv] });
@@ -64,7 +64,7 @@ async function pastOf(store: EstateStore, keys: Keys): Promise<Value[]> {
   return opened;
 }
 
-test('a pillar-api killed with -9 at every commit of a rewrap: every secret opens, and it can be ended', async () => {
+test('after pillar-api is killed with -9 at any commit of a rewrap, every secret decrypts and the rewrap can finish', async () => {
   await using dir = await tempDir('rewrap-steps');
   const given = path.join(dir.path, 'given');
   await mkdir(given);
@@ -88,7 +88,7 @@ test('a pillar-api killed with -9 at every commit of a rewrap: every secret open
     });
     do {
       await mergeOnce(merger, KEYS);
-      // The other has work to do.
+      // Leave the other process time to work.
       await delay(10);
     } while (!isOver);
     const isDone = await running;

@@ -11,7 +11,7 @@ const SECRET = 'correct horse battery staple';
 
 describe('docs/optional/salt-box.md', () => {
   const page = textOf('docs/optional/salt-box.md').replaceAll(/^ *```.*?^ *```$/gmsu, '');
-  /** Texts in code marks that look like this. */
+  /** Returns the code spans that match `form`. */
   const named = (form: RegExp) =>
     [...page.matchAll(/`([^`]+)`/gu)].flatMap(([, text = '']) => form.exec(text) ?? []);
 
@@ -40,7 +40,7 @@ describe('docs/optional/salt-box.md', () => {
   });
 });
 
-describe('what a client of Salt.Box sends', () => {
+describe('requests from a Salt.Box client', () => {
   let stack: TestStack;
   let bridge: BridgeClient;
   const sub = 'bootstrap-admin';
@@ -79,7 +79,7 @@ describe('what a client of Salt.Box sends', () => {
   });
   after(() => stack[Symbol.asyncDispose]());
 
-  test('pillars: where they stand, what a list shows, and what cannot be updated', async () => {
+  test('pillars: their targets, what a list shows, and what cannot be updated', async () => {
     const root = await create({ tgt_type: 'root', name: 'a', value: 'root' });
     const own = await create({ tgt_type: 'minion', minion_id: 'web', master: 'm1', name: 'own', value: 1 });
     const web = await create({ tgt_type: 'collection', tgt_id: 'web', name: 'a', value: 'web' });
@@ -108,7 +108,7 @@ describe('what a client of Salt.Box sends', () => {
     );
   });
 
-  test('master_get_pillar_data: the order of the environments, secrets opened, nothing that is another’s', async () => {
+  test('master_get_pillar_data: environment order, decrypted secrets, and nothing that belongs to others', async () => {
     assert.deepEqual(await merged('base'), { a: 'root', key: SECRET, own: 1 });
     const collection = `collection:web;user:${sub}`;
     assert.deepEqual(await merged(`base,${collection}`), { a: 'web', key: SECRET, own: 1 });

@@ -24,7 +24,7 @@ const testFiles = await Array.fromAsync(
   }),
 );
 
-test('every stolen part names the tests that try what it reaches', () => {
+test('every stolen part lists the tests that check what it reaches', () => {
   const rows = rowsBelow('What a stolen part reaches').filter(
     ([, reaches = '']) => !/^(?:-+|reaches)$/u.test(reaches),
   );
@@ -35,7 +35,7 @@ test('every stolen part names the tests that try what it reaches', () => {
   }
 });
 
-test('every test of a stolen part is named there', () => {
+test('every test of a stolen part is listed', () => {
   const stolen = testFiles.map((file) => path.basename(file)).filter((name) => name.startsWith('stolen-'));
   assert.ok(stolen.length >= 5, String(stolen.length));
   for (const name of stolen) assert.ok(text.includes(name), name);

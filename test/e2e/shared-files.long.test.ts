@@ -64,7 +64,7 @@ test('only the master of the target gets a file, and only for the target', async
   await assert.rejects(put(id), /no such upload/);
 });
 
-test('a file is replaced only by a whole and newer one, which frees its space', async () => {
+test('a file is replaced only by a complete, newer one, which frees its space', async () => {
   const earlier = Date.now();
   for (let version = 0; version < 8; version++) await share('one');
   const { id: stored } = await open('one');
@@ -92,7 +92,7 @@ test('an unchanged file is uploaded again after a rotation, and then outlives th
   assert.equal((await open('one')).key, key);
 });
 
-test('across a restart of NATS, one file stays and another expires', async () => {
+test('across a NATS restart, one file stays and another expires', async () => {
   await share('brief', { ttl_s: 5 });
   await world.stack.nats.restart();
   await waitFor('the lasting file', () => open('one').catch(() => false));
@@ -104,7 +104,7 @@ test('across a restart of NATS, one file stays and another expires', async () =>
   );
 });
 
-test('the quota holds for uploads at the same time, and a full stream drops nothing', async () => {
+test('the quota applies to concurrent uploads, and a full stream drops nothing', async () => {
   const size = LIMITS.sharedFileBytes;
   await assert.rejects(begin('huge', { size: size + 1 }), /size: must be/);
   const tried = await Promise.allSettled(['x', 'y', 'z'].map((name) => begin(name, { size })));

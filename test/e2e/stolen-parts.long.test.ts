@@ -25,7 +25,7 @@ const root = { tgt_type: 'root' };
 const vault = { tgt_type: 'collection', collection_id: 'vault' };
 const web = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
 const db = { tgt_type: 'minion', master: 'm2', minion_id: 'db' };
-/** Name, place, and for each secret what nobody is to see. */
+/** Each row has the secret's name, its target, and the value that must not leak. */
 const SECRETS = [
   ['everybodys', root, 'secret of everybody'],
   ['webs', web, 'secret of web'],
@@ -35,8 +35,8 @@ const SECRETS = [
 type Made = { pid: string; pillarenv: string };
 const PLAIN = 'a plain message of the day';
 
-/** Parts of a whole installation in the wrong hands; what docs/security/security.md says of them. */
-describe('who has stolen', () => {
+/** Checks what docs/security/security.md says about each part of a full installation falling into the wrong hands. */
+describe('an attacker with', () => {
   let stack: TestStack;
   let m1: MasterCredentials;
   const made = new Map<string, Made>();
@@ -70,7 +70,7 @@ describe('who has stolen', () => {
     const { value } = await stack.api.call('POST', '/tokens', fromPlain({ sub: roles.join('-'), roles }));
     return createApiClient(stack.stack.api.url, (toPlain(value ?? null) as { token: string }).token);
   };
-  test('the nkey of hook-runner sees the plain pillars of every minion, secrets only sealed, and has masters refresh', async () => {
+  test("hook-runner's nkey sees every minion's plain pillars and only encrypted secrets, and can make masters refresh", async () => {
     const bus = await asUser('hook-runner');
     const minions = [
       { master: 'm1', minion_id: 'web' },
@@ -87,7 +87,7 @@ describe('who has stolen', () => {
     await assert.rejects(bus.request(kmsListKeys, {}, call()));
   });
 
-  test('the nkey of operator sees the plain pillars of every minion, and no secret', async () => {
+  test("the operator's nkey sees every minion's plain pillars, but no secrets", async () => {
     const bus = await asUser('operator');
     for (const [master, minion_id] of [
       ['m1', 'web'],
@@ -99,7 +99,7 @@ describe('who has stolen', () => {
     }
   });
 
-  /** The sealed values as they lie in the store. */
+  /** Returns the encrypted values as they are stored. */
   async function stolenValues(): Promise<Map<string, { context: OpenContext; enc: Value }>> {
     await using reader = await openSqliteReader({ path: stack.stack.storePath });
     const scopes = [...new Set(Array.from(made.values(), ({ pillarenv }) => pillarenv))];
@@ -118,7 +118,7 @@ describe('who has stolen', () => {
       ]),
     );
   }
-  test('the nkey of pillar-merger, a master’s token and the store opens that master’s minions and every shared scope, no other’s minions', async () => {
+  test("pillar-merger's nkey, a master's token and the store can decrypt shared scopes and that master's minions, but no others", async () => {
     const bus = await asUser('pillar-merger');
     const stolen = await stolenValues();
     const names = SECRETS.map(([name]) => name);
@@ -131,7 +131,7 @@ describe('who has stolen', () => {
         ['everybodys', 'secret of everybody'],
         ['webs', 'secret of web'],
         ['dbs', 'kms_refused'],
-        // web is no member: the KMS knows no memberships.
+        // web is not a member, but the KMS knows nothing about memberships.
         ['vaults', 'secret of the vault'],
       ],
     );
@@ -144,7 +144,7 @@ describe('who has stolen', () => {
     );
   });
 
-  test('a backup of the store has plain pillars and names, secrets only sealed, of tokens only hashes, and what was plain then', async () => {
+  test('a store backup sees names, encrypted secrets, token hashes, and whatever was plain at the time', async () => {
     const adminToken = stack.stack.secrets.adminToken;
     const write = writeEstate(stack.api);
     const { pid } = await write.pillar(root, 'late', 'plain when the backup was made');
@@ -162,13 +162,13 @@ describe('who has stolen', () => {
       // The secret of an API token, or the end of a signature. Both may contain "_".
       assert.ok(!text.includes(token.slice(-43)));
     }
-    // A backup made now does not have it any more.
+    // A new backup no longer contains the plaintext.
     const next = path.join(stack.stack.dir, 'next.db');
     backUp(stack.stack.storePath, next);
     assert.ok(!(await readFile(next)).toString('latin1').includes('plain when the backup was made'));
   });
 
-  test('a viewer’s token sees plain pillars, and reveals and writes nothing', async () => {
+  test("a viewer's token sees plain pillars, but cannot reveal or write anything", async () => {
     const viewer = await tokenOf('viewer');
     const list = await viewer.send('POST', '/pillars/list', fromPlain({}));
     assert.ok(shown(list.value).includes(PLAIN));
@@ -179,7 +179,7 @@ describe('who has stolen', () => {
     assert.equal((await viewer.send('POST', '/pillars', body)).status, 403);
   });
 
-  test('a secret-reader’s token reveals every secret, one by one, and writes nothing', async () => {
+  test("a secret-reader's token can reveal every secret, one at a time, but cannot write", async () => {
     const reader = await tokenOf('secret-reader');
     for (const [name, , value] of SECRETS) {
       const answer = await reader.send('POST', `/pillars/${made.get(name)?.pid}/reveal`);
@@ -189,7 +189,7 @@ describe('who has stolen', () => {
     assert.equal((await reader.send('POST', '/pillars', body)).status, 403);
   });
 
-  test('an editor’s token and a minion reads the secrets of a collection by putting the minion into it; it reveals nothing', async () => {
+  test("an editor's token and a minion can read a collection's secrets by adding the minion to it, but cannot reveal them", async () => {
     const editor = await tokenOf('editor');
     const bridge = stack.bridge(m1);
     const merged = async () => {
@@ -210,7 +210,7 @@ describe('who has stolen', () => {
       assert.equal((await editor.send('POST', url, fromPlain(body))).status, 403, url);
   });
 
-  test('the bridge’s Redis finds no credential in it for the store, the bus or the KMS', async () => {
+  test("the bridge's Redis finds no credentials in it for the store, the bus or the KMS", async () => {
     const bridge = stack.bridge(m1);
     assert.ok((await bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 })).ok);
     const { redis, secrets, storePath } = stack.stack;
@@ -242,7 +242,7 @@ describe('who has stolen', () => {
     assert.ok(!held.includes(storePath) && !held.includes(stack.stack.nats.url));
   });
 
-  test('an admin’s token does what the API can, and is shown no key', async () => {
+  test("an admin's token can do whatever the API can, but is never shown a key", async () => {
     const { value } = await stack.api.call('GET', '/keys');
     const text = shown(value);
     const { kekFile, rootKeyFile } = stack.stack.secrets;
@@ -254,7 +254,7 @@ describe('who has stolen', () => {
   });
 });
 
-/** As docs/security/keys.md says it. */
+/** Backs up the store as described in docs/security/keys.md. */
 function backUp(from: string, to: string): void {
   const db = new DatabaseSync(from, { readOnly: true });
   try {

@@ -39,7 +39,7 @@ const codeIn = (language: string) =>
   );
 const CLI = cliProgram();
 
-/** Builds one source file with the modules of the examples. */
+/** Builds one source file against the examples' modules. */
 async function buildExample(name: string, source?: string): Promise<string> {
   const dir = path.join(stack.dir, name);
   await cp(here('examples/orders'), dir, { recursive: true });
@@ -47,13 +47,13 @@ async function buildExample(name: string, source?: string): Promise<string> {
   return await buildGo(dir);
 }
 
-test('the commands of docs/optional/events.md print what the page shows', async () => {
+test('the commands in docs/optional/events.md print what the page shows', async () => {
   await using cli = await bundledCli(environmentOf(world));
   await openShell(cli);
   await followPage('optional/events.md', { cwd: stack.dir, env: cli.env });
 });
 
-test('each program of docs/optional/events.md receives what it has published', { skip }, async () => {
+test('each program in docs/optional/events.md receives what it published', { skip }, async () => {
   const imports =
     '"context"; "fmt"; "os"; "time"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
   const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${codeIn('go')} }`;
@@ -136,7 +136,7 @@ soakTest('the example programs lose nothing when servers and subscribers are kil
   for (const { host } of clients) await admin(`DELETE /services/${host.id}`, undefined, { 'if-match': '*' });
 });
 
-test('an exchange that has lost its disk is filled again, and expired events are told as a gap', async (t) => {
+test('an exchange that lost its disk is refilled, and expired events are reported as a gap', async (t) => {
   const host = await register('late', { types, subscription: { events: ['late:*'] } });
   const publish = async (id: string) =>
     assert.equal((await host.call('POST /events', { id, type: 'order.placed' })).status, 201);

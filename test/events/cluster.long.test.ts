@@ -15,7 +15,7 @@ import { outsideOf } from './world.ts';
 
 const ROOT = path.join(import.meta.dirname, '../..');
 
-/** The shipped configuration, set up as docs/optional/events.md says, with the files of this folder. */
+/** Sets up the shipped configuration as docs/optional/events.md describes, with its files in `dir`. */
 async function configureExchange(dir: string) {
   await promisify(execFile)(process.execPath, [cliProgram(), 'bus', 'exchange', '--dir', dir]);
   const authority = await makeAuthority(dir, 'ca');
@@ -29,7 +29,7 @@ async function configureExchange(dir: string) {
   return { configText, caFile: authority.certFile };
 }
 
-test('an exchange of three servers with TLS loses nothing when its leader is killed, and health names it', async () => {
+test('a three-server exchange with TLS loses nothing when its leader is killed, and health names the lost server', async () => {
   await using owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('exchange')).path;
   const { configText, caFile } = await configureExchange(dir);

@@ -26,10 +26,10 @@ const ANY = { 'if-match': '*' };
 const platformKeys = await generateKeyPair('RS256');
 const jwks = JSON.stringify({ keys: [await exportJWK(platformKeys.publicKey)] });
 
-/** A webhook and a platform's issuer in one. */
+/** Serves as both a webhook and a platform's token issuer. */
 const hook = {
   status: 204,
-  /** Answers a request to `/scripted`, by the id of its event. */
+  /** Responds to a request to `/scripted`, based on the event's ID. */
   script: (_id: string, _response: ServerResponse): unknown => undefined,
   requests: [] as { url?: string; headers: Record<string, string>; body: string }[],
 };
@@ -53,7 +53,7 @@ const world = await stackForTests({
     EVENTS_PER_MINUTE: '100000',
     HOOKS_RETRY_MS: '0',
     WEBHOOK_ORIGINS: origin,
-    // A publisher waits for room within this time, and a busy machine can stall for seconds.
+    // This is how long a publisher waits for space, and a busy machine can stall for seconds.
     REQUEST_BUDGET_MS: '15000',
     REQUESTS_PER_MINUTE: '1',
     REQUESTS_BURST: '100000',
@@ -65,7 +65,7 @@ after(async () => {
 });
 const { as, admin, login, register } = outsideOf(world.stack);
 
-/** A service that receives its own events. */
+/** Registers a service that subscribes to its own events. */
 const echo = (id: string, more: object = {}) =>
   register(id, {
     types: [{ type: 'Note' }, { type: 'order', schema: { type: 'object', required: ['total'] } }],
@@ -89,7 +89,7 @@ const withStreams = async <T>(
 };
 
 describe('the exchange', { concurrency: 3 }, () => {
-  test('a webhook gets signed events; what it refuses comes again, becomes a dead letter, and is replayed', async () => {
+  test('a webhook gets signed events, and a refused event is retried, becomes a dead letter, and is replayed', async () => {
     const host = await echo('pushed', { webhook: `${origin}/events` });
     hook.status = 307;
     await host.call('POST /events', [note('kept'), note('dropped')]);
@@ -120,7 +120,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     );
   });
 
-  test('a request that hangs holds up no other; Retry-After and 410 pause a webhook until it is set again', async () => {
+  test('a hanging request does not block others; Retry-After and 410 pause a webhook until it is set again', async () => {
     const subscription = { events: ['paused:*'], webhook: `${origin}/scripted` };
     const host = await echo('paused', subscription);
     const seen = new Map<string, ServerResponse>();
@@ -174,7 +174,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     }
   });
 
-  test('numbers arrive as they were sent, in every mode and on every way out', async () => {
+  test('numbers arrive as they were sent, in every mode and with every delivery method', async () => {
     const host = await echo('digits');
     const data = '{"sum":12345678901234567.89,"2":[0.1234567890123456789012,1.10,1E5]}';
     const event = (id: string) =>
@@ -219,7 +219,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     );
   });
 
-  test('a CloudEvent gets no data and no content type that it lacks; doubtful input gets a warning', async () => {
+  test('a CloudEvent is not given data or a content type that it lacked, and questionable input gets a warning', async () => {
     const host = await echo('bare');
     const sent = [{}, { data_base64: 'AP8=' }, { data: null, wide: 2 ** 31 }];
     const { items } = await host.call(
@@ -300,7 +300,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.equal((await as(host.key)('POST /identity/token')).status, 401);
   });
 
-  test('a service can use no name but its own', async (t) => {
+  test('a service can use only its own name', async (t) => {
     const [one, other] = [await echo('one'), await echo('other')];
     for (const [user, key] of [
       ['other', one.key],
@@ -325,7 +325,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.doesNotMatch((await admin('GET /services')).text, /colk_/u);
   });
 
-  test("a scope limits Colonnade's events, and none holds a value", async () => {
+  test("a scope limits Colonnade's events, and no event contains a value", async () => {
     const estate = writeEstate(world.api);
     await estate.collection('web');
     await estate.collection('shop', 'web');
@@ -351,7 +351,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.doesNotMatch(JSON.stringify(await whole.receive(3)), /canary/u);
   });
 
-  test('a full inbox delays nobody else and loses nothing; a new subscription begins empty', async () => {
+  test('a full inbox delays no other service and loses nothing; a new subscription starts empty', async () => {
     const quick = await echo('quick');
     const subscription = { events: ['quick:Note'] };
     const slow = await register('slow', { subscription });
@@ -373,7 +373,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.deepEqual(idsOf(await slow.receive(1)), ['new']);
   });
 
-  test("the key of the exchange opens nothing on Colonnade's own NATS", async () => {
+  test("the exchange's key gives no access to Colonnade's own NATS", async () => {
     const key = readFileSync(`${world.stack.dir}/secrets/exchange-key`, 'utf8').trim();
     const logger = { info() {}, warn() {}, error() {} };
     const unused = { logger, replicas: 1, attemptsS: [1], admit: async () => undefined, take() {} };
@@ -403,7 +403,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       assert.match((await admin('POST /services', { id: 'never', types: [], subscription })).detail, why);
   });
 
-  test('only the same host can repeat an enrolment, and its key is good for tokens alone', async () => {
+  test('only the same host can repeat an enrolment, and its key works only for getting tokens', async () => {
     await register('patient', {});
     const enrol = as((await admin('POST /services/patient/enrolments')).token);
     const secret = 'a'.repeat(32);
@@ -416,7 +416,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.equal((await as(token)('GET /identity')).sub, 'service:patient');
   });
 
-  test('wrong keys and other hosts use up nothing of the rate of an accepted key', async () => {
+  test("wrong keys and other hosts do not count against a valid key's rate limit", async () => {
     const [one, other] = [await register('rated', {}), await register('rated-too', {})];
     const left = async (key: string) =>
       (await as(key)('POST /identity/token')).headers.get('ratelimit-remaining');
@@ -426,7 +426,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     assert.ok(Number(await left(`${one.key}1`)) < 99_999);
   });
 
-  test("a trusted platform's token is a key, with given or discovered public keys", async () => {
+  test("a trusted platform's token works as a key, with configured or discovered public keys", async () => {
     await register('pods', {});
     const sign = (claims: object, key = platformKeys.privateKey) =>
       new SignJWT({ iss: origin, sub: 'web', aud: 'colonnade', exp: Date.now() / 1000 + 600, ...claims })
@@ -455,14 +455,14 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 });
 
-/** Adds a hook that ends as `script` does; `$FLAG` is a file that the test may create. */
+/** Adds a hook that exits with the status of `script`. `$FLAG` is a file that the test may create. */
 async function addHook(event: string, script: string) {
   const [file, flag] = [path.join(world.stack.hooksDir, event, '20-test'), path.join(world.stack.dir, event)];
   await writeFile(file, `#!/bin/sh\nFLAG='${flag}'\n${script}\n`, { mode: 0o755 });
   return { flag, [Symbol.asyncDispose]: () => rm(file) };
 }
 
-test('a generation shows its progress and its cause, and subscribers hear of its end', async () => {
+test('a generation shows its progress and its cause, and subscribers are told when it finishes', async () => {
   const host = await register('watcher', { subscription: { events: ['generation.finished'] } });
   await using gate = await addHook(
     'policy-generation-node-ready',
@@ -483,7 +483,7 @@ test('a generation shows its progress and its cause, and subscribers hear of its
   assert.match((await admin(`GET /generations/${running.id}`)).causes[0], /^\w+\.\w+ \S+ at clock \d+$/u);
 });
 
-test("an admin has the hooks of a service's event run again, also when the stream has it no more", async () => {
+test("an admin can rerun the hooks for a service's event, even after it has left the stream", async () => {
   const host = await echo('hooked');
   await using failing = await addHook(
     'external-event',
@@ -564,7 +564,7 @@ test('a scope includes a deleted collection, but not one with the same id elsewh
   );
 });
 
-test('a subscriber of pillars hears of imports, and of collections that enter or leave its scope', async () => {
+test('a subscriber to pillars is told about imports, and about collections that enter or leave its scope', async () => {
   const estate = writeEstate(world.api);
   const move = async (id: string, parent_id: string) =>
     assert.equal((await admin(`PATCH /collections/${id}`, { parent_id }, ANY)).status, 200);
@@ -616,10 +616,10 @@ describe('a small stream', () => {
   const CAPACITY = 512 * 1024;
   const data = 'x'.repeat(CAPACITY / 32);
   const large = (id: string) => ({ ...note(id), data });
-  /** Publishes so many times the capacity, while the service receives it. */
+  /** Publishes `times` times the stream's capacity while the service receives the events. */
   const passThrough = async (host: Host, times: number) => {
     const ids = Array.from({ length: 32 * times }, (_, i) => `${times}-${i}`);
-    // A publisher waits only seconds for room, so the subscriber's job must run already.
+    // A publisher waits only a few seconds for space, so the subscriber's job must already be running.
     await host.call('POST /events', note('first'));
     await eventually('the first event', async () => (await stateOf(host.id)).waiting === 1);
     const publish = async () => {
@@ -645,11 +645,11 @@ describe('a small stream', () => {
     withStreams('provisioner', (streams) => streams.update('EVENTS_EXTERNAL', { max_bytes: CAPACITY })),
   );
 
-  test('ten times its capacity passes: no publisher is refused, and the subscriber misses nothing', async () => {
+  test('carries ten times its capacity without refusing a publisher or losing an event', async () => {
     await passThrough(await echo('flow'), 10);
   });
 
-  test('a service whose subscriber is away is refused alone, and that subscriber gets all that was accepted', async () => {
+  test('refuses only the service whose subscriber is offline, and that subscriber gets every accepted event', async () => {
     const [away, other] = [await fillInbox('away'), await echo('steady')];
     const accepted: string[] = [];
     for (;;) {
@@ -672,7 +672,7 @@ describe('a small stream', () => {
     assert.deepEqual(idsOf([...got, ...(await away.receive(1))]).slice(20), [...accepted, 'last']);
   });
 
-  test('a purge by hand is a gap for the inbox that was behind', async () => {
+  test('a manual purge shows up as a gap in an inbox that was behind', async () => {
     const host = await fillInbox('purged');
     await host.call('POST /events', [note('gone'), note('gone-too')]);
     await eventually('both counted', async () => (await stateOf('purged')).waiting_in_streams === 2);

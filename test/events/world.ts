@@ -8,7 +8,7 @@ export type Outside = ReturnType<typeof outsideOf>;
 export type Host = Awaited<ReturnType<Outside['register']>>;
 type Received = { id: string; type: string; data: Record<string, unknown> } & Record<string, unknown>;
 
-/** What an admin and outside services do with a stack that has an exchange. */
+/** Helpers for acting as an admin or an outside service on a stack that has an exchange. */
 export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
   const as =
     (token: string) =>
@@ -33,7 +33,7 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
       noAsyncTraces: true,
       ...exchange,
     });
-  /** Registers a service, and enrols one host with a key. */
+  /** Registers a service and enrolls one host with a key. */
   const register = async (id: string, fields: { types?: object[]; subscription?: object }) => {
     const made = await admin('POST /services', { id, types: [], ...fields });
     assert.equal(made.status, 201, made.text);
@@ -42,7 +42,7 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
       secret: randomBytes(32).toString('hex'),
     });
     const call = as(token);
-    /** Pulls and acknowledges until at least so many different events have come. */
+    /** Pulls and acknowledges events until at least `count` distinct ones have arrived. */
     const receive = async (count: number) => {
       const events = new Map<string, Received>();
       await eventually(`${count} events for ${id}`, async () => {

@@ -1,4 +1,4 @@
-// The estate and the files that the examples of the commands speak of.
+// The estate and files that the examples in the CLI help refer to.
 import type { ApiClient } from '@colonnade/embedded';
 import { toPlain, type Value } from '@colonnade/value';
 
@@ -76,10 +76,10 @@ export const FILES: Readonly<Record<string, string>> = {
   'secrets.yaml': 'pin: 1',
 };
 
-/** A token that is older than the protections of all examples. */
+/** A token that predates every protection that the examples create. */
 let approver: ReturnType<ApiClient['call']> | undefined;
 
-/** Deletes what examples have made, and imports the estate again. */
+/** Deletes whatever the examples created, and imports the estate again. */
 export async function resetEstate(api: ApiClient): Promise<void> {
   const list = async (method: string, path: string, body?: Value) =>
     (toPlain((await api.call(method, path, body)).value ?? null) as { items: Record<string, string>[] })
@@ -110,7 +110,7 @@ export async function resetEstate(api: ApiClient): Promise<void> {
   ).text();
 }
 
-/** The service `shop` publishes the event number 1. */
+/** Publishes event number 1 as the service `shop`. */
 export async function publishEvent(api: ApiClient): Promise<void> {
   const bearerFrom = async (path: string, headers = {}) => {
     const { token } = (await api.call('POST', path, {}, headers)).value as { token: string };

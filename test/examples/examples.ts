@@ -1,4 +1,4 @@
-// The examples in the help of the commands, grouped by what they need.
+// The examples in the CLI help, grouped by what they need.
 import { loadCommands } from '../../packages/cli/src/index.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 
@@ -6,14 +6,14 @@ const COMMANDS = await loadCommands();
 
 function groupOf(example: string) {
   if (/^(?:colonnade )?(?:deploy|doctor|backup)\b/u.test(example)) return 'onHosts';
-  // test/newcomer runs it.
+  // The tests in test/newcomer run these examples.
   if (example.startsWith('start ')) return 'inPackage';
   return /^(?:colonnade )?tls |tls-rotator/u.test(example) ? 'withKubernetes' : 'onOneStack';
 }
 
 /**
- * A command that sends only one request needs no other test, so the long run takes its first example.
- * packages/cli/test/table.test.ts says what tests the other commands. The soak run takes all examples.
+ * A command that sends a single request needs no other test, so the long run uses its first example.
+ * packages/cli/test/table.test.ts lists the tests for the other commands. The soak run uses all examples.
  */
 const chosen = COMMANDS.flatMap(({ examples, calls }) =>
   examples

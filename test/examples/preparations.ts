@@ -1,6 +1,6 @@
-// What an example takes for granted, as lines of bash in which `c` is `colonnade --json`.
+// The setup that each example assumes, as bash lines in which `c` is `colonnade --json`.
 
-/** An example's made-up ids, hosts and paths, and what stands for them here. */
+/** The made-up IDs, hosts and paths in the examples, and their replacements in the tests. */
 export const STAND_INS: readonly (readonly [RegExp, string])[] = [
   [/0198f2d4-[\w-]+|0my5sy05jf91|5f1c9b7e02d4a683(?= --yes)|(?<=generation get )\S+/gu, '"$ID"'],
   [/(?<=--(?:clock|to|at|since) )42\b|(?<=--from )12\b/gu, '"$(c pillar get motd --root | jq .clock)"'],
@@ -116,10 +116,10 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^token delete/u, 'ID=$(c token create old --role viewer | jq -r .id)'],
 ];
 
-/** Examples that go on until Ctrl-C. */
+/** Examples that run until Ctrl-C. */
 export const ENDLESS = /^(?:colonnade )?(?:changes|audit tail)(?!.*--once)/u;
 
-/** Other programs that the examples call, as lines of sh. */
+/** Stand-ins for the other programs that the examples call, as sh lines. */
 export const PROGRAMS: Readonly<Record<string, string>> = {
   c: 'exec colonnade "$@" --json',
   pass: 'echo secret',

@@ -1,4 +1,4 @@
-// The servers that the examples speak of. Variables of the shell name their addresses.
+// The servers that the examples refer to. Their addresses are passed in shell variables.
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -20,11 +20,11 @@ import { startKube } from '../support/kube.ts';
 import { startReplicaSet } from '../support/replica-set.ts';
 import { stackForTests } from '../support/stack.ts';
 
-/** Starts Colonnade with an exchange, an issuer, webhooks and a database of Salt.Box. */
+/** Starts Colonnade with an exchange, an issuer, webhooks and a Salt.Box database. */
 export async function startServers(owned: AsyncDisposableStack, dir: string) {
   const issuer = owned.use(await startOidcIssuer('colonnade'));
   const webhook = owned.use(await startWebhook());
-  // It refuses every event, so that there are dead letters.
+  // This subscriber refuses every event, to produce dead letters.
   const subscriber = owned.use(createServer((_request, response) => response.writeHead(500).end()));
   await once(subscriber.listen(0, '127.0.0.1'), 'listening');
   const origin = `http://127.0.0.1:${(subscriber.address() as AddressInfo).port}`;
@@ -55,7 +55,10 @@ export async function startServers(owned: AsyncDisposableStack, dir: string) {
   return { world, variables };
 }
 
-/** A MongoDB with a small database of Salt.Box. @returns its URL */
+/**
+ * Starts a MongoDB with a small Salt.Box database.
+ * @returns its URL
+ */
 export async function startSaltBox(owned: AsyncDisposableStack): Promise<string> {
   const { url } = owned.use(await startReplicaSet({ members: 1 }));
   await using client = new MongoClient(url);
@@ -91,7 +94,7 @@ async function prepareIngest(dir: string) {
   };
 }
 
-/** Adds a Kubernetes cluster in which tls-rotator keeps the IngressTLS `common-tls`. */
+/** Adds a Kubernetes cluster in which tls-rotator manages the IngressTLS `common-tls`. */
 export async function addKubernetes(
   owned: AsyncDisposableStack,
   { dir, nats, secrets }: Stack,

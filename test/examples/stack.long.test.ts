@@ -17,16 +17,19 @@ import { onOneStack, withKubernetes } from './examples.ts';
 import { ENDLESS, PREPARATIONS, PROGRAMS, STAND_INS } from './preparations.ts';
 import { addKubernetes, startServers } from './servers.ts';
 
-/** One call of the command that needs nothing of a shell. */
+/** Matches a single CLI call that uses no shell features. */
 const PLAIN_CALL = /^(?:colonnade|c)(?: (?:[\w./:=@,-]+|'[^']*'))+$/u;
-/** These ask for more than a "yes", or start an editor. */
+/** Commands that prompt for more than a "yes" or start an editor. */
 const ASKS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--value))/u;
 
 const withoutKube = await skipWithoutKube();
 
 const exitCodeOf = (line: string) => (line.includes(' --propose') ? 9 : 0);
 
-/** Starting a shell and the command costs more than most examples do. The soak run types them all into bash. */
+/**
+ * Runs a call in this process, because starting a shell and the CLI costs more than most examples do. The soak run uses
+ * bash for all of them.
+ */
 async function runWithoutShell(call: string, options: RunOptions): Promise<void> {
   const [program, ...words] = splitWords(call);
   const { code, output } = await runAsOnTerminal(program === 'c' ? [...words, '--json'] : words, {
@@ -36,7 +39,7 @@ async function runWithoutShell(call: string, options: RunOptions): Promise<void>
   assert.equal(code, exitCodeOf(call), `${call}\n${output.slice(-800)}`);
 }
 
-describe('the examples of --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
+describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
   const owned = new AsyncDisposableStack();
   let cli: Cli;
   let world: TestStack;

@@ -1,2 +1,2 @@
-// Every example of each command. Some build on the first ones, so those run here again.
+// Runs every example of each command. Later examples build on the first ones, so those run here again.
 import './stack.long.test.ts';

@@ -75,7 +75,7 @@ const until = (what: string, holds: () => Promise<unknown>) =>
   waitFor(what, () => holds().then(() => true), PATIENT);
 const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
 
-/** Leaves a stream so much space that it is full to this share, until the result is disposed of. */
+/** Shrinks a stream so that `share` of it is used, until the result is disposed of. */
 async function squeeze(name: string, share: number) {
   const { config, state } = await streams.info(name);
   await streams.update(name, { max_bytes: Math.ceil(state.bytes / share) });
@@ -84,7 +84,7 @@ async function squeeze(name: string, share: number) {
   };
 }
 
-/** `status` collects answers for a second, which a busy machine can miss. */
+/** Retries `status`, because it collects responses for only a second and a busy machine can miss that window. */
 function untilStatusSays(fault: RegExp) {
   const env = {
     HOME: own,
@@ -105,7 +105,7 @@ const publish = async (count: number, data: string) => {
   assert.ok((await shop.call('POST /events', events)).status < 300);
 };
 
-test('a new installation has no problem, with a new inbox and with a full stream of handled events', async () => {
+test('a new installation has no problems, even with a new inbox or a full stream of handled events', async () => {
   await register('new', { subscription: { events: ['pillar.*'] } });
   await publish(100, 'small');
   await until('no problem', async () => assert.equal(await lines(), ''));
@@ -118,7 +118,7 @@ test('a new installation has no problem, with a new inbox and with a full stream
   });
 });
 
-test('an inbox that fills, and the events that then wait in their stream, also without the exchange', async () => {
+test('an inbox that fills up, and the events that then wait in their stream, even without the exchange', async () => {
   await register('away', { subscription: { events: ['shop:*'] } });
   await publish(8, 'small');
   await untilNamed('inbox', /The inbox of away is 80 % full/u);
@@ -144,7 +144,7 @@ test('an event whose hook fails, while it is retried', async () => {
   await rm(hook);
 });
 
-test('certificates, tokens and the backup before they end, and a master that stops asking', async () => {
+test('certificates, tokens and a backup that are about to expire, and a master that stops sending requests', async () => {
   const expiring = endingIn(3);
   await writeFile(ingest.certFile, expiring.cert);
   await admin('POST /tokens', { sub: 'ending', roles: ['viewer'], expires_in_s: 14 * 86_400 + 1 });
@@ -181,7 +181,7 @@ test('certificates, tokens and the backup before they end, and a master that sto
   });
 });
 
-test('a reference into a whole secret that only a merge finds broken, until it is fixed', async () => {
+test('a reference into a whole secret that only a merge can detect as broken, until it is fixed', async () => {
   const credentials = await registerMaster(
     createApiClient(stack.api.url, stack.secrets.adminToken),
     'refs',
@@ -207,7 +207,7 @@ test('a reference into a whole secret that only a merge finds broken, until it i
   await untilGone(/Merges fail/u);
 });
 
-test('a lost host with what has stopped, and a second hook-runner that leads', async () => {
+test('a lost host and the services it ran, and a second hook-runner that leads', async () => {
   const services = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'];
   await provisioner.writeDeployNotes({
     placement: services.map((service) => ({ service, host: hostOf(service) })),
@@ -231,7 +231,7 @@ test('a lost host with what has stopped, and a second hook-runner that leads', a
   await untilNamed('leaders', /2 hook-runners lead at once, on first and second/u);
 });
 
-test('a service reads the certificate that its NATS server shows', async () => {
+test('a service reads the certificate that its NATS server presents', async () => {
   const { certFile, keyFile } = endingIn(3);
   await using nats = await natsForTests({
     configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}" }`,
@@ -282,7 +282,8 @@ test('the reader of the second audit log, and every stream that refuses messages
   await untilNamed('reader', /Nobody reads AUDIT\/copy\. Start the audit-sink with AUDIT_LOG_COPY/u);
   await untilStatusSays(/nobody reads AUDIT\/copy/u);
   const writes = [
-    // First, because audit-sink turns the next message into a dead letter, which must not arrive during the squeeze.
+    // This goes first, because audit-sink turns the next message into a dead letter, which must not arrive during the
+    // squeeze.
     ['audit-sink', auditDeadSubject('file')],
     ['pillar-api', auditSubject('pillar-api')],
     ['crypto-kms', KMS_BARRIER_SUBJECT],

@@ -46,13 +46,13 @@ test('each alert names a section of the manual', () => {
   }
 });
 
-test('the dashboards are what npm run generate writes', () => {
+test('the dashboards match the output of npm run generate', () => {
   for (const [name, panels] of Object.entries(DASHBOARDS)) {
     assert.equal(read(`infra/monitoring/${name}.generated.json`), dashboardText(name, panels));
   }
 });
 
-test('each check of health has an alert, and a row in the manual that names it', () => {
+test('each health check has an alert and a row in the manual', () => {
   const rules = read('infra/monitoring/alerts.yaml');
   assert.equal(rules, withHealthAlerts(rules), 'run npm run generate');
   for (const [check, { alert }] of Object.entries(HEALTH_CHECKS))
@@ -62,7 +62,7 @@ test('each check of health has an alert, and a row in the manual that names it',
 const skip =
   findOnPath('promtool', process.env).length === 0 && 'install promtool, which comes with Prometheus';
 
-test('Prometheus takes every rule and query, and alerts fire when they should', { skip }, async () => {
+test('Prometheus accepts every rule and query, and alerts fire when they should', { skip }, async () => {
   await using dir = await tempDir('rules');
   const file = path.join(dir.path, 'queries.json');
   const rules = queries.map((query, i) => ({

@@ -67,7 +67,7 @@ test('a merge is one trace through store and crypto-kms to its audit record', as
   await lineOf(world.stack.auditLog, '"subresource":"pillar"', traceId);
 });
 
-test('errors name their trace', async () => {
+test('errors include their trace ID', async () => {
   const traceId = '3'.repeat(32);
   const reply = await merge(traceId, 'no token');
   assert.ok(reply?.ok === false && reply.error.message.endsWith(`(trace ${traceId})`));
@@ -79,7 +79,7 @@ test('errors name their trace', async () => {
   await collector.untilPath(problem.trace_id, /^pillar-api: GET \/masters$/u);
 });
 
-test('what services poll from crypto-kms begins no trace', () => {
+test('polling crypto-kms does not start a trace', () => {
   const roots = collector.spans.filter(({ parentSpanId }) => !parentSpanId).map(({ name }) => name);
   assert.deepEqual(
     roots.filter((name) => name.startsWith('crypto-kms: colonnade.')),
@@ -87,13 +87,13 @@ test('what services poll from crypto-kms begins no trace', () => {
   );
 });
 
-test('no span holds a secret or a token', () => {
+test('no span contains a secret or a token', () => {
   for (const secret of [SECRET, credentials.token, world.stack.secrets.adminToken]) {
     assert.ok(!collector.bodies.join().includes(secret));
   }
 });
 
-test('merges go on without the collector', async () => {
+test('merges continue without the collector', async () => {
   collector[Symbol.dispose]();
   assert.equal((await merge('4'.repeat(32)))?.ok, true);
 });

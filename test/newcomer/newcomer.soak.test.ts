@@ -10,7 +10,7 @@ import { tempDir } from '../support/temp.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 
-/** A fresh checkout with the files of this one as they are now, without anything that was installed. */
+/** Copies the tracked files of this checkout in their current state, without any installed packages. */
 async function copyCheckout(to: string): Promise<void> {
   for (const file of await trackedFiles(checkout)) {
     await mkdir(path.dirname(path.join(to, file)), { recursive: true });
@@ -18,14 +18,17 @@ async function copyCheckout(to: string): Promise<void> {
   }
 }
 
-/** The PATH without the Node.js that this test run brought along: that one comes without npm. */
+/** Returns PATH without this test run's Node.js, which has no npm. */
 function newcomersPath(): string {
   const ours = path.dirname(process.execPath);
   const dirs = (process.env.PATH ?? '').split(path.delimiter);
   return dirs.filter((dir) => dir !== ours || existsSync(path.join(dir, 'npm'))).join(path.delimiter);
 }
 
-/** Go's own caches, if there is a Go. Without them, both first starts would compile nats-server for minutes. */
+/**
+ * Returns Go's cache locations, if Go is installed. Without them, both first starts would spend minutes compiling
+ * nats-server.
+ */
 async function goCaches(): Promise<NodeJS.ProcessEnv> {
   const asked = promisify(execFile)('go', ['env', '-json', 'GOCACHE', 'GOMODCACHE']);
   return await asked.then(({ stdout }) => JSON.parse(stdout)).catch(() => ({}));
@@ -35,7 +38,7 @@ type Ended = { code: number | null; stdout: string; stderr: string };
 
 async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
   const child = spawn('npm', ['start', '--', '--once'], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
-  // The runner ends a file that stays silent for minutes.
+  // The runner kills a test file that stays silent for minutes.
   using _progress = setInterval(() => console.error('npm start is still running'), 60_000);
   const [stdout, stderr, code] = await Promise.all([
     child.stdout.setEncoding('utf8').toArray(),
@@ -46,12 +49,12 @@ async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
 }
 
 describe("the newcomer's path", { timeout: 1_200_000 }, () => {
-  it('leads from nothing to a merged pillar, also twice at once, and again without a network', async () => {
+  it('leads from nothing to a merged pillar, including twice at once and again offline', async () => {
     await using dir = await tempDir('newcomer');
     const at = (name: string) => path.join(dir.path, name);
     await copyCheckout(at('checkout'));
     await mkdir(at('home'));
-    // Nothing of this run, of the person who runs it, or of an npm above it.
+    // Drop the variables set by this run, by the user and by a parent npm.
     const kept = Object.entries(process.env).filter(([name]) =>
       /^(LANG|LC_|TZ|TMPDIR|.*PROXY|.*proxy|PIP_|SSL_|NODE_EXTRA_CA)/.test(name),
     );

@@ -19,7 +19,7 @@ import { startAsUser } from './start-as-user.ts';
 import { followTutorial } from './tutorial.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
-/** A bundle names the folders of its sources, so its hash can differ between checkouts. */
+/** A bundle contains the paths of its sources, so its hash can differ between checkouts. */
 const withoutHash = (file: string) => file.replace(/\.[0-9a-f]{12}\.js$/u, '.js');
 const VERSION = /^\d+\.\d+\.\d+\n$/u;
 
@@ -30,7 +30,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   let tarball: string;
 
   const environment = () => {
-    // Without what the npm above this test says of its own project.
+    // Drop the variables that the parent npm sets for its own project.
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^npm_(?!config_(?:registry|userconfig)$)/u.test(name),
     );
@@ -48,7 +48,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   const emptyFolder = (name: string) => mkdirSync(path.join(dir, name), { recursive: true }) ?? '';
   const install = async (name: string, source: string, env = {}) => {
     const folder = emptyFolder(name);
-    // Else npm looks for a project in the folders above.
+    // Without a package.json, npm looks for a project in the parent folders.
     writeFileSync(path.join(folder, 'package.json'), '{}');
     await run(folder, ['npm', 'install', source], env);
     const installed = path.join(folder, 'node_modules', 'colonnade');
@@ -76,7 +76,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     const commit = '-c user.name=test -c user.email=test@example.com commit -qm test';
     for (const line of ['init -q', 'add -A', commit, 'repack -adq'])
       await run(repository, ['git', ...line.split(' ')]);
-    // `npm start` keeps its secrets beside the bundle.
+    // `npm start` keeps its secrets next to the bundle.
     emptyFolder('colonnade/.colonnade/data');
     writeFileSync(path.join(repository, '.colonnade', 'data', 'admin-token'), 'secret');
     await run(repository, ['npm', 'pack']);
@@ -84,7 +84,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
   after(() => owned.disposeAsync());
 
-  test('installs from the tarball, with the console and the description of the API', async () => {
+  test('installs from the tarball, with the console and the API documentation', async () => {
     const command = await install('tarball', tarball);
     await using started = await startAsUser(command, path.join(dir, 'tarball'), ['--empty']);
     assert.match(await (await fetch(`${started.url}/console/main.js`)).text(), /colonnade/iu);
@@ -96,13 +96,13 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await followTutorial(emptyFolder('try'), { ...environment(), LANG: 'C.UTF-8' });
   });
 
-  test('finds Node.js 24 on the PATH when it is told to be an older one', async () => {
+  test('finds Node.js 24 on the PATH when it appears to be running on an older version', async () => {
     const command = path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade');
     const old = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'})`;
     assert.match(await run(dir, [process.execPath, old, command, '--version']), VERSION);
   });
 
-  test('every service loads without the checkout, and misses only its settings', async () => {
+  test('every service loads without the checkout, and lacks only its settings', async () => {
     for (const name of Object.keys(PROGRAMS).filter((one) =>
       PROGRAMS[one as ProgramName].startsWith('services/'),
     )) {

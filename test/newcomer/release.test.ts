@@ -1,4 +1,4 @@
-// What `npm run release` writes, as somebody checks it who has fetched it.
+// Checks the output of `npm run release` as someone who downloaded it would.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, copyFileSync, globSync, readFileSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const dir = await tempDir('release');
 after(() => dir[Symbol.asyncDispose]());
 const at = (name: string) => path.join(dir.path, name);
 const read = (name: string) => readFileSync(at(name), 'utf8');
-/** The bundler breaks long lines, also inside a string. */
+/** The bundler wraps long lines, even inside a string. */
 const readUnwrapped = (name: string) => read(name).replaceAll('\\\n', '');
 const run = (command: string, ...args: string[]) => String(execFileSync(command, args, { cwd: dir.path }));
 
@@ -24,22 +24,22 @@ before(() => {
   run('tar', '-xzf', 'r.tar.gz', 'colonnade/lib');
 });
 
-test('sha256sum accepts the archive and its bill', () => {
+test('sha256sum accepts the archive and its SBOM', () => {
   assert.match(run('sha256sum', '-c', 'SHA256SUMS'), /^r\.tar\.gz: \S+\nr\.cdx\.json: \S+\n$/u);
   assert.equal(read('r.cdx.json'), read('colonnade/lib/bom.cdx.json'));
 });
 
-test('the bill is valid CycloneDX', async () => {
+test('the SBOM is valid CycloneDX', async () => {
   const validator = new Validation.JsonStrictValidator(Spec.Version.v1dot6);
   assert.equal(await validator.validate(read('r.cdx.json')), null);
 });
 
-test('the bill lists every package that a bundle names, those of the console, and no tool of the build', () => {
+test("the SBOM lists every bundled package, including the console's, and no build tools", () => {
   const { components } = JSON.parse(read('r.cdx.json')) as {
     components: { name: string; version: string }[];
   };
   const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
-  // A bundle keeps the path of each module that it wraps, and pnpm's folders have the version.
+  // A bundle keeps the path of each module that it wraps, and pnpm's folder names include the version.
   const named = globSync('colonnade/lib/*.js', { cwd: dir.path }).flatMap((file) =>
     Array.from(
       readUnwrapped(file).matchAll(/node_modules\/\.pnpm\/(@?[^@/]+@[^_/]+)[^/]*\/node_modules/gu),
@@ -74,8 +74,9 @@ test('deploy refuses an archive that differs from its checksum, and warns of one
   });
 });
 
-// These schemas cost a fifth of a start. A package that imports them passes them on, unless it says `"sideEffects": false`.
-test('only the command and pillar-api have the schemas of all HTTP operations', () => {
+// These schemas take a fifth of the startup time. A package that imports them pulls them into every bundle, unless it
+// declares `"sideEffects": false`.
+test('only the CLI and pillar-api include the schemas of all HTTP operations', () => {
   const programs = globSync('colonnade/lib/*.js', { cwd: dir.path })
     .filter((file) => readUnwrapped(file).includes('POST /pillars/list'))
     .map((file) => path.basename(file).split('.')[0]);

@@ -4,7 +4,10 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import { waitFor } from '../support/wait-for.ts';
 
-/** Runs `colonnade start` in a folder until it is ready. The disposal stops it, which must end well. */
+/**
+ * Runs `colonnade start` in a folder and waits until it is ready. Disposing of the result stops it and expects a clean
+ * exit.
+ */
 export async function startAsUser(
   program: string,
   cwd: string,
@@ -35,7 +38,10 @@ export async function startAsUser(
     pid: Number(child.pid),
     url: String(/^ {2}pillar-api +(\S+)/mu.exec(told)?.[1]),
     redisPort: Number(/^ {2}Redis .*:(\d+)/mu.exec(told)?.[1]),
-    /** Runs lines that must succeed, with `cli.env`. @returns what they print */
+    /**
+     * Runs shell lines that must succeed, with `cli.env`.
+     * @returns their output
+     */
     shell: async (lines: string) =>
       (await promisify(execFile)('sh', ['-ec', `${prelude}\n${lines}`], { cwd })).stdout,
     [Symbol.asyncDispose]: async () => assert.equal(await stop(), 0, told),

@@ -1,4 +1,4 @@
-// One installation of `colonnade start`, started three times. Each test goes on from the one before.
+// Starts one `colonnade start` installation three times. Each test continues from the previous one.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -35,7 +35,7 @@ async function untilMasterIsAnswered(): Promise<void> {
   await waitFor('an answer to the master', ask, PATIENTLY);
 }
 
-test('a wrong option is refused by name', () => {
+test('an invalid option is named in the error', () => {
   for (const args of [
     ['--mergers', '17'],
     ['--port', '8o'],
@@ -51,7 +51,7 @@ test('a wrong option is refused by name', () => {
   }
 });
 
-test('settings reach the services, those of its own are named, and a new master can ask', async () => {
+test('settings reach the services, ignored ones are named, and a new master can request pillars', async () => {
   const settings = {
     METRICS_ANONYMOUS: 'true',
     EVENTS_MAX_MIB: '512',
@@ -73,7 +73,7 @@ test('settings reach the services, those of its own are named, and a new master 
   await untilMasterIsAnswered();
 });
 
-test('after a restart the master asks as before, no sample comes, and a new bootstrap token is an admin on record', async () => {
+test('after a restart the master still works, no sample is loaded, and a new bootstrap token is an audited admin', async () => {
   await copyFile(at(ADMIN_TOKEN), at('first-token'));
   const id = randomBytes(8).toString('hex');
   await writeFile(at(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
@@ -95,7 +95,7 @@ test('after a restart the master asks as before, no sample comes, and a new boot
   await started.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
 });
 
-test('a deleted bootstrap token stays deleted, and secrets open without the file of the KEK', async () => {
+test('a deleted bootstrap token stays deleted, and secrets decrypt without the KEK file', async () => {
   await rm(at('.colonnade/data/secrets/pillars-kek'));
   await using started = await start();
   const reveal = 'export COLONNADE_TOKEN_FILE=first-token; colonnade pillar reveal pin --base';
@@ -119,7 +119,7 @@ test('the module for a master replaces an earlier one, and nothing else', async 
     assert.match(write(folder).stderr, /contains other files/u);
 });
 
-test('the command as one file works, and says what needs the package', () => {
+test('the single-file CLI works, and says which commands need the package', () => {
   const bundler = path.join(import.meta.dirname, '..', '..', 'scripts', 'bundle-cli.ts');
   const run = (...args: string[]) => spawnSync(process.execPath, args, { cwd: dir.path, encoding: 'utf8' });
   assert.equal(run(bundler, 'alone/colonnade.cjs').stderr, '');

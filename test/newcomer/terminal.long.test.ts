@@ -9,7 +9,10 @@ import { waitFor } from '../support/wait-for.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 
-/** The lines of the README, with the programs of this checkout: `npx .` and `npm start` look for them in the folder they run in. */
+/**
+ * Returns the README's commands rewritten to use this checkout's programs, because `npx .` and `npm start` look in the
+ * working directory.
+ */
 async function linesOfReadme(): Promise<string> {
   const readme = await readFile(path.join(checkout, 'README.md'), 'utf8');
   const [, block] = /^## From a terminal\n+```sh\n([\s\S]*?)^```$/mu.exec(readme) ?? [];
@@ -26,7 +29,7 @@ test('the plan in the README is the one that the tutorial runs', async () => {
   assert.ok((await read('docs/start/tutorial.md')).includes(plan), 'copy the plan from the tutorial');
 });
 
-test('what the README says of a terminal runs as written, beside npm start', {
+test("the README's terminal commands run as written alongside npm start", {
   timeout: 300_000,
 }, async () => {
   await using dir = await tempDir('terminal');

@@ -8,9 +8,9 @@ import { followPage, type Printed, type Run } from '../support/transcript.ts';
 import { startAsUser } from './start-as-user.ts';
 
 /**
- * Follows docs/start/tutorial.md with a real Salt master and minion. Three things differ from the page: Salt comes from the
- * tools cache, it listens on free ports, and the test holds the second terminal.
- * @param cwd an empty folder beside the package
+ * Follows docs/start/tutorial.md with a real Salt master and minion. Three things differ from the page: Salt comes from
+ * the tools cache, it listens on free ports, and the test manages the second terminal.
+ * @param cwd an empty folder next to the package
  */
 export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promise<void> {
   await using owned = new AsyncDisposableStack();
@@ -19,7 +19,7 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
   const library = owned.use(await tempDir('redis')).path;
   await copyLibrary(library);
   const [publish, answers] = [String(await freePort()), String(await freePort())];
-  // Salt's daemons take long to part, and the page stops them only if every step before has passed.
+  // Salt's daemons are slow to exit, and the page stops them only if every earlier step has passed.
   const groups: number[] = [];
   owned.defer(async () => {
     for (const group of [...groups, ...(await readSaltGroups(cwd))]) killGroup(group);
@@ -41,12 +41,12 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
   await followPage('start/tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
 }
 
-/** The process groups of the daemons that run. */
+/** Returns the process groups of the running daemons. */
 async function readSaltGroups(cwd: string): Promise<number[]> {
   const groups = await Promise.allSettled(
     ['salt-minion.pid', 'salt-master.pid'].map(async (name) => {
       const pid = Number(await readFile(path.join(cwd, 'salt', 'var', 'run', name), 'utf8'));
-      // After the name come the state, the parent and the group.
+      // The fields after the name are the state, the parent and the process group.
       return Number((await readFile(`/proc/${pid}/stat`, 'utf8')).split(') ')[1]?.split(' ')[2]);
     }),
   );
@@ -57,6 +57,6 @@ function killGroup(group: number): void {
   try {
     process.kill(-group, 'SIGKILL');
   } catch {
-    // Nobody was left.
+    // The process group has already exited.
   }
 }

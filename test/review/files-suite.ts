@@ -24,7 +24,10 @@ const MAIN_BRANCH = { project_id: '42', ref: 'main' };
 const readRecipe = (name: string) =>
   parse(readFileSync(path.join(import.meta.dirname, '../../docs/examples/ci', name), 'utf8'));
 
-/** Pull, plan and apply with real git, on the store that `env` names. Each test goes on where the last one ended. */
+/**
+ * Tests pull, plan and apply with real git, on the store that `envOf` configures. Each test continues from the previous
+ * one.
+ */
 export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   const owned = new AsyncDisposableStack();
   let world: TestStack;
@@ -94,7 +97,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     return toPlain(reply.pillar) as { motd?: string; nginx?: Record<string, unknown>; db?: object };
   }
 
-  test('a viewer pulls and plans without a repository, and the files hold no secret', async () => {
+  test('a viewer can pull and plan without a repository, and the files contain no secrets', async () => {
     await run('token create viewer --role viewer --save viewer');
     const asViewer = { env: { COLONNADE_TOKEN_FILE: path.join(cli.dir, 'viewer', 'token') } };
     await run('pull estate', 0, asViewer);
@@ -115,7 +118,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('apply estate');
   });
 
-  test('the plan says what the minions then get, and the apply takes the commit', async () => {
+  test('the plan predicts what the minions get, and the apply records the commit', async () => {
     const was = await received('web-1');
     edit(WEB, 'workers: 8', 'workers: 16   # one for each core');
     const rule = 'rule: {field: minion_id, op: glob, pattern: "db-*"}';
@@ -136,7 +139,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('plan estate --check');
   });
 
-  test('number keys and bytes survive an apply and a pull', async () => {
+  test('numeric keys and bytes survive an apply and a pull', async () => {
     const [file = ''] = globSync('estate/collections/web~*.yaml', { cwd: cli.dir });
     edit(file, '80: http', '80: http\n    443: !!binary AQI=');
     commit('Open another port');
@@ -148,7 +151,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     );
   });
 
-  test('a hidden secret that no pull has seen stays, and is not overwritten', async () => {
+  test('a hidden secret that was never pulled is kept and not overwritten', async () => {
     await run('pillar create vault --root --hidden --as yaml', 0, { stdin: `{word: !secret ${SECRET}}` });
     git('commit', '--quiet', '--allow-empty', '--message', 'Nothing');
     assert.match(await run('apply estate'), /No file names 1 hidden pillar/u);
@@ -158,7 +161,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('pillar delete vault --root --yes');
   });
 
-  test('a change by hand blocks the apply until it is pulled, and a rotation does not', async () => {
+  test('a manual change blocks the apply until it is pulled, but a rotation does not', async () => {
     await run('pillar rotate nginx --collection web --field cookie');
     assert.match(await run('pull estate'), /The files match the estate/u);
     await run("pillar set nginx --collection web --field workers --value 4 --reason 'Out of memory'");
@@ -179,7 +182,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(await run('apply estate'), /No changes/u);
   });
 
-  test('files bring no secret, break no reference, and drop no generated value unasked', async () => {
+  test('files cannot add a secret, break a reference, or drop a generated value without asking', async () => {
     for (const [from, to, code, said] of [
       [/password: !secret/u, `password: !secret ${SECRET}`, 2, /web\.yaml:2: .*must not hold a secret/u],
       [/password: !secret/u, 'pass_phrase: !secret', 2, /none is stored here/u],
@@ -193,7 +196,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     }
   });
 
-  test('committed files as people save them change nothing, or are refused with their place', async () => {
+  test('common variations in saved files either change nothing or are refused with their location', async () => {
     const text = textOf(WEB);
     const was = await received('web-1');
     for (const [file, saved, said] of [
@@ -217,7 +220,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('apply estate');
   });
 
-  test('an emptied folder and an older commit delete nothing, and a meant deletion is whole', async () => {
+  test('an emptied folder and an older commit delete nothing, and an intended deletion is applied in full', async () => {
     for (const folder of ['collections', 'minions', 'base.yaml'])
       rmSync(path.join(cli.dir, 'estate', folder), { recursive: true });
     assert.match(await run('plan estate', 2), /no files besides estate\.yaml/u);
@@ -237,7 +240,10 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('collection get db', 3);
   });
 
-  /** Runs the script of a CI job, which has no token of Colonnade. @returns its exit code, and what it printed */
+  /**
+   * Runs the script of a CI job that has no Colonnade token.
+   * @returns its exit code and output
+   */
   async function runJob(script: string, variables: Record<string, string>): Promise<string> {
     const { COLONNADE_TOKEN_FILE: _, COLONNADE_URL, ...rest } = cli.env;
     const env = { ...rest, ESTATE_URL: COLONNADE_URL, ...variables };
@@ -269,7 +275,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(await job([login, 'colonnade plan estate'], { project_id: '42' }), /^0 /u);
   });
 
-  test("GitHub's jobs fetch their token, comment the plan, and apply", async () => {
+  test("GitHub's jobs fetch their token, post the plan as a comment, and apply", async () => {
     edit(WEB, 'user: nginx', 'user: httpd');
     commit('Run as httpd');
     const value = await platform.sign({ sub: 'job', ...MAIN_BRANCH });
@@ -305,7 +311,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.equal((await received('web-1')).nginx?.workers, 4);
   });
 
-  test('a schema set by hand is drift, is exported, and a hostile one is refused', async () => {
+  test('a manually set schema counts as drift and is exported, and a hostile one is refused', async () => {
     const set = 'schema set nginx --collection web --schema -';
     assert.match(await run(set, 7, { stdin: '$ref: other.json' }), /only point into the schema itself/u);
     const slow = `properties: {user: {pattern: '^${'(.*)*'.repeat(200)}!$'}}`;
@@ -330,7 +336,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(await run('import - --yes', 0, { stdin: exported.join() }), /schemas: 1 new/u);
   });
 
-  test('the nightly check finds a fault that came by a rule, and a file deletes a schema', async () => {
+  test('the nightly check finds a violation caused by a rule, and a file can delete a schema', async () => {
     await writeEstate(world.api).collection('backup');
     await run('schema set target --collection backup --required');
     await run('collection rule set backup --file -', 0, {
@@ -344,7 +350,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.doesNotMatch(await run('schema list'), /backup/u);
   });
 
-  test('a repository of one tree changes nothing outside of it', async () => {
+  test('a repository that owns one tree changes nothing outside it', async () => {
     await run('repository set main --collection web');
     assert.match(await run('plan estate', 5), /got its scopes after the last pull/u);
     await run('pull estate');

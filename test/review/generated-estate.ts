@@ -1,9 +1,9 @@
 import { MERGE_OPTIONS } from '@colonnade/contracts';
 import type { Random } from '../support/random.ts';
 
-// A small estate as files, and random edits of it. Few names and keys, so that layers meet.
+// A small estate as files, and random edits to it. There are few names and keys, so that layers overlap.
 
-/** Every value is YAML in one line. */
+/** Every value is a single line of YAML. */
 type Scope = { pillars: Record<string, string>; hidden?: Record<string, string> };
 type Collection = Scope & { parent?: string | undefined; rule?: string | undefined };
 
@@ -16,11 +16,11 @@ export type GeneratedEstate = {
 
 export const MASTER = 'm1';
 export const MINIONS = ['web-1', 'web-2', 'db-1', 'db-2'];
-/** No edit and no rule names it, so it stands for a new minion. */
+/** No edit or rule names this minion, so it represents a new one. */
 export const SPARE = 'spare';
 
 const COLLECTIONS = ['c1', 'c2', 'c3', 'c4', 'c5'];
-/** A value refers only to earlier names, so there is no cycle. `base` has all of them. */
+/** A value refers only to earlier names, so there are no cycles. `base` defines all of them. */
 const NAMES = ['site', 'ntp', 'nginx', 'users'];
 const KEYS = ['a', 'b', 'c'];
 const SCALARS = ['1', '1.0', '2', 'x', 'z', 'true', 'null'];
@@ -28,7 +28,7 @@ const STRATEGIES = ['whole', 'deep', 'deep', 'deep_append', 'deep_unique'];
 const PATTERNS = ['web-*', 'db-*', '*-1', '*-2', '*-?'];
 const TEXT = `!text '\${colonnade:host}.\${site:name}'`;
 
-/** An estate that has every kind of record. */
+/** Generates an estate with every kind of record. */
 export function generateEstate(random: Random): GeneratedEstate {
   const pillars = Object.fromEntries(NAMES.map((name) => [name, `{a: 1, b: [x], name: ${name}}`]));
   const some = () => ({ pillars: { nginx: mappingOf(random, [], 2), ntp: mappingOf(random, [], 2) } });
@@ -78,7 +78,7 @@ export const EDITS: Readonly<Record<string, Edit>> = {
   'move a collection'({ collections }, random) {
     const [id, moved] = random.pick(Object.entries(collections));
     const parent = random.pick(Object.keys(collections));
-    // A collection that moves below its own descendant leaves its children where it was.
+    // When a collection moves below its own descendant, its children take its old place.
     for (let at: string | undefined = parent; at !== undefined; at = collections[at]?.parent) {
       const above = collections[at];
       if (above?.parent === id) above.parent = moved.parent;
@@ -110,7 +110,7 @@ export const EDITS: Readonly<Record<string, Edit>> = {
   },
 };
 
-/** The texts by their paths in the folder. */
+/** Returns each file's path within the folder and its contents. */
 export function filesOf({ base, dev, collections, minions }: GeneratedEstate): [string, string][] {
   const inFolder = (folder: string, scopes: Readonly<Record<string, Scope>>) =>
     Object.entries(scopes).map(([id, scope]): [string, string] => [`${folder}/${id}.yaml`, textOf(scope)]);

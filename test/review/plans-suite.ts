@@ -27,19 +27,19 @@ import {
 import { startSaltCompiler } from './salt-compiler.ts';
 
 type Store = 'SQLite' | 'MongoDB';
-/** By minion: what it gets with `auto`, and in the environment `dev`. */
+/** Each minion's pillar with `auto` and in the `dev` environment. */
 type Pillars = ReadonlyMap<string, readonly [auto: ValueObject, dev: ValueObject]>;
 type Sides = { path: string; before?: Value | undefined; after?: Value | undefined };
 
-/** Each commit begins with the next kind of edit, so that a sample meets all kinds. */
+/** Each commit starts with the next kind of edit, so that even a small sample covers all kinds. */
 const KINDS = Object.entries(EDITS);
 const COMMITS = generatedCases(100, KINDS.length + 1);
 
-/** Adds the test that each plan of generated commits equals the difference of the pillars that Salt compiles. */
+/** Adds a test that the plan for each generated commit matches the change in the pillars that Salt compiles. */
 export async function testPlans(version: SaltVersion, store: Store): Promise<void> {
   const skip = (await reasonToSkip()) || (store === 'MongoDB' && (await skipWithoutMongo()));
   test(
-    `${COMMITS} plans say what changes in Salt ${version}, on ${store}`,
+    `${COMMITS} plans predict what changes in Salt ${version}, on ${store}`,
     { skip, timeout: 1_200_000 },
     (t) => comparePlans(t, version, store),
   );
@@ -116,7 +116,7 @@ function writeFolder(folder: string, estate: GeneratedEstate): void {
   }
 }
 
-/** A row names ten minions, so here it names all of them. */
+/** A row lists up to ten minions, which in this estate is all of them. */
 function checkEffects({ changes, affected, more }: Effects, before: Pillars, after: Pillars): void {
   const planned = changes.flatMap((row) =>
     row.minions.map((minion) => {
@@ -139,7 +139,7 @@ function checkEffects({ changes, affected, more }: Effects, before: Pillars, aft
 }
 
 function differences(was: ValueObject, now: ValueObject): string[] {
-  // That key describes the answer, and is no pillar.
+  // The `colonnade` key describes the response and is not a pillar.
   const names = new Set([was, now].flatMap(Object.keys)).difference(new Set(['colonnade']));
   return [...names].flatMap((name) => {
     const [before, after] = [was[name], now[name]];

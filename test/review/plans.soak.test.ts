@@ -1,2 +1,2 @@
-// All generated commits.
+// Runs all generated commits.
 import './plans.long.test.ts';

@@ -22,7 +22,7 @@ const USERS = { lead: 'editor', deputy: 'viewer', author: 'editor', night: 'edit
 
 type Row = Record<string, unknown>;
 
-/** Protections and proposals, on the store that `env` names. Each test goes on where the last one ended. */
+/** Tests protections and proposals on the store that `envOf` configures. Each test continues from the previous one. */
 export function testProtections(envOf: () => Promise<Record<string, string>>): void {
   const owned = new AsyncDisposableStack();
   const tokens = new Map<string, string>();
@@ -121,7 +121,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   const ofMinion = (minion_id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id });
   const isHeld = ({ status, field }: Row) => status === 409 && field === 'protection';
 
-  test('a protection holds what can reach its minions, and nothing else', async () => {
+  test('a protection holds changes that can affect its minions, and nothing else', async () => {
     const register = (id: string, collections: string[]) =>
       ask('admin', `PUT /masters/m1/minions/${id}`, { collections }, { 'if-none-match': '*' });
     const master = (envs: string[]) =>
@@ -193,7 +193,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await change('author', 'DELETE /masters/m1/minions/web-9')).status, 204);
   });
 
-  test('only trusted users move a protected minion by its inventory, give it tasks, or delete it', async () => {
+  test('only trusted users can move a protected minion through its inventory, give it tasks, or delete it', async () => {
     const send = (user: string, name: string) =>
       ask(user, 'POST /inventories', { master: 'm1', minion_id: 'web-1', os: { name } });
     assert.equal((await send('author', 'Debian')).status, 201);
@@ -231,7 +231,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await planOf(id)).status, 409);
   });
 
-  test('nobody is a second person through a new token, until an approved change lists it', async () => {
+  test('a new token does not count as a second person until an approved change lists it', async () => {
     const { id } = await addPillar('admin', inCollection('prod'), 'b', '?propose=true');
     await addToken('middle', 'middle', 'admin');
     const token = await addToken('invented', 'lead', 'editor', 'middle');
@@ -246,7 +246,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await pass(id, 'invented');
   });
 
-  test('an approval outlasts a new minion, but no other effect; applies at once write once', async () => {
+  test('an approval survives a new minion but no other new effect, and concurrent applies write once', async () => {
     const { id } = await addPillar('author', { tgt_type: 'root' }, 'motd', '?propose=true');
     const { digest } = await planOf(id);
     await approve('lead', id);
@@ -293,7 +293,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await received('web-1')).key, `${SECRET}-2`);
   });
 
-  test('an emergency needs somebody on call, closes what would show a sealed value, and alerts until it is acknowledged', async () => {
+  test('an emergency needs an on-call user, closes proposals that would expose a sealed value, and alerts until acknowledged', async () => {
     const waiting = await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fifth.example' });
     const line = "pillar undo ntp --root --yes --emergency --reason 'Clocks drift'";
     await run('author', line, 4);
@@ -317,7 +317,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal((await ask('author', `GET /proposals/${waiting.id}`)).state, 'closed');
   });
 
-  test('a scoped author sees only their own changes; an approver sees each value to its end', async () => {
+  test('a scoped author sees only their own changes, and an approver sees each value in full', async () => {
     const scoped_roles = [{ role: 'editor', collections: ['web'] }];
     tokens.set('team', String((await ask('admin', 'POST /tokens', { sub: 'team', scoped_roles })).token));
     const pillar = { ...inCollection('web'), name: 'long', value: `${'x'.repeat(900)}end` };
@@ -333,7 +333,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('lead', `proposal get ${id}`), /xend"/u);
   });
 
-  test('a proposed minion needs an approval once a rule would make it a protected one', async () => {
+  test('a proposed minion needs approval once a rule would make it protected', async () => {
     const absent = { 'if-none-match': '*' };
     const { id } = await ask(
       'author',
@@ -348,7 +348,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.deepEqual((await ask('author', 'GET /masters/m1/minions/db-9')).rule_collections, ['web']);
   });
 
-  test('a write that two protections hold needs both', async () => {
+  test('a write held by two protections needs approval under both', async () => {
     await run('admin', 'protection set linux --collection linux --approver deputy');
     assert.equal((await addPillar('night', inCollection('linux'), 'both', '?emergency=true')).status, 403);
     const { id } = await addPillar('author', inCollection('web'), 'both', '?propose=true');
@@ -358,7 +358,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await pass((await change('admin', 'DELETE /protections/linux?propose=true')).id, 'deputy');
   });
 
-  test('a restore of a scope is proposed whole, and only an emergency breaks a schema', async () => {
+  test('a scope restore is proposed as a whole, and only an emergency can break a schema', async () => {
     const { clock, pillarenv } = await addPillar('admin', inCollection('web'), 'first', '?emergency=true');
     await addPillar('admin', inCollection('web'), 'second', '?emergency=true');
     await pass(
@@ -412,7 +412,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.equal(new Set(await states()).size, 1);
   });
 
-  test('a held apply proposes by itself; from CI it needs one more approval, or none through --via', async () => {
+  test('a held apply becomes a proposal; from CI it needs one more approval, or none with --via', async () => {
     const git = (...args: string[]) =>
       execFileSync('git', args, { cwd: cli.dir, env: cli.env, encoding: 'utf8' });
     const commit = (workers: number) => {
@@ -449,7 +449,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await run('admin', 'repository create main --all', 5);
   });
 
-  test('how protected minions are served is held, and so is a task that names one', async () => {
+  test('a change to how protected minions are served is held, and so is a task that names one', async () => {
     const master = { envs: ['live'], on_unknown_minion: 'register', serve: 'generation' };
     const served = await change('admin', 'PUT /masters/m1?propose=true', master);
     const minions = [{ master: 'm1', minion_id: 'web-1' }];
@@ -460,7 +460,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     );
   });
 
-  test('an editor neither applies the proposal of another, nor calls an emergency that nothing holds', async () => {
+  test("an editor can neither apply someone else's proposal nor declare an emergency for a write that is not held", async () => {
     const { id } = await addPillar('author', { tgt_type: 'root', env: 'dev' }, 'foreign', '?propose=true');
     const applied = await apply('night', id);
     const unheld = await addPillar('night', { tgt_type: 'root', env: 'dev' }, 'urgent', '?emergency=true');
@@ -487,7 +487,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.match(await run('admin', line, 5), /bsd uses os\.name, which a minion chooses itself/u);
   });
 
-  test('the audit log says who approved and what was held, and no file holds the secret', async () => {
+  test('the audit log says who approved and what was held, and no file contains the secret', async () => {
     const written = () =>
       globSync('**/*.{log,jsonl}', { cwd: world.stack.dir })
         .map((file) => readFileSync(path.join(world.stack.dir, file), 'utf8'))

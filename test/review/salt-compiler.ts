@@ -10,7 +10,10 @@ import { copyLibrary, type SaltVersion } from '../support/salt.ts';
 
 const here = import.meta.dirname;
 
-/** One process of a real Salt that compiles pillars. @param colonnade the options of the external pillar */
+/**
+ * Starts a real Salt process that compiles pillars.
+ * @param colonnade the options of the external pillar
+ */
 export async function startSaltCompiler(dir: string, version: SaltVersion, colonnade: object) {
   const requirements = await readRequirements(path.join(here, `../salt/requirements-${version}.txt`));
   const python = await ensureVenv(`salt-${version}`, requirements);
@@ -32,7 +35,7 @@ export async function startSaltCompiler(dir: string, version: SaltVersion, colon
   const closed = once(child, 'close');
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   return {
-    /** Ask for one pillar at a time. */
+    /** Compiles one minion's pillar. Calls must not overlap. */
     async compile(minion: string, pillarenv: string | undefined): Promise<ValueObject> {
       child.stdin.write(`${JSON.stringify([minion, pillarenv])}\n`);
       const { value: line } = await lines.next();

@@ -19,7 +19,7 @@ export type Suite = 'everyday' | 'long' | 'soak';
 
 export type RunOptions = {
   suite: Suite;
-  /** What to run: files, folders, parts of a path or globs; empty for everything. */
+  /** The files, folders, partial paths or globs to run. An empty list runs everything. */
   paths: readonly string[];
 };
 

@@ -13,7 +13,7 @@ child.unref();
 const session = require('node:fs').readFileSync('/proc/self/stat', 'utf8').split(') ')[1].split(' ')[3];
 console.log([process.pid, session, child.pid].join(' '));`;
 
-test('a file leads a session, and what it leaves running is ended', {
+test('a file runs as a session leader, and the processes that it leaves behind are killed', {
   skip: process.platform !== 'linux',
 }, async () => {
   const env = { ...process.env, COLONNADE_TEST_NODE: process.execPath };

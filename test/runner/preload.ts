@@ -1,4 +1,4 @@
-// Loaded into each test process before its file.
+// Loaded into each test process before the test file.
 import '../../scripts/bootstrap/end-with-parent.mjs';
 import { existsSync, readFileSync, writeSync } from 'node:fs';
 import { registerHooks, syncBuiltinESMExports } from 'node:module';
@@ -10,7 +10,7 @@ import { WORKERS } from '../../scripts/bundle/workers.ts';
 const bundles = process.env.COLONNADE_TEST_BUNDLES;
 if (bundles !== undefined) startThreadsFrom(bundles);
 
-// Node.js looks for links along the path of each import, which takes a sixth of a test file's start.
+// Skip Node.js's symlink resolution for relative imports, which takes a sixth of a test file's startup time.
 registerHooks({
   resolve: (specifier, context, next) =>
     /^\.\.?\/.*\.[jt]s$/u.test(specifier) && context.conditions.includes('import')
@@ -18,7 +18,10 @@ registerHooks({
       : next(specifier, context),
 });
 
-/** A store that a test opens starts a thread, which loads in a fifth of the time from its bundle. */
+/**
+ * Starts worker threads from their bundles. Every store that a test opens starts a thread, and the bundle loads five
+ * times faster.
+ */
 function startThreadsFrom(folder: string): void {
   threads.Worker = class extends threads.Worker {
     constructor(file: string | URL, options?: WorkerOptions) {
@@ -30,7 +33,8 @@ function startThreadsFrom(folder: string): void {
   syncBuiltinESMExports();
 }
 
-// Linux counts hundredths of a second: user and system, of this process and of the children that it has waited for.
+// Report the user and system CPU time of this process and its reaped children. Linux counts it in hundredths of a
+// second.
 if (isMainThread && existsSync('/proc/self/stat')) {
   process.on('exit', () => {
     const fields = readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1)?.split(' ') ?? [];
@@ -38,7 +42,7 @@ if (isMainThread && existsSync('/proc/self/stat')) {
     try {
       writeSync(2, `processor time: ${ticks * 10} ms\n`);
     } catch {
-      // A full or closed pipe must not fail the file.
+      // A full or closed pipe must not fail the test file.
     }
   });
 }

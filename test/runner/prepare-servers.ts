@@ -6,8 +6,8 @@ const finders = {
 };
 
 /**
- * Finds or installs the servers once, before any test, so that no test waits for it, and tells the tests where they
- * are. A server that cannot be had is reported; its tests skip themselves.
+ * Finds or installs the servers once, before any test has to wait for them, and tells the tests where they are. If a
+ * server is unavailable, this reports it and the tests that need it skip themselves.
  */
 export async function prepareServers(report: Report): Promise<void> {
   for (const [variable, find] of Object.entries(finders)) {

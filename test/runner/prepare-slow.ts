@@ -13,9 +13,9 @@ const goPrograms = [
 ] as const;
 
 /**
- * Builds in the background what takes minutes on a new machine, while the quick tests run: Kubernetes, Go programs to
- * compare with, the Salt versions under test. A test that comes to it earlier waits for the same build; a failure is the test's to
- * report.
+ * Builds the things that take minutes on a new machine in the background while the quick tests run: Kubernetes, the Go
+ * reference programs and the Salt versions under test. A test that needs one sooner waits for the same build, and
+ * reports any failure itself.
  */
 export async function prepareSlow(root: string, files: readonly string[], report: Report): Promise<void> {
   await Promise.all([
@@ -43,7 +43,7 @@ async function prepareGo(root: string, files: readonly string[], report: Report)
 async function prepareSalt(root: string, files: readonly string[], report: Report): Promise<void> {
   const users = files.filter((file) => /^(?:test\/salt|test\/conformance\/yaml|infra\/salt)\//u.test(file));
   if (users.length === 0) return;
-  // Only the soak run has older versions.
+  // Only the soak run tests older versions.
   const versions = users.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {
     const requirements = path.join(root, 'test', 'salt', `requirements-${version}.txt`);

@@ -1,12 +1,12 @@
 import { inspect } from 'node:util';
 import type { FileResult, Tally } from './tally.ts';
 
-/** How much of a failed file's own output is shown. */
+/** The number of output lines to show for a failed file. */
 const outputLines = 200;
 const summaryLines = 6;
 const slowestFiles = 10;
 
-/** One line for a file that has ended; for one that failed, each failure in full and what the file wrote. */
+/** Prints one line for a finished file. For a failed file, also prints each failure in full and the file's output. */
 export function printFile(result: FileResult, progress: string, requireAll: boolean): void {
   const { file, passed, failures, skips, output } = result;
   const failed = failures.length > 0 || (requireAll && skips.length > 0);
@@ -25,7 +25,10 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
   }
 }
 
-/** What is worth knowing after the last file: the skips, and how each failure began. Some logs keep only their end. */
+/**
+ * Repeats the skips and the first lines of each failure after the last file, because some CI systems keep only the end
+ * of a log.
+ */
 export function printSummary(tally: Tally, requireAll: boolean, durationMs: number): void {
   const processorMs = tally.results.reduce((sum, result) => sum + (result.processorMs ?? 0), 0);
   console.log(`\n${tally.results.length} files in ${timesOf({ durationMs, processorMs })}`);
@@ -43,7 +46,7 @@ export function printSummary(tally: Tally, requireAll: boolean, durationMs: numb
   }
 }
 
-/** The files that took longest, and their seconds: where a run's time can be saved. */
+/** Prints the slowest files and their times, to show where a run could be shortened. */
 export function printSlowest({ results }: Tally): void {
   if (results.length < 2) return;
   console.log('slowest:');
@@ -56,7 +59,7 @@ function timesOf({ durationMs, processorMs }: Pick<FileResult, 'durationMs' | 'p
   return processorMs ? `${seconds(durationMs)}, ${seconds(processorMs)} CPU` : seconds(durationMs);
 }
 
-/** The runner wraps what a test threw, and says little of a process that ended; a person wants to see both. */
+/** Unwraps the error that a test threw, or says how its process exited. node:test obscures both. */
 function describeError(error: unknown): string {
   if (!(error instanceof Error)) return typeof error === 'string' ? error : inspect(error, { depth: 6 });
   if ('exitCode' in error && 'signal' in error) {

@@ -3,18 +3,18 @@ import { type EventData, run } from 'node:test';
 import type { Failure, FileResult, Skip } from './tally.ts';
 
 /**
- * One test may take this long, unless it names a limit itself: the limit of its `describe` does not count for it.
- * The longest tests need five minutes, and some machines are three times slower.
+ * The time limit for a test that does not set its own. A limit on the enclosing `describe` does not apply to its tests.
+ * The longest tests take five minutes, and some machines are three times slower.
  */
 const testLimitMs = 900_000;
-/** A file in which nothing begins or ends for longer than any test may take is stuck. */
+/** A file is stuck if no test starts or ends for longer than any test may take. */
 const silenceMs = testLimitMs + 30_000;
 
 const preload = new URL('./preload.ts', import.meta.url).href;
 
 type TestEvent = { name: string; nesting: number };
 
-/** The events that count; there are others. */
+/** The subset of node:test events that the runner uses. */
 type RunEvent =
   | { type: 'test:start'; data: EventData.TestStart }
   | { type: 'test:pass'; data: EventData.TestPass }
@@ -25,8 +25,8 @@ type RunEvent =
   | { type: 'test:summary'; data: EventData.TestSummary };
 
 /**
- * Runs one test file in a process of its own. Never throws: a file that crashes, hangs, ends early or holds no test
- * has a failure that says so.
+ * Runs one test file in its own process. Never throws: if the file crashes, hangs, exits early or contains no tests,
+ * the result includes a failure that says so.
  */
 export async function runFile(root: string, file: string, stop: AbortSignal): Promise<FileResult> {
   const absolute = path.join(root, file);
@@ -59,7 +59,7 @@ export async function runFile(root: string, file: string, stop: AbortSignal): Pr
   return { file, ...collector.result(), durationMs: Date.now() - start };
 }
 
-/** Sums up the events of one file. */
+/** Collects the events of one file into a result. */
 function createCollector(file: string) {
   const failures: Failure[] = [];
   const skips: Skip[] = [];
@@ -68,7 +68,7 @@ function createCollector(file: string) {
   let output = '';
   let ended = false;
   const fullName = ({ name, nesting }: TestEvent) => {
-    // The runner reports what is wrong with a whole file under the file's own name.
+    // node:test reports a failure of the whole file under the file's name.
     if (name === file) return 'the file';
     return [...names.slice(0, nesting), name].join(' > ');
   };
@@ -82,11 +82,11 @@ function createCollector(file: string) {
         output += event.data.message;
         break;
       case 'test:summary':
-        // One comes from the file's own process, when it has come to its end; the runner's own names no file.
+        // The file's process sends a summary when it finishes. The runner's own summary names no file.
         if (event.data.file) ended = true;
         break;
       case 'test:diagnostic':
-        // Such as an error thrown after its test had ended: the file fails, and only this says why.
+        // A diagnostic may be the only explanation for a failed file, such as an error thrown after its test ended.
         if (event.data.file) output += `${event.data.message}\n`;
         break;
       case 'test:pass':
@@ -100,7 +100,7 @@ function createCollector(file: string) {
     }
   };
   const takePass = (data: EventData.TestPass) => {
-    // A suite that is skipped is all that is heard of its tests.
+    // A skipped suite reports nothing about its tests, so count the suite itself.
     if (data.name === file || (data.details.type === 'suite' && data.skip === undefined)) return;
     if (data.skip === undefined && data.todo === undefined) passed += 1;
     else skips.push({ name: fullName(data), reason: String(data.skip ?? `to do ${data.todo}`) });
@@ -118,7 +118,7 @@ function createCollector(file: string) {
   return { take, result, fail: (name: string, error: unknown) => void failures.push({ name, error }) };
 }
 
-/** Takes the line that `preload.ts` writes out of a file's output. */
+/** Extracts the CPU time line that `preload.ts` adds to a file's output. */
 function takeProcessorTime(text: string): Pick<FileResult, 'output' | 'processorMs'> {
   const line = /processor time: (\d+) ms\n/gu;
   const ms = [...text.matchAll(line)].at(-1)?.[1];

@@ -6,12 +6,12 @@ import { describe, it } from 'node:test';
 import { tempDir } from '../support/temp.ts';
 import type { FileResult } from './tally.ts';
 
-/** Node.js refuses to run tests in a process that it believes to be a test itself. */
+/** Node.js refuses to run tests from a process that it believes is itself a test. */
 const { NODE_TEST_CONTEXT, COLONNADE_REQUIRE_ALL, ...env } = process.env;
 
 type Result = Omit<FileResult, 'failures'> & { failures: [string, unknown][] };
 
-/** What the runner makes of a file with this text. */
+/** Returns the runner's result for a test file with this source. */
 async function resultOf(text: string): Promise<Result> {
   await using dir = await tempDir('runner');
   await writeFile(
@@ -28,7 +28,7 @@ async function resultOf(text: string): Promise<Result> {
 }
 
 describe('runFile counts', { concurrency: 2 }, () => {
-  it('tests, not what groups them, and names a failure by its path', async () => {
+  it('tests but not their groups, and names a failure by its path', async () => {
     const result = await resultOf(`
       test('one', () => console.log('said'));
       describe('group', () => { test('two', () => {}); test('three', () => { throw new Error('broken'); }); });
@@ -49,7 +49,7 @@ describe('runFile counts', { concurrency: 2 }, () => {
     assert.equal(result.output, '');
   });
 
-  it('skips and tests still to be done apart', async () => {
+  it('skipped and todo tests separately', async () => {
     const result = await resultOf(
       `test('a', { skip: 'no server' }, () => {}); test('b', { todo: 'soon' }, () => {});
        describe('c', { skip: 'no server' }, () => { test('d', () => {}); });`,
@@ -87,7 +87,7 @@ describe('runFile counts', { concurrency: 2 }, () => {
 });
 
 describe('npm test', () => {
-  it('closes with a count also when it cannot begin', () => {
+  it('ends with a count even when it cannot start', () => {
     const run = path.join(import.meta.dirname, '..', 'run.ts');
     const { status, stdout } = spawnSync(process.execPath, [run, 'no-such-test'], { env, encoding: 'utf8' });
     assert.equal(status, 1);

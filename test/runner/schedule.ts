@@ -1,14 +1,15 @@
-// Some test files compute all the time, and others mostly wait. A fixed number at once would idle or overload the machine.
+// Some test files are CPU-bound and others mostly wait, so a fixed concurrency would leave the machine idle or overload
+// it.
 import { availableParallelism, cpus } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const WATCH_MS = 500;
-/** One more file starts when the others leave this much of a core idle. */
+/** Start another file when the running ones leave at least this fraction of a core idle. */
 const SPARE_CORES = 0.25;
-/** Files that wait now may all compute later. */
+/** Cap the number of files, because those that are waiting now may all need the CPU later. */
 const MOST_FILES_A_CORE = 3;
 
-/** Runs the files in their order: one more than there are cores, and more while the machine has time to spare. */
+/** Runs the files in order, one more at a time than there are cores, and more while the machine has idle time. */
 export async function runSideBySide(
   files: readonly string[],
   run: (file: string) => Promise<void>,
@@ -17,7 +18,8 @@ export async function runSideBySide(
   const cores = Math.max(2, availableParallelism());
   const running = new Set<Promise<void>>();
   for (const file of files) {
-    // A watch starts anew whenever a file ends, so it misses the pauses of short files. The extra file fills those.
+    // The idle measurement restarts whenever a file ends, so it misses the pauses of short files. The extra file fills
+    // those pauses.
     while (running.size > cores) {
       const idleCores = await Promise.race([countIdleCores(), ...running]);
       if ((idleCores ?? 0) >= SPARE_CORES && running.size < MOST_FILES_A_CORE * cores) break;
@@ -29,7 +31,10 @@ export async function runSideBySide(
   await Promise.all(running);
 }
 
-/** Watches the machine for a moment. @returns how many cores had nothing to do, on average */
+/**
+ * Samples CPU usage briefly.
+ * @returns the average number of idle cores
+ */
 async function countIdleCores(): Promise<number> {
   const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0);
   const [idleBeforeMs, beganMs] = [idleMs(), performance.now()];

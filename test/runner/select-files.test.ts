@@ -25,18 +25,18 @@ describe('selectFiles', () => {
   after(() => dir[Symbol.asyncDispose]());
   const select = (...args: string[]) => selectFiles(dir.path, readRunOptions(args));
 
-  it('takes the everyday tests, or the long ones, and each file once', async () => {
+  it('selects the everyday tests or the long ones, and each file once', async () => {
     assert.deepEqual(await select(), ['test/quick.test.ts', 'services/a/b.test.ts']);
     assert.deepEqual(await select('--long'), ['services/a/b.long.test.ts', 'scripts/varied.long.test.ts']);
   });
 
-  it('takes a long test too when its file or its folder is named', async () => {
+  it('also selects a long test when its file or folder is named', async () => {
     assert.deepEqual(await select('services/a/b.long.test.ts'), ['services/a/b.long.test.ts']);
     assert.deepEqual(await select('services'), ['services/a/b.long.test.ts', 'services/a/b.test.ts']);
     assert.deepEqual(await select('--long', 'services'), ['services/a/b.long.test.ts']);
   });
 
-  it('takes the soak tests, and the tests that have generated cases or variations, for the soak run', async () => {
+  it('selects soak tests, and tests with generated cases or variations, for the soak run', async () => {
     assert.deepEqual(await select('--soak'), [
       'test/quick.test.ts',
       'services/a/b.soak.test.ts',
@@ -46,7 +46,7 @@ describe('selectFiles', () => {
     assert.deepEqual(await select('services/a/b.soak.test.ts'), ['services/a/b.soak.test.ts']);
   });
 
-  it('refuses a path without such a test, and an option that there is not', async () => {
+  it('rejects a path with no matching test, and an unknown option', async () => {
     await assert.rejects(select('--long', 'test'), /no long test file matches "test"/);
     assert.throws(() => select('--slow'), /--slow.*\n\nnpm test/s);
   });

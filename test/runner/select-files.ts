@@ -3,22 +3,22 @@ import { glob, stat } from 'node:fs/promises';
 import path from 'node:path';
 import type { RunOptions } from './options.ts';
 
-/** The folders with the longest files come first, so that no core waits for one of them at the end. */
+/** The folders with the slowest files come first, so that the run does not end with idle cores waiting for one file. */
 const FOLDERS = ['infra', 'packages', 'services/tls-rotator', 'test', 'services', 'scripts'];
 
-/** A test that takes minutes, or needs a cluster, outages, upgrades or browsers, says so in its file's name. */
+/** Long tests take minutes, or need a cluster, outages, upgrades or a browser. */
 export const isLong = (file: string): boolean => file.endsWith('.long.test.ts');
 
-/** A test that needs more time than each change can give it: many faults, every version, real waiting times. */
+/** Soak tests are too slow to run on every change: they try many faults, every version or real waiting times. */
 export const isSoak = (file: string): boolean => file.endsWith('.soak.test.ts');
 
-/** A file that does more in the soak run imports a seed, or has generated cases or variations. */
+/** Matches files that do more in the soak run, because they import a seed or have generated cases or variations. */
 const DOES_MORE = /\/support\/(?:seed|property|fuzz)\.ts'|\b(?:generatedCases|soakTest)\(/u;
 
 /**
- * The test files to run, relative to the checkout.
- * With paths, the everyday suite also takes the long tests there, and a soak test that is named in full.
- * @param options.paths files, folders, parts of a path, or globs
+ * Returns the test files to run, relative to the checkout. With paths, the everyday suite also includes the long tests
+ * under them, and any soak test named in full.
+ * @param options.paths files, folders, partial paths or globs
  * @throws Error when a path matches no test
  */
 export async function selectFiles(root: string, { paths, suite }: RunOptions): Promise<string[]> {

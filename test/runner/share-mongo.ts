@@ -6,8 +6,8 @@ import { startReplicaSet } from '../support/replica-set.ts';
 import { isSoak } from './select-files.ts';
 
 /**
- * Starts a replica set for all test files that share a MongoDB, if there are any, and names it in MONGODB_URL. Where it
- * cannot be had, that is reported, and the tests skip themselves.
+ * Starts one replica set for all test files that share a MongoDB, if there are any, and sets MONGODB_URL. If MongoDB is
+ * unavailable, this reports it and the tests skip themselves.
  */
 export async function shareMongo(
   root: string,
@@ -18,7 +18,7 @@ export async function shareMongo(
   const texts = await Promise.all(files.map((file) => readFile(path.join(root, file), 'utf8')));
   if (!texts.some((text) => text.includes('mongoForTests('))) return undefined;
   try {
-    // Three members do each write three times. The soak run has three, of the slower build.
+    // Three members would triple every write, so only the soak run uses three, with the slower build.
     const set = await startReplicaSet(
       files.some(isSoak) ? { members: 3, build: 'mongodb8' } : { members: 1 },
     );

@@ -6,12 +6,12 @@ export type FileResult = {
   file: string;
   passed: number;
   failures: readonly Failure[];
-  /** Tests skipped, and those marked as still to be done. */
+  /** Skipped tests, including those marked as todo. */
   skips: readonly Skip[];
-  /** What the file wrote, both streams together. */
+  /** The file's combined stdout and stderr. */
   output: string;
   durationMs: number;
-  /** Processor time of the file and of the processes that it started; known only on Linux. */
+  /** The CPU time of the file and of the processes that it started. Available only on Linux. */
   processorMs?: number | undefined;
 };
 
@@ -29,7 +29,7 @@ export function passedCount(tally: Tally): number {
   return tally.results.reduce((sum, { passed }) => sum + passed, 0);
 }
 
-/** Where everything is required, a skipped test has failed. */
+/** With `requireAll`, a skipped test counts as a failure. */
 export function failedCount(tally: Tally, requireAll: boolean): number {
   const count = ({ failures, skips }: FileResult) => failures.length + (requireAll ? skips.length : 0);
   return tally.results.reduce((sum, result) => sum + count(result), 0);

@@ -13,7 +13,7 @@ import { testChannel } from './channel-suite.ts';
 import { AUTHOR, IDS, MASTERS, MERGED, MERGED_AUTO, SALT_BOX_KEY, SECRET_MARK } from './database.ts';
 import { type SaltBoxWorld, startSaltBoxWorld } from './world.ts';
 
-// The runner shares a MongoDB with the files that name mongoForTests(), which the world calls.
+// The runner shares a MongoDB only with files that mention mongoForTests(), which this file calls through its world.
 describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   let world: SaltBoxWorld;
   let channel: Channel;
@@ -24,7 +24,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   });
   after(() => owned.disposeAsync());
 
-  /** @returns all that the command has printed */
+  /** @returns everything that the command printed */
   async function adopt(code: number, ...words: string[]): Promise<string> {
     const { stdout, stderr, code: found } = await world.cli.pipe(['adopt', ...words]);
     const said = stdout + stderr;
@@ -97,7 +97,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.equal((await json('pillar', 'get', 'token', '--root')).is_secret, true);
   });
 
-  // Here, because the tests below add root pillars.
+  // This must run before the tests below, which add root pillars.
   testChannel(() => ({ world: world.colonnade, channel }));
 
   test('a later run replaces a secret only if Salt.Box has the newer one', async () => {
@@ -114,7 +114,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.equal(await revealed(), `newer ${SECRET_MARK}`);
   });
 
-  test('what pillar-api or JSON refuses needs --leave-out; a query that cannot run is reported', async () => {
+  test('values that pillar-api or JSON rejects need --leave-out, and a query that cannot run is reported', async () => {
     const data = { $outline: '{}', $order: '1', '!!x': 1 };
     const { db, from } = await databaseWith(
       ...[rootPillar('fits', data), rootPillar('date', [new Date()]), rootPillar('nan', Number.NaN)],
@@ -140,7 +140,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.deepEqual((await json('pillar', 'get', 'fits', '--root')).value, data);
   });
 
-  test('a wrong key or none adopts nothing, also with --leave-out', async () => {
+  test('a wrong or missing key adopts nothing, even with --leave-out', async () => {
     const { from } = world.saltBox;
     const wrong = await privateFile(world.cli.dir, 'wrong.key', Buffer.alloc(32).toString('base64'));
     const short = await privateFile(world.cli.dir, 'short.key', SECRET_MARK);
@@ -149,7 +149,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.match(await adopt(2, ...from, '-y', '--leave-out'), /5 secrets: pass .* --key-file/u);
   });
 
-  test('a token that may not write everything leaves nothing out', async () => {
+  test('records that the token may not write are not silently left out', async () => {
     const { token } = await json('token', 'create', 'eve', '--role', 'editor');
     const env = { COLONNADE_TOKEN_FILE: await privateFile(world.cli.dir, 'editor', token) };
     const { db, from } = await databaseWith(rootPillar('of eve', 1));
@@ -159,7 +159,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.match(stderr, /adopt as an admin/u);
   });
 
-  test("a database that is empty, another program's, or without pillars is a failure", async () => {
+  test('a database that is empty, belongs to another program, or has no pillars is an error', async () => {
     const { db, from } = world.freshDatabase();
     assert.match(await adopt(2, ...from, '-y'), /is empty or does not exist: check its name/u);
     await db.collection('orders').insertOne({});
@@ -167,7 +167,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.match(await adopt(7, ...(await databaseWith()).from, '-y'), /no pillar that can be adopted/u);
   });
 
-  test('a server that does not answer is named, and a password in the URL is not', async () => {
+  test('the error for an unresponsive server names the server but not the password in its URL', async () => {
     await using silent = createServer((socket) => socket.resume().on('error', () => {}));
     await once(silent.listen(0, '127.0.0.1'), 'listening');
     const place = `127.0.0.1:${(silent.address() as AddressInfo).port}/saltbox`;

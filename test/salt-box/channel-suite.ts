@@ -17,7 +17,7 @@ const REQUESTS = MERGED.map(({ master, minionId, pillarenv }) => ({
   pillarenv,
 }));
 const ANSWERS = MERGED.map(({ master, pillar }) => ({ master, pillars: pillar, error: null }));
-/** Its pillar has secrets, so its merge waits for crypto-kms. */
+/** This minion's pillar has secrets, so its merge waits for crypto-kms. */
 const WEB_1: Asked = { master: 'm1', minion_id: 'web-1', pillarenv: 'base' };
 const [OF_WEB_1] = ANSWERS;
 
@@ -30,8 +30,8 @@ const isInTime = (answer: Answer | null | undefined): answer is Answer =>
   Boolean(answer) && !TOO_SLOW.test(answer?.error ?? '');
 
 /**
- * Mergers have 2.5 seconds, which a busy machine can miss. Such an attempt proves nothing: it gives nothing, and is
- * repeated. Unlike in `waitFor`, a throw fails the test at once.
+ * Repeats an attempt until it returns a result. Mergers have only 2.5 seconds, which a busy machine can miss, and such
+ * an attempt proves nothing. Unlike in `waitFor`, an exception fails the test immediately.
  */
 async function repeat<T>(what: string, attempt: () => Promise<T | undefined | false>): Promise<T> {
   for (const deadline = Date.now() + 120_000; Date.now() < deadline; await delay(250)) {
@@ -41,7 +41,7 @@ async function repeat<T>(what: string, attempt: () => Promise<T | undefined | fa
   return assert.fail(`no attempt gave ${what}`);
 }
 
-/** The sum of a counter's series whose labels hold this text. */
+/** Sums the series of a counter whose labels contain `label`. */
 async function count(mergers: readonly ServiceProcess[], metric: string, label = ''): Promise<number> {
   const texts = await Promise.all(mergers.map(async ({ url }) => (await fetch(`${url}/metrics`)).text()));
   return texts
@@ -61,7 +61,10 @@ async function checkOf({ url }: ServiceProcess) {
   return { status: answer.status, ...checks.find(({ name }) => name === 'salt-box') };
 }
 
-/** Salt.Box's master module against a stack that has adopted the test database. Its two mergers have `channel.env`. */
+/**
+ * Tests Salt.Box's master module against a stack that has adopted the test database. Its two mergers must run with
+ * `channel.env`.
+ */
 export function testChannel(get: () => { world: TestStack; channel: Channel }): void {
   describe("Salt.Box's channel", () => {
     let world: TestStack;
@@ -75,8 +78,9 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     const untilSubscribed = () =>
       waitFor('both mergers', async () => (await Promise.all(mergers.map(checkOf))).every(({ ok }) => ok));
     /**
-     * Waits until the mergers have finished with the messages that `send` publishes. Two replies to one fail the test.
-     * @returns undefined if a merger has missed a message, as it does while it connects again
+     * Waits until the mergers have finished with the messages that `send` publishes. The test fails if a message gets
+     * two replies.
+     * @returns undefined if a merger missed a message, which happens while it reconnects
      */
     const settled = async <T>(messages: number, send: (replyChannels: string[]) => Promise<T>) => {
       await untilSubscribed();
@@ -97,7 +101,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     };
     const askOnce = async (...requests: readonly Asked[]) =>
       (await settled(requests.length, () => channel.ask(...requests)))?.result ?? [];
-    /** Asks side by side. A request whose reply was too slow, or did not come, is asked again by itself. */
+    /** Sends the requests concurrently. A request whose reply is late or missing is retried on its own. */
     const ask = async (...requests: readonly Asked[]) => {
       const first = await askOnce(...requests);
       const answers: Answer[] = [];
@@ -113,14 +117,14 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     const errorOf = async (request: Asked) => (await ask(request))[0]?.error ?? '';
     const setMaster = (id: string, fields: object) =>
       world.api.call('PUT', `/masters/${id}`, fromPlain({ envs: [], ...fields }), { 'if-match': '*' });
-    /** Who holds the claim of a request, and when the claim ends. */
+    /** Returns the holder of a request's claim, and when the claim expires. */
     const claimOf = async (replyTo = '') => {
       const key = `colonnade:salt-box:${replyTo}`;
       const [[, holder] = [], [, end] = []] =
         (await channel.admin.multi().get(key).pexpiretime(key).exec()) ?? [];
       return { holder: String(holder), end };
     };
-    /** Asks for `WEB_1`, and calls `look` until that gives true or the master has stopped waiting. */
+    /** Requests `WEB_1`, and calls `look` until it returns true or the master stops waiting. */
     const askAndWatch = async (look: (claim: Awaited<ReturnType<typeof claimOf>>) => Promise<boolean>) => {
       const attempt = await settled(1, async (replyChannels) => {
         let [isOver, wasSeen] = [false, false];
@@ -142,12 +146,12 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       for (const master of MASTERS) await channel.putToken(master, (await createToken(master)).token);
     });
 
-    test('FastStream gets exactly one right reply from two mergers', async () => {
+    test('FastStream gets exactly one correct reply from two mergers', async () => {
       assert.deepEqual(await ask(...REQUESTS), ANSWERS);
       assert.deepEqual(await channel.admin.acl('LOG'), [], "the manual's user lacks no right");
     });
 
-    test('blanks around commas are ignored, and the default is base', async () => {
+    test('spaces around commas are ignored, and the default is base', async () => {
       const [plain, blank, absent] = await ask(
         { ...WEB_1, pillarenv: `base,task:${IDS.running}` },
         { ...WEB_1, pillarenv: `base, task:${IDS.running}` },
@@ -160,7 +164,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     test('a merge and a refusal have one record each, and no minion is registered', async () => {
       await setMaster('m2', { on_unknown_minion: 'register' });
       let attempts = 0;
-      // A merger that the machine holds up loses its claim, and then both mergers record the request.
+      // If a busy machine stalls a merger, it loses its claim, and then both mergers record the request.
       await repeat('one record each', async () => {
         attempts += 1;
         const stranger = { master: 'm2', minion_id: `stranger-${attempts}` };
@@ -196,7 +200,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       }
     });
 
-    test('a new token counts at once, and so does a revocation', async () => {
+    test('a new token takes effect immediately, and so does a revocation', async () => {
       const revoked = await createToken('m1');
       await channel.putToken('m1', revoked.token);
       await world.api.call('DELETE', `/masters/m1/tokens/${revoked.jti}`);
@@ -205,7 +209,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
     });
 
-    test('messages without a token or a fit reply channel get no reply, and few lines in the log', async () => {
+    test('messages without a token or a valid reply channel get no reply, and produce few log lines', async () => {
       await writeFile(path.join(channel.tokensDir, '../outside'), (await createToken('m1')).token, {
         mode: 0o600,
       });
@@ -239,7 +243,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
 
     test('a slow merger renews its claim, and the master learns why the merge failed', async () => {
       await repeat('a renewal and the reason', async () => {
-        // A merger that has not yet read the keys of tokens fails before it renews anything.
+        // A merger that has not yet read the token verification keys fails before it renews anything.
         assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
         await using _paused = await pause(world.stack.kms);
         const endOfHolder = new Map<string, unknown>();
@@ -253,12 +257,12 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       });
     });
 
-    test('if the merger that claimed a request is killed, the other one gives the only reply', async () => {
+    test('if the merger that claimed a request is killed, the other one sends the only reply', async () => {
       const both = mergers;
       await repeat('a reply of the other merger', async () => {
         assert.deepEqual(await ask(...REQUESTS), ANSWERS);
         await using undo = new AsyncDisposableStack();
-        // So the merger cannot finish before it is killed.
+        // Pause crypto-kms so that the merger cannot finish before it is killed.
         const paused = undo.use(await pause(world.stack.kms));
         const { answer, wasSeen } = await askAndWatch(async ({ holder }) => {
           const victim = both.find(({ pid }) => holder.split('-').at(-2) === String(pid));
@@ -279,7 +283,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       });
     });
 
-    test('/readyz and health tell of a Redis that is down or refuses; mergers stay ready, and subscribe again', async () => {
+    test('/readyz and health report a Redis that is down or refuses access; mergers stay ready and resubscribe', async () => {
       const untilFault = (reason: RegExp) =>
         waitFor(String(reason), async () => {
           const checks = await Promise.all(mergers.map(checkOf));
@@ -295,7 +299,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       await health.untilNamed('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
       await channel.redis.kill('SIGKILL');
       await untilFault(/ECONNREFUSED/u);
-      // It reads the user's rights from its file again.
+      // Restarting makes Redis reload the user's permissions from its file.
       await channel.redis.restart();
       await untilSubscribed();
       await channel.reconnectMaster();

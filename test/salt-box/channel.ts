@@ -13,13 +13,13 @@ import { tempDir } from '../support/temp.ts';
 import { saltBoxPython } from './database.ts';
 
 export type Asked = { master: string; minion_id: string; pillarenv?: string };
-/** `pillars` is the JSON of what Python got. */
+/** `pillars` is the data that Python received, as JSON. */
 export type Answer = { master: string; pillars: string; error: string | null };
 export type Channel = Awaited<ReturnType<typeof startChannel>>;
 
 const PASSWORD = 'of-the-mergers';
 
-/** Salt.Box's Redis, with TLS and the manual's user for the mergers. `env` turns their listener on. */
+/** Starts Salt.Box's Redis, with TLS and the mergers' user from the manual. `env` enables the mergers' listener. */
 export async function startChannel() {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('salt-box-channel')).path;
@@ -74,7 +74,10 @@ function connectAdmin({ host, port, adminUser: username, adminPassword: password
   return new Redis({ host, port, username, password, protocol: 2 }).on('error', () => {});
 }
 
-/** FastStream in a process of its own. `ask` sends its requests side by side, and gives null for no reply. */
+/**
+ * Starts FastStream in its own process. `ask` sends its requests concurrently, and returns null for any that gets no
+ * reply.
+ */
 async function startMaster({ host, port, adminUser, adminPassword }: RedisServer) {
   const script = path.join(import.meta.dirname, 'ask.py');
   const child = spawn(await saltBoxPython(), ['-W', 'ignore::DeprecationWarning', script], {
@@ -88,7 +91,7 @@ async function startMaster({ host, port, adminUser, adminPassword }: RedisServer
     const { value } = await lines.next();
     return JSON.parse(value ?? assert.fail('the FastStream client has ended'));
   };
-  // Waits until it has started.
+  // An empty request waits until the process has started.
   await ask();
   return {
     ask,
@@ -99,7 +102,7 @@ async function startMaster({ host, port, adminUser, adminPassword }: RedisServer
   };
 }
 
-/** Hears all that is published from now on. */
+/** Records everything that is published from now on. */
 export async function overhear({ redis }: Channel) {
   const spy = connectAdmin(redis);
   const counts = new Map<string, number>();
@@ -112,7 +115,7 @@ export async function overhear({ redis }: Channel) {
   return {
     /** The reply channel of each request. */
     requests,
-    /** How many replies each request has got until now. */
+    /** Returns the number of replies that each request has received so far. */
     async countReplies(): Promise<number[]> {
       await spy.ping();
       return requests.map((replyTo) => counts.get(replyTo) ?? 0);

@@ -5,15 +5,15 @@ import { entriesOf, isMapping, parseValue, type Value } from '@colonnade/value';
 import { type Db, Double, Int32, Long, ObjectId } from 'mongodb';
 import { ensureVenv, readRequirements } from '../support/python.ts';
 
-/** A small estate in the shapes that Salt.Box stores, and what its minions get. */
+/** A small estate in Salt.Box's storage format, and the pillars that its minions get. */
 
 /** Salt.Box's `pillars_kek_b64`. */
 export const SALT_BOX_KEY = Buffer.alloc(32, 'a key for tests').toString('base64');
-/** Every secret holds this text, and nothing else does. */
+/** Every secret contains this string, and nothing else does. */
 export const SECRET_MARK = 's3cret';
 
 const hex = (n: number) => `69d4${n.toString(16).padStart(20, '0')}`;
-/** The `_id` of each document that another document names. */
+/** The `_id` of each document that another document refers to. */
 export const IDS = {
   root: hex(1),
   eu: hex(2),
@@ -41,7 +41,7 @@ const TYPES = '{"z":3.0,"443":9223372036854775807,"22":-1,"a":[null,true,0.1,"é
 // biome-ignore lint/suspicious/noTemplateCurlyInString: it looks like a reference, and must stay text
 const MARKERS = '{"a":{"!ref":"motd"},"b":{"!secret":"x"},"!int 1":"${motd}","c":{"$ref":"x","$id":1}}';
 
-/** The values are JSON texts, since JavaScript has neither `3.0` nor that order of keys. */
+/** The values are JSON strings, because JavaScript cannot represent `3.0` or this key order. */
 const ROOT = { markers: MARKERS, motd: '"hello"', token: '"root s3cret"', types: TYPES, workers: '1' };
 const EU = { region: '"eu"', workers: '2' };
 const WEB = { tls: '{"bits":2048,"key":"web s3cret","ratio":2.0}', workers: '4' };
@@ -57,7 +57,9 @@ function merged(master: string, minionId: string, pillarenv: string, ...scopes: 
   return { master, minionId, pillarenv, pillar };
 }
 
-/** What Salt.Box answers, by its rules of the merge. `pillar` is JSON as `orderedText` writes it, with sorted names. */
+/**
+ * The responses that Salt.Box's merge rules produce. `pillar` is JSON as `orderedText` writes it, with sorted names.
+ */
 export const MERGED = [
   merged('m1', 'web-1', 'base', ROOT, WEB_1),
   merged('m1', 'web-2', 'base', ROOT),
@@ -71,7 +73,7 @@ export const MERGED = [
   merged('m1', 'db-1', `base,task:${IDS.waiting}`, ROOT, WAITING, DB_1),
 ];
 
-/** What each minion gets for `auto`, which only Colonnade has: all its collections. */
+/** Each minion's pillar for `auto`, which exists only in Colonnade and covers all of the minion's collections. */
 export const MERGED_AUTO = [
   merged('m1', 'web-1', 'auto', ROOT, EU, WEB, DEBIAN, WEB_1),
   merged('m1', 'web-2', 'auto', ROOT, EU, WEB),
@@ -81,7 +83,7 @@ export const MERGED_AUTO = [
 
 const besideThis = (file: string) => fileURLToPath(new URL(file, import.meta.url));
 
-/** The Python that has `cryptography` and FastStream. */
+/** Returns a Python interpreter that has `cryptography` and FastStream. */
 export async function saltBoxPython(): Promise<string> {
   return await ensureVenv('salt-box', await readRequirements(besideThis('requirements.txt')));
 }
@@ -91,7 +93,7 @@ const dated = (n = 10) => ({ created: day(n), modified: day(n) });
 const identified = (id: string) => ({ _id: new ObjectId(id), ...dated() });
 const user = (sub: string) => ({ sub, email: `${sub}@example.org`, email_verified: true, name: sub });
 
-/** Fills an empty database. All of it can be adopted, or is left out without asking. */
+/** Fills an empty database. Every document is either adoptable or left out without a prompt. */
 export async function fillSaltBox(db: Db): Promise<void> {
   const documents = { ...fleet(), ...tasks(), pillars: await pillars() };
   for (const [name, all] of Object.entries(documents)) await db.collection(name).insertMany(all);
@@ -181,7 +183,8 @@ async function pillars() {
     ...scope('collection', IDS.eu, collectionEnv(IDS.eu), EU),
     ...scope('collection', IDS.web, collectionEnv(IDS.web), WEB),
     ...scope('collection', IDS.debian, collectionEnv(IDS.debian), DEBIAN),
-    // web-1 was deleted and has registered again. Its earlier pillars still count, unless a newer one has their name.
+    // web-1 was deleted and has registered again. Its earlier pillars still apply, unless a newer one has the same
+    // name.
     ...scope('minion', IDS.formerWeb1, 'minion_id:web-1;master:m1', { ...WEB_1, motd: '"former"' }, 1),
     ...scope('minion', IDS.web1, 'minion_id:web-1;master:m1', { motd: WEB_1.motd }),
     ...scope('minion', IDS.db1, 'minion_id:db-1;master:m1', DB_1),
@@ -194,7 +197,7 @@ async function pillars() {
   const secrets = all.filter(({ document }) => document.is_secret);
   const sealed = await encrypt(
     secrets.map(({ json, document: { tgt_type, tgt_id, pillarenv, name } }) => {
-      // Some versions of Salt.Box put `pillars:` in front.
+      // Some versions of Salt.Box add the prefix `pillars:`.
       const prefix = tgt_id.equals(IDS.db1) ? 'pillars:' : '';
       return { aad: `${prefix}${tgt_type}:${tgt_id}:${pillarenv}:${name}`, json };
     }),
@@ -211,7 +214,7 @@ async function encrypt(secrets: readonly { aad: string; json: string }[]): Promi
   return JSON.parse((await running).stdout);
 }
 
-/** As Python's driver writes a value. A Map keeps the order of its keys. */
+/** Converts a value as Python's driver would write it. Maps preserve the key order. */
 function toBson(value: Value): unknown {
   if (typeof value === 'number') return new Double(value);
   if (typeof value === 'bigint')

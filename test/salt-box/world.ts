@@ -6,7 +6,7 @@ import { fillSaltBox, SALT_BOX_KEY } from './database.ts';
 
 export type SaltBoxWorld = Awaited<ReturnType<typeof startSaltBoxWorld>>;
 
-/** An empty Colonnade, the command, and a MongoDB with the estate of `database.ts`. Nothing is adopted yet. */
+/** Starts an empty Colonnade, the CLI, and a MongoDB with the estate from `database.ts`. Nothing is adopted yet. */
 export async function startSaltBoxWorld(options: Parameters<typeof stackForTests>[0] = {}) {
   await using owned = new AsyncDisposableStack();
   const mongo = owned.use(await mongoForTests());
@@ -18,7 +18,7 @@ export async function startSaltBoxWorld(options: Parameters<typeof stackForTests
     ? ['--user', user, '--password-file', await privateFile(cli.dir, 'password', password)]
     : [];
   const key = ['--key-file', await privateFile(cli.dir, 'saltbox.key', `${SALT_BOX_KEY}\n`)];
-  /** An empty database, and the words that name it to `adopt`. */
+  /** Returns an empty database, and the arguments that point `adopt` at it. */
   const freshDatabase = () => {
     const db = client.db(mongo.freshDatabase());
     const url = storeEnv(mongo, db.databaseName).STORE_URL;
@@ -33,7 +33,7 @@ export async function startSaltBoxWorld(options: Parameters<typeof stackForTests
     saltBox,
     key,
     freshDatabase,
-    /** Runs the bundled command on the filled database, with the right key. */
+    /** Runs the bundled CLI's `adopt` on the filled database, with the correct key. */
     adopt: (...more: string[]) => cli.spawn(['adopt', ...saltBox.from, ...key, ...more]),
     [Symbol.asyncDispose]: () => kept.disposeAsync(),
   };

@@ -1,6 +1,6 @@
 import { errors, type NatsConnection } from '@nats-io/transport-node';
 
-/** Tries one operation and says whether the server refused it for want of a right. */
+/** Tries one operation, and returns whether the server refused it for lack of permission. */
 export async function isRefused(
   connection: NatsConnection,
   attempt: (connection: NatsConnection) => void,

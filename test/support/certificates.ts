@@ -7,7 +7,7 @@ const run = promisify(execFile);
 
 export type Certificate = { certFile: string; keyFile: string };
 
-/** A certificate authority in a folder, made with the program `openssl`. */
+/** Creates a certificate authority in a folder, using `openssl`. */
 export async function makeAuthority(dir: string, name: string) {
   const ca = filesOf(dir, name);
   await newKey(ca.keyFile);
@@ -26,7 +26,7 @@ export async function makeAuthority(dir: string, name: string) {
   ]);
   return {
     ...ca,
-    /** For a server on 127.0.0.1 and localhost unless said, and for a client of this common name. */
+    /** Issues a certificate that works for a client with this common name, and for a server at `names`. */
     async issue(commonName: string, names = ['IP:127.0.0.1', 'DNS:localhost']): Promise<Certificate> {
       const files = filesOf(dir, `${name}-${commonName}`);
       const [request, extensions] = [`${files.certFile}.csr`, `${files.certFile}.ext`];

@@ -6,7 +6,7 @@ import { stringify } from 'yaml';
 import { ensureVenv, readRequirements } from './python.ts';
 import { copyLibrary } from './salt.ts';
 
-/** Writes a master's configuration to `dir/master`, and returns how to run a Python that has Salt. */
+/** Writes a master configuration to `dir/master`, and returns the means to run a Python that has Salt. */
 export async function prepareSalt(dir: string, config: object) {
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
@@ -18,7 +18,10 @@ export async function prepareSalt(dir: string, config: object) {
   return { python, options: { cwd: dir, env: { ...process.env, PYTHONPATH: path.join(dir, 'lib') } } };
 }
 
-/** The pillar of a minion, compiled by a real Salt with this configuration of a master. @param dir for Salt's files */
+/**
+ * Compiles a minion's pillar with a real Salt and the given master configuration.
+ * @param dir a folder for Salt's files
+ */
 export async function compilePillar(
   dir: string,
   config: object,

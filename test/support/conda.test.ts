@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { installFromConda } from './conda.ts';
 import { tempDir } from './temp.ts';
 
-it('says how to get micromamba where there is none', async () => {
+it('explains how to get micromamba when it is missing', async () => {
   await using dir = await tempDir('conda');
   const env = { PATH: dir.path, COLONNADE_CACHE: dir.path };
   await assert.rejects(installFromConda('kubernetes', env), {

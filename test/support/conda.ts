@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
 
-/** What the tests take from conda-forge, and in which versions: this is the one place that says so. */
+/** The single list of the packages and versions that the tests install from conda-forge. */
 const ENVIRONMENTS = {
   deployTools: ['docker-compose=5.5.1', 'kustomize=5.8.1'],
   kubectl: ['kubernetes-client=1.34.3'],
@@ -14,10 +14,10 @@ const ENVIRONMENTS = {
 const MICROMAMBA = 'https://mamba.readthedocs.io/en/latest/installation/micromamba-installation.html';
 
 /**
- * Installs programs from conda-forge into the tools cache, once. When several processes ask at once, one installs and
- * the others wait.
- * @returns the folder that holds the programs
- * @throws ColonnadeError `unavailable` with what micromamba said; Error when there is no micromamba
+ * Installs programs from conda-forge into the tools cache, once. If several processes call this at the same time, one
+ * installs and the others wait.
+ * @returns the folder that contains the programs
+ * @throws ColonnadeError `unavailable` with micromamba's output, or Error if micromamba is missing
  */
 export async function installFromConda(
   name: keyof typeof ENVIRONMENTS,

@@ -4,12 +4,18 @@ import { rename, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
-/** Dies at the `step`-th change below a folder, from 1: before it is made (of what is written, half is there then), or after it. */
+/**
+ * Orders a process to die just before or after change number `step` (from 1) under a folder. Dying before a write
+ * leaves half of its data.
+ */
 export type DeathOrder = { step: number; when: 'before' | 'after'; below: string };
 
 const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
 
-/** What a service gets so that it can be told where to die. It is started often, so what was compiled is kept. */
+/**
+ * Returns the environment that lets a test order a service to die. It enables the compile cache, because the service
+ * restarts often.
+ */
 export function mortalEnv(orderFile: string): Record<string, string> {
   return {
     DIE_AT_FILE: orderFile,
@@ -18,7 +24,7 @@ export function mortalEnv(orderFile: string): Record<string, string> {
   };
 }
 
-/** From now on; a program that is told while it runs begins to count with its next change. */
+/** Issues an order. A program that is already running starts counting at its next change. */
 export async function orderDeath(orderFile: string, order: DeathOrder): Promise<void> {
   await writeFile(`${orderFile}.next`, JSON.stringify(order));
   await rename(`${orderFile}.next`, orderFile);
@@ -29,9 +35,9 @@ export async function callOffDeath(orderFile: string): Promise<void> {
 }
 
 /**
- * Runs a program that gives itself the order when it begins what is under test, and kills itself there.
- * @returns whether it came to its end
- * @throws Error with what it said when it failed in another way
+ * Runs a program that issues its own order when it starts the work under test, and kills itself at that step.
+ * @returns whether it ran to completion
+ * @throws Error with its output if it failed in any other way
  */
 export async function runMortal(
   program: string,
@@ -54,10 +60,10 @@ export async function runMortal(
 }
 
 /**
- * Has an act killed before its first change, before its second, and so on until it comes to its end, and once more after its last: what is
- * there after any other change is what is there before the next.
- * @param dieAt one try. @returns whether the act came to its end
- * @returns how many changes it makes
+ * Kills an operation before its first change, then before its second, and so on until it completes, and finally after
+ * its last change. That covers every state, because the state after one change is the state before the next.
+ * @param dieAt makes one attempt, and returns whether the operation completed
+ * @returns the number of changes that the operation makes
  */
 export async function killAtEachStep(
   dieAt: (step: number, when: DeathOrder['when']) => Promise<boolean>,

@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { makeAuthority } from './certificates.ts';
 import { tempDir } from './temp.ts';
 
-/** Texts that are useless after the loss of one byte: an SSH key, a PEM chain, and a file with CRLF. */
+/** Generates files that are useless if a single byte is lost: an SSH key, a PEM chain, and a file with CRLF. */
 export async function makeExactTexts(): Promise<Record<'ssh_key' | 'pem_chain' | 'crlf_file', string>> {
   await using dir = await tempDir('texts');
   const key = path.join(dir.path, 'key');

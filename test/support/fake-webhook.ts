@@ -4,14 +4,14 @@ import path from 'node:path';
 import { fromPlain, parseValue, type Value, type ValueObject, valueToYaml } from '@colonnade/value';
 import { freePort } from './free-port.ts';
 
-/** How the webhook answers a list; undefined: 200. */
+/** Decides how the webhook responds to a list of events. Undefined means 200. */
 export type Behaviour = (
   ids: readonly string[],
   response: ServerResponse,
   request: IncomingMessage,
 ) => Promise<void> | void;
 
-/** A webhook that keeps what it has taken. */
+/** Starts a webhook that records the events it accepts. */
 export async function startWebhook(behave?: Behaviour) {
   const taken: Value[] = [];
   const lists: string[][] = [];
@@ -22,7 +22,7 @@ export async function startWebhook(behave?: Behaviour) {
       try {
         for await (const part of request) parts.push(part as Buffer);
       } catch {
-        // The connection was cut before the list was whole.
+        // The connection closed before the whole list arrived.
         return;
       }
       const list = parseValue(Buffer.concat(parts), { maxDepth: 512 }) as ValueObject;
@@ -46,7 +46,7 @@ export async function startWebhook(behave?: Behaviour) {
     behave: (next: Behaviour | undefined) => {
       current = next;
     },
-    /** Nobody listens at the address. */
+    /** Stops listening, so that connections are refused. */
     stop: () =>
       new Promise<void>((resolve) => {
         server.close(() => resolve());
@@ -61,7 +61,7 @@ export async function startWebhook(behave?: Behaviour) {
   };
 }
 
-/** A kubeconfig file for an address. */
+/** Writes a kubeconfig file for one cluster. */
 export async function writeKubeconfig(dir: string, cluster: object, user: object = {}): Promise<string> {
   const file = path.join(dir, `webhook-${Math.random().toString(36).slice(2)}.kubeconfig`);
   const config = fromPlain({

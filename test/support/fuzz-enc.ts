@@ -1,10 +1,10 @@
 import { anyJson, mutantsOf, ODD_TEXTS, textChanges } from './fuzz.ts';
 import { fc } from './property.ts';
 
-/** The eight fields of a sealed value, as JSON has them. */
+/** The eight fields of an encrypted value, as they appear in JSON. */
 export type EncFields = Readonly<Record<string, string | number>>;
 
-/** Names and JSON texts, in their order: a name may stand twice, and a text be none. */
+/** An ordered list of names and raw JSON values. A name may repeat, and a value may be invalid JSON. */
 type Members = readonly (readonly [string, string])[];
 type Change = (members: Members) => Members;
 
@@ -23,12 +23,12 @@ const NUMBERS = [
   '-9223372036854775809',
   '0x1',
 ];
-/** Beyond what any value may have, and below what a message may have. */
+/** Larger than any valid value, but within the message size limit. */
 const HUGE = 'A'.repeat(400_000);
 
 /**
- * JSON texts of sealed values after one or two changes: in a field, between two of them, of a type, of the form. Some are no JSON, and
- * some are genuine again.
+ * Generates encrypted values as JSON with one or two mutations to a field, between fields, to a type or to the
+ * structure. Some results are not valid JSON, and some happen to be genuine.
  */
 export function encMutants(genuine: readonly EncFields[]): fc.Arbitrary<string> {
   const change = memberChanges(genuine);
@@ -39,12 +39,12 @@ export function encMutants(genuine: readonly EncFields[]): fc.Arbitrary<string> 
   return fc.oneof({ weight: 5, arbitrary: inside }, { weight: 1, arbitrary: whole });
 }
 
-/** A sealed value as it is stored. */
+/** Serializes an encrypted value as it is stored. */
 export function encText(fields: EncFields): string {
   return write(membersOf(fields));
 }
 
-/** What stands around the eight fields; mostly what should. */
+/** Generates the wrapper around the eight fields, which is usually the correct one. */
 const around = fc.oneof(
   { weight: 9, arbitrary: fc.constant((text: string) => text) },
   {
@@ -135,7 +135,7 @@ function set(name: string, how: (text: string) => string): Change {
   return (members) => members.map(([one, text]) => [one, one === name ? how(text) : text]);
 }
 
-/** On what a JSON text says; where it says no text, on itself. */
+/** Applies `change` to the contents of a JSON string, or to the raw JSON if it is not a string. */
 function onText(json: string, change: (text: string) => string): string {
   return json.startsWith('"') ? JSON.stringify(change(unquote(json))) : change(json);
 }

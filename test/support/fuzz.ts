@@ -3,12 +3,12 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { generatedCases } from './generated-cases.ts';
 import { fc } from './property.ts';
 
-/** The options of a property with this many cases in the soak run, and a sample of them in other runs. */
+/** Returns property options that run `all` cases in the soak run, and a sample in other runs. */
 export function fuzzRuns(all: number): { numRuns: number } {
   return { numRuns: generatedCases(all, 50) };
 }
 
-/** Names every object has, and texts that parsers stumble over. */
+/** Property names that every object has, and strings that tend to trip up parsers. */
 export const ODD_TEXTS = [
   ...['__proto__', 'constructor', 'toString', 'hasOwnProperty', 'null', 'undefined', 'NaN', '{}', '[]', '""'],
   ...['', ' ', '\n', '\r\n', '\t', '\u0000', '\ufeff', '\u202e', '\ud800', 'İ', 'ﬀ', '𐀀', 'é', '\u0301'],
@@ -20,8 +20,8 @@ const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789
 const STANDARD = ALPHABET.replace('-_', '+/');
 
 /**
- * What becomes of a text in hands that mean ill, or in none at all: bits, characters, parts, length, spelling.
- * @param others whose parts may come in
+ * Generates malicious or accidental changes to a string's bits, characters, parts, length or encoding.
+ * @param others strings whose parts may be spliced in
  */
 export function textChanges(others: readonly string[]): fc.Arbitrary<Change> {
   const place = fc.nat();
@@ -74,14 +74,14 @@ export function textChanges(others: readonly string[]): fc.Arbitrary<Change> {
   );
 }
 
-/** Genuine texts after one to three of these changes; some may be genuine again. */
+/** Generates genuine strings with one to three of these changes. Some results may still be genuine. */
 export function mutantsOf(genuine: readonly string[]): fc.Arbitrary<string> {
   return fc
     .tuple(fc.constantFrom(...genuine), fc.array(textChanges(genuine), { minLength: 1, maxLength: 3 }))
     .map(([text, changes]) => changes.reduce((now, change) => change(now), text));
 }
 
-/** Any JSON, and the values programs mistake for others. */
+/** Generates arbitrary JSON, including values that programs tend to confuse. */
 export function anyJson(): fc.Arbitrary<unknown> {
   return fc.oneof(
     fc.jsonValue(),
@@ -90,7 +90,8 @@ export function anyJson(): fc.Arbitrary<unknown> {
 }
 
 /**
- * Asserts that what was asked with a mutant is refused: with one of these codes, and in words that hold no secret.
+ * Asserts that a request made with a mutant is refused with one of the given codes, and that the message contains no
+ * secret.
  */
 export async function assertRefused(
   ask: () => unknown,
@@ -111,9 +112,9 @@ export async function assertRefused(
 }
 
 /**
- * Asserts that no token can be forged from genuine ones without the key: each mutant is `unauthorized`, whatever was
- * accepted before.
- * @param genuine tokens; a mutant that equals one of them is not tried
+ * Asserts that no token can be forged from genuine ones without the key: every mutant is `unauthorized`, regardless of
+ * what was accepted before.
+ * @param genuine valid tokens. A mutant that equals one of them is skipped.
  */
 export function assertMutantsRefused(
   genuine: readonly string[],
@@ -127,7 +128,7 @@ export function assertMutantsRefused(
   return fc.assert(property, fuzzRuns(runs));
 }
 
-/** Asserts that none of the secrets' parts stands in a text. */
+/** Asserts that `text` contains no part of any secret. */
 export function assertTellsNothing(text: string, secrets: readonly string[]): void {
   for (const part of secrets.flatMap((secret) => secret.split('.')))
     assert.ok(part.length < 8 || !text.includes(part), 'the answer holds a part of what is secret');
@@ -147,7 +148,7 @@ function splice(place: number, drop: number, insert: string): Change {
   };
 }
 
-/** Parts are what stands between dots, or between low lines where there is no dot. */
+/** Changes one part of a string. Parts are separated by dots, or by underscores if there is no dot. */
 function changePart(place: number, how: (part: string) => string): Change {
   return (text) => {
     const between = text.includes('.') ? '.' : '_';
@@ -162,7 +163,7 @@ function swapPart(other: string, place: number, from: number): Change {
   return changePart(place, () => parts[from % parts.length] ?? '');
 }
 
-/** Base64 of the same bytes, in another spelling: stray bits behind the last one, padding, blanks. */
+/** Returns different base64 for the same bytes, using stray trailing bits, padding or spaces. */
 function spellAnew(part: string, place: number): string {
   const last = part.at(-1) ?? '';
   const alphabet = ALPHABET.includes(last) ? ALPHABET : STANDARD;

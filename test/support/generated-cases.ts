@@ -2,16 +2,16 @@ import process from 'node:process';
 
 const file = process.argv[1] ?? '';
 
-/** Whether this is the soak run, or a file named `*.soak.test.ts` that runs by itself. */
+/** Whether this is the soak run, or a `*.soak.test.ts` file run on its own. */
 export const isSoakTest = process.env.COLONNADE_TEST_SOAK === '1' || file.endsWith('.soak.test.ts');
 
-/** The share of all cases that other runs take. */
+/** The fraction of cases that runs outside the soak run. */
 const SAMPLE = 1 / 20;
 
 /**
- * How many cases a test generates: all of them in the soak run, and a twentieth in other runs.
+ * Returns how many cases a test should generate: all of them in the soak run, and a twentieth otherwise.
  * @param all a whole number
- * @param atLeast the smallest sample that still meets each kind of case
+ * @param atLeast the smallest sample that still covers each kind of case
  */
 export function generatedCases(all: number, atLeast = 0): number {
   return isSoakTest ? all : Math.min(all, Math.max(atLeast, Math.ceil(all * SAMPLE)));

@@ -3,22 +3,22 @@ import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { findOnPath, installOnce, runCommand, toolsCache } from '@colonnade/embedded/servers';
 
-/** What to hand to a test's `skip`: false where Go programs can be built, else why not. */
+/** Returns the reason to skip tests that build Go programs, or false if they can run. */
 export function skipWithoutGo(): false | string {
   return findOnPath('go', process.env).length > 0 ? false : 'no go on the PATH: install Go 1.26 or later';
 }
 
 /**
- * Builds the Go program in a folder, once for each state of its sources, into the tools cache.
- * Callers at the same time wait for one build. The first build compiles its dependencies, for a minute or two.
+ * Builds the Go program in a folder into the tools cache, once for each version of its sources. Concurrent callers wait
+ * for the same build. The first build takes a minute or two because it compiles the dependencies.
  * @returns the program's path
- * @throws ColonnadeError `unavailable` with the compiler's last lines
+ * @throws ColonnadeError `unavailable` with the last lines of the compiler's output
  */
 export async function buildGo(dir: string): Promise<string> {
   const name = path.basename(dir);
   const folder = `go-${name}-${await hashSources(dir)}-${process.platform}-${process.arch}`;
   const target = path.join(toolsCache(process.env), folder);
-  // The runner ends a file that stays silent for minutes.
+  // The runner kills a test file that stays silent for minutes.
   using _progress = setInterval(() => console.error(`colonnade: still building ${name}`), 60_000);
   await installOnce(target, (partial) => compile(dir, path.join(partial, name)));
   return path.join(target, name);

@@ -8,7 +8,7 @@ import type { RealBus } from './real-bus.ts';
 import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
-/** What an admin and Prometheus see of the health of a pillar-api. */
+/** Helpers for reading a pillar-api's health as an admin and Prometheus see it. */
 export function watchHealth(url: string, token: string) {
   const get = (route: string) => fetch(url + route, { headers: { authorization: `Bearer ${token}` } });
   const lines = async (): Promise<string> => {
@@ -17,7 +17,7 @@ export function watchHealth(url: string, token: string) {
     const { problems } = (await answer.json()) as HealthReport;
     return problems.map(({ title, detail }) => `${title}. ${detail}`).join('\n');
   };
-  /** Waits for a line of health, and for the metric on which its alert fires. */
+  /** Waits for a line in the health report, and for the metric that triggers its alert. */
   const untilNamed = (check: HealthCheckName, line: RegExp) =>
     waitFor(
       String(line),
@@ -32,7 +32,7 @@ export function watchHealth(url: string, token: string) {
   return { lines, untilNamed };
 }
 
-/** Adds only a pillar-api to a world that has none. Its store is an empty SQLite file, unless `env` has `STORE_URL`. */
+/** Starts a lone pillar-api on the bus. Its store is an empty SQLite file, unless `env` sets `STORE_URL`. */
 export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, string>> = {}) {
   await using started = new AsyncDisposableStack();
   const { path: dir } = started.use(await tempDir('health-api'));

@@ -8,22 +8,25 @@ const run = promisify(execFile);
 const checkout = path.join(import.meta.dirname, '..', '..');
 
 export type Container = {
-  /** Default: CMD of the image. */
+  /** Defaults to the image's CMD. */
   command?: readonly string[];
-  /** `UID:GID`. Default: USER of the image. */
+  /** `UID:GID`. Defaults to the image's USER. */
   user?: string;
   env?: Readonly<Record<string, string>>;
-  /** For each path in the container, a folder of this machine. The container's user needs the rights to it. */
+  /** Maps paths in the container to host folders, which the container's user must be able to access. */
   mounts?: Readonly<Record<string, string>>;
 };
 
 export type Image = AsyncDisposable & {
   root: string;
-  /** What to give to `startChild` or `execFile`: read-only root, an empty temporary folder, this machine's network. */
+  /**
+   * Returns a command for `startChild` or `execFile` that runs a container with a read-only root, an empty temporary
+   * folder and the host's network.
+   */
   container(container?: Container): { command: string; args: string[] };
 };
 
-/** Why no container can run here, or false. */
+/** Returns the reason to skip tests that run containers, or false if they can run. */
 export function skipWithoutImage(): false | string {
   return process.platform === 'linux' && process.getuid?.() === 0 ? false : 'containers need Linux and root';
 }
@@ -42,9 +45,9 @@ mount -o remount,bind,ro "$root"
 exec chroot --userspec="$user" --groups= "$root" env -i -C "$workdir" PATH=/usr/local/bin:/usr/bin "$@"`;
 
 /**
- * Builds the root file system of the image by the steps of the Dockerfile, without a container engine.
- * This machine's programs and libraries stand in for the Debian base, and its Node.js for that of the first stage.
- * @throws Error if a step fails, or is of a kind that is not known here
+ * Builds the image's root file system by following the Dockerfile, without a container engine. The host's programs and
+ * libraries stand in for the Debian base, and its Node.js for the one from the first stage.
+ * @throws Error if a step fails or uses an unsupported instruction
  */
 export async function buildImage(): Promise<Image> {
   await using built = new AsyncDisposableStack();

@@ -6,10 +6,10 @@ import { waitFor } from './wait-for.ts';
 
 const VERSION = '26.4.7';
 
-/** Why tests with Keycloak are skipped, or false. */
+/** The reason to skip tests that need Keycloak, or false if they can run. */
 export const withoutKeycloak = findOnPath('mvn', process.env).length === 0 && 'there is no mvn on PATH';
 
-/** Starts Keycloak in a folder, with a client that needs PKCE, and the user `ann` of the group `admins`. */
+/** Starts Keycloak in a folder, with a client that requires PKCE and the user `ann` in the group `admins`. */
 export async function startKeycloak(
   dir: string,
   redirectUris: string[],

@@ -10,38 +10,39 @@ import { tempDir } from './temp.ts';
 import { waitFor } from './wait-for.ts';
 
 export type KubeOptions = {
-  /** The text of a file for `--audit-policy-file`. */
+  /** The contents of the file for `--audit-policy-file`. */
   auditPolicy?: string;
-  /** More flags of kube-apiserver. */
+  /** Extra flags for kube-apiserver. */
   flags?: readonly string[];
-  /** Tokens beside `admin-token`: the user of each and its groups. */
+  /** Tokens besides `admin-token`, each with its user and groups. */
   tokens?: Readonly<Record<string, { user: string; groups: readonly string[] }>>;
 };
 
 export type Kube = AsyncDisposable & {
   url: string;
   dir: string;
-  /** The certificate the API server shows, as PEM: its own authority. */
+  /** The API server's certificate as PEM, which also serves as its CA. */
   ca: string;
-  /** Present when there is an audit policy: the API server's own log backend. */
+  /** The file that the API server's log backend writes. It exists only if there is an audit policy. */
   auditLog: string;
-  /** Sends a request as the owner of a token; null: as nobody. */
+  /** Sends a request with a token, or anonymously if the token is null. */
   call(
     method: string,
     where: string,
     options?: { body?: Value | string; token?: string | null; type?: string },
   ): Promise<{ status: number; value: Value }>;
-  /** Ends the API server as an operator does; it delivers what its backends hold. */
+  /** Stops the API server gracefully, so that its audit backends flush. */
   stopApiserver(): Promise<void>;
-  /** Another process on the same port, which remembers nothing of what watches were told. */
+  /** Starts a new process on the same port, with no memory of earlier watches. */
   restartApiserver(): Promise<void>;
 };
 
 const READY_LIMIT_MS = 180_000;
 
 /**
- * A real kube-apiserver with its etcd, for one test: free ports, fresh state, RBAC, `admin-token` for everything. No
- * controllers run: namespaces stay Terminating, nothing is collected, no default ServiceAccounts.
+ * Starts a real kube-apiserver and etcd for one test, with free ports, fresh state, RBAC, and an `admin-token` that can
+ * do everything. No controllers run, so deleted namespaces stay Terminating, nothing is garbage collected, and there
+ * are no default ServiceAccounts.
  * @throws Error when the programs are missing (`skipWithoutKube`) or do not start
  */
 export async function startKube(options: KubeOptions = {}): Promise<Kube> {
@@ -79,7 +80,7 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
     call,
     stopApiserver: async () => void (await apiserver.stop(60_000)),
     async restartApiserver() {
-      // With a watch open it would take its minute.
+      // With a watch open, a graceful shutdown would take a full minute.
       await apiserver.stop(1000);
       apiserver = await launch();
       await untilReady();
@@ -153,7 +154,7 @@ async function apiserverFlags(
   ];
 }
 
-/** One request to an API server whose certificate, or its authority, is in a file. */
+/** Sends one request to an API server whose certificate or CA is in a file. */
 export async function sendToKube(
   url: string,
   certificate: string,
@@ -181,7 +182,7 @@ export async function sendToKube(
   return promise;
 }
 
-/** A watch answers with several documents, `/readyz` with none: those stay text. */
+/** Parses a JSON body. The bodies of a watch (several documents) and `/readyz` (not JSON) are returned as strings. */
 function readBody(text: string): Value {
   try {
     return parseValue(text, { maxDepth: 512 });

@@ -6,10 +6,13 @@ import { installFromConda } from './conda.ts';
 import { writeKubeconfig } from './fake-webhook.ts';
 import type { Kube } from './kube.ts';
 
-/** Runs lines of shell, by default in the repository. Gives what they print on both streams, and throws if one fails. */
+/**
+ * Runs a shell script, by default in the repository. Returns its combined stdout and stderr, and throws if a command
+ * fails.
+ */
 export type Shell = (script: string, cwd?: string) => Promise<string>;
 
-/** A shell whose `kubectl` is the administrator of a test's API server, and knows no other cluster. */
+/** Returns a shell whose `kubectl` is an administrator of the test's API server, and knows no other cluster. */
 export async function kubectlFor({ url, ca, dir }: Pick<Kube, 'url' | 'ca' | 'dir'>): Promise<Shell> {
   const HOME = await mkdtemp(path.join(dir, 'kubectl-'));
   const cluster = { server: url, 'certificate-authority-data': Buffer.from(ca).toString('base64') };

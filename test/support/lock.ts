@@ -1,14 +1,14 @@
 import { mkdir, rm, stat, utimes } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** The holder of a lock shows every few seconds that it lives; one silent for longer is gone. */
+/** The lock holder sends a heartbeat at this interval, and is presumed dead after `silenceMs` without one. */
 const heartbeatMs = 5_000;
 const silenceMs = 60_000;
 
 /**
- * Does what several processes may want done, one after the other. It only spares them the work: should two hold the
- * lock, each must build a folder of its own.
- * @param lock a folder that is there as long as somebody works
+ * Runs `work` in one process at a time. The lock only avoids duplicate work: two processes may occasionally both hold
+ * it, so each must build in its own folder.
+ * @param lock a folder that exists while the lock is held
  */
 export async function withLock(lock: string, work: () => Promise<void>): Promise<void> {
   for (;;) {

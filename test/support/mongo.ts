@@ -3,21 +3,24 @@ import { MongoClient } from 'mongodb';
 import { findMongod, startReplicaSet } from './replica-set.ts';
 
 export type TestMongo = AsyncDisposable & {
-  /** Without user and password, which stand beside it. */
+  /** The URL without credentials, which are in `user` and `password`. */
   readonly url: string;
   readonly user?: string;
   readonly password?: string;
-  /** The name of a database nobody else uses; it goes when this is disposed of. */
+  /** Returns a unique database name. The database is dropped on disposal. */
   freshDatabase: () => string;
 };
 
-/** What to hand to a test's `skip`: false when there is a MongoDB or one can be installed, else how to get it. */
+/**
+ * Returns false if a MongoDB is available or can be installed, and otherwise a skip reason that explains how to get
+ * one.
+ */
 export async function skipWithoutMongo(): Promise<false | string> {
   if (process.env.MONGODB_URL) return false;
   return await skipWithoutMongod();
 }
 
-/** The same for a test that starts a replica set of its own. */
+/** Like `skipWithoutMongo`, for a test that starts its own replica set. */
 export async function skipWithoutMongod(): Promise<false | string> {
   return await findMongod().then(
     () => false,
@@ -26,8 +29,8 @@ export async function skipWithoutMongod(): Promise<false | string> {
 }
 
 /**
- * A MongoDB that tests share: the one of `MONGODB_URL`, which `npm test` sets to a replica set that it starts once, else
- * a replica set of this process. A test that kills or sets up servers starts its own: `startReplicaSet`.
+ * Returns a MongoDB that tests share: the one at `MONGODB_URL`, which `npm test` starts once, or else a replica set
+ * owned by this process. A test that kills or configures servers should use `startReplicaSet` instead.
  */
 export async function mongoForTests(): Promise<TestMongo> {
   if (process.env.MONGODB_URL) return shareMongo(process.env.MONGODB_URL);
@@ -35,7 +38,7 @@ export async function mongoForTests(): Promise<TestMongo> {
   return { url: own.url, freshDatabase: nameDatabase, [Symbol.asyncDispose]: own[Symbol.asyncDispose] };
 }
 
-/** The name of a database that nobody else uses. */
+/** Returns a unique database name. */
 export function nameDatabase(): string {
   return `colonnade_${randomBytes(6).toString('hex')}`;
 }
@@ -63,7 +66,7 @@ function shareMongo(text: string): TestMongo {
   };
 }
 
-/** Where the services find the database of this test. */
+/** Returns the settings that point the services at this test's database. */
 export function storeEnv(mongo: { url: string; user?: string; password?: string }, database: string) {
   const [hosts, options = ''] = mongo.url.split('/?');
   return {

@@ -8,7 +8,7 @@ export type NatsCluster = AsyncDisposable & {
   /** The addresses of all servers, separated by commas. */
   readonly urls: string;
   readonly servers: readonly NatsServer[];
-  /** The server that a stream or a consumer names as its leader. */
+  /** Looks up a server by name, such as the leader that a stream or consumer reports. */
   named(name: string): NatsServer;
 };
 
@@ -16,9 +16,10 @@ const SERVERS = 3;
 const NAME = 'nats';
 
 /**
- * Three nats-servers on 127.0.0.1 with one JetStream, which can be killed, stopped and restarted one by one.
- * @param configText of each, as for a single server
- * @param advertise whether clients learn of the servers that they were not given
+ * Starts a JetStream cluster of three nats-servers on 127.0.0.1, which can be killed, stopped and restarted
+ * individually.
+ * @param configText each server's configuration, as for a single server
+ * @param advertise whether clients discover servers that they were not given
  */
 export async function startNatsCluster(configText: string, advertise = true): Promise<NatsCluster> {
   const routePorts: number[] = [];

@@ -3,17 +3,17 @@ import { once } from 'node:events';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 
-/** An OpenID Connect issuer over TLS, as an API server needs it: discovery and keys. */
+/** An OpenID Connect issuer with just what an API server needs: discovery and keys over TLS. */
 export type OidcIssuer = AsyncDisposable & {
   url: string;
   clientId: string;
-  /** Serves with this certificate from now on, as an ingress does that has read its Secret anew. */
+  /** Switches to this certificate, as an ingress does after reloading its Secret. */
   serve(material: { cert: string; key: string }): void;
-  /** A token signed with a new key, so that a verifier has to ask for the keys. */
+  /** Returns a token signed with a new key, which forces a verifier to fetch the keys again. */
   freshToken(subject: string): string;
 };
 
-/** @param host the address it listens on; the certificate has to hold it */
+/** @param host the address to listen on, which the certificate must include */
 export async function startOidcIssuer(
   host: string,
   material: { cert: string; key: string },
@@ -24,7 +24,7 @@ export async function startOidcIssuer(
   const server = createServer({ ...material }, (request, response) => {
     const json = (body: object) => {
       response.setHeader('content-type', 'application/json');
-      // Nobody may go by what was true a while ago.
+      // Keep clients from relying on a cached response.
       response.setHeader('cache-control', 'no-store');
       response.end(JSON.stringify(body));
     };
@@ -49,7 +49,7 @@ export async function startOidcIssuer(
     clientId,
     serve(next) {
       server.setSecureContext(next);
-      // Connections of before would still stand for the old certificate.
+      // Existing connections would keep using the old certificate.
       server.closeAllConnections();
     },
     freshToken(subject) {

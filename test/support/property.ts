@@ -1,4 +1,4 @@
-// Every test takes fast-check from here, so that no property runs without the seed. The linter holds them to it.
+// Every test imports fast-check from here, so that no property runs without the seed. The linter enforces this.
 // biome-ignore lint/style/noRestrictedImports: this is the one place
 import fc from 'fast-check';
 import { seed } from './seed.ts';

@@ -1,4 +1,4 @@
-// Software that stands in for what protects a root key. Each keeps its state in a folder of the test.
+// Software stand-ins for the devices and tools that protect a root key. Each keeps its state in a test folder.
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
@@ -17,7 +17,7 @@ const PACKAGES = {
 
 export const RECIPES = path.join(import.meta.dirname, '..', '..', 'infra', 'root-key');
 
-/** Why a test with these programs cannot run here, or false. */
+/** Returns the reason to skip a test that needs these programs, or false if it can run. */
 export function skipWithoutPrograms(...programs: (keyof typeof PACKAGES)[]): false | string {
   const missing = programs.find((program) => findOnPath(program, process.env).length === 0);
   return missing !== undefined && `no ${missing}: apt-get install ${PACKAGES[missing]}`;
@@ -32,7 +32,7 @@ export async function shIn(dir: string, script: string): Promise<string> {
 export const makeRecoveryKey = (file: string): Promise<string> =>
   shIn(path.dirname(file), `age-keygen -o '${file}'; age-keygen -y '${file}'`);
 
-/** The arguments of a swtpm that listens on `DIR/socket`. */
+/** Returns the arguments for a swtpm that listens on `DIR/socket`. */
 export const swtpmArguments = (dir: string): string[] => [
   'socket',
   '--tpm2',
@@ -42,10 +42,10 @@ export const swtpmArguments = (dir: string): string[] => [
   '--flags=not-need-init,startup-clear',
 ];
 
-/** Makes systemd use that swtpm, and no TPM of the machine. */
+/** Makes systemd use the swtpm in `dir` instead of the machine's TPM. */
 export const tpmVariable = (dir: string): string => `SYSTEMD_TPM2_DEVICE=swtpm:path=${dir}/socket`;
 
-/** A new TPM in a new folder. */
+/** Starts a software TPM in a new folder. */
 export async function startSwtpm(dir: string): Promise<AsyncDisposable> {
   await mkdir(dir);
   const tpm = await startChild({ command: 'swtpm', args: swtpmArguments(dir), logFile: `${dir}.log` });
@@ -54,7 +54,8 @@ export async function startSwtpm(dir: string): Promise<AsyncDisposable> {
 }
 
 /**
- * A SoftHSM in `DIR/tokens` with the token `colonnade` and the RSA key 01. `DIR/public.pem` is its public key.
+ * Creates a SoftHSM in `DIR/tokens` with the token `colonnade` and the RSA key 01. The public key is in
+ * `DIR/public.pem`.
  * @returns the variables for `pkcs11.sh`
  */
 export async function makeSoftHsm(dir: string): Promise<Record<string, string>> {
@@ -76,7 +77,7 @@ ${tool} --read-object --type pubkey | openssl pkey -pubin -inform DER -out publi
   return env;
 }
 
-/** The start of a script that sets these variables. */
+/** Returns shell lines that export these variables. */
 export const exportsOf = (env: Record<string, string>): string =>
   Object.entries(env)
     .map(([name, value]) => `export ${name}='${value}';`)

@@ -8,9 +8,9 @@ import { toolsCache } from '@colonnade/embedded/servers';
 import { withLock } from './lock.ts';
 
 const run = promisify(execFile);
-/** The system's own comes first: distributions optimise their build, and Salt then needs a quarter less time. */
+/** Prefer the system Python: distributions optimize their builds, which cuts Salt's run time by a quarter. */
 const names = ['/usr/bin/python3', 'python3', 'python3.12', 'python3.11', 'python3.10'];
-/** Salt's releases of these years run on these; what they need has no wheels for others. */
+/** The Python versions that the tested Salt releases run on. Their dependencies have no wheels for other versions. */
 const oldest = [3, 10];
 const newest = [3, 12];
 
@@ -19,7 +19,10 @@ const PROBE = `import ensurepip, os, sys, sysconfig, venv
 assert os.path.exists(sysconfig.get_path("include") + "/Python.h")
 print("%d.%d.%d" % sys.version_info[:3])`;
 
-/** A Python that can make virtual environments: its command and version. @throws Error that says what to install */
+/**
+ * Finds a Python that can create virtual environments.
+ * @throws Error that says what to install
+ */
 export async function findPython(): Promise<{ command: string; version: string }> {
   for (const command of names) {
     const found = await run(command, ['-c', PROBE]).catch(() => undefined);
@@ -37,11 +40,11 @@ function isBetween(version: string): boolean {
 }
 
 /**
- * A virtual environment with exactly these pinned requirements, made once and kept in the tools cache. It appears whole
- * or not at all. When several processes ask at once, one makes it and the others wait.
- * @param name for people; the folder's name is completed by a hash of Python's version and the requirements
+ * Creates a virtual environment with exactly these pinned requirements, once and atomically, in the tools cache. If
+ * several processes call this at the same time, one builds it and the others wait.
+ * @param name a readable prefix for the folder name, which ends in a hash of the Python version and the requirements
  * @returns the path of its Python
- * @throws Error with the end of what pip said
+ * @throws Error with the end of pip's output
  */
 export async function ensureVenv(name: string, requirements: readonly string[]): Promise<string> {
   const python = await findPython();
@@ -58,7 +61,10 @@ export async function ensureVenv(name: string, requirements: readonly string[]):
   return path.join(await realpath(link), 'bin', 'python');
 }
 
-/** An environment holds its own path, so it is made where it stays, and the name is given to it when it is complete. */
+/**
+ * A virtual environment contains its own path and cannot be moved, so build it in place and link to it once it is
+ * complete.
+ */
 async function build(link: string, python: string, requirements: readonly string[]): Promise<void> {
   const dir = `${link}.${randomBytes(4).toString('hex')}`;
   try {
@@ -83,7 +89,7 @@ async function build(link: string, python: string, requirements: readonly string
 }
 
 async function say(command: string, args: readonly string[]): Promise<void> {
-  // Salt's timelib is one C file over which an optimising compiler sits for more than a minute.
+  // Salt's timelib is a single C file that takes more than a minute to compile with optimization.
   const env = { ...process.env, CFLAGS: '-O0 -g0' };
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
   let said = '';
@@ -104,7 +110,7 @@ async function say(command: string, args: readonly string[]): Promise<void> {
   await promise;
 }
 
-/** The requirements a file lists, a line each; lines that begin with `#` are comments. */
+/** Reads a requirements file with one entry per line. Lines that start with `#` are comments. */
 export async function readRequirements(file: string): Promise<string[]> {
   const lines = (await readFile(file, 'utf8')).split('\n').map((line) => line.trim());
   return lines.filter((line) => line !== '' && !line.startsWith('#'));

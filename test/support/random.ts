@@ -1,10 +1,10 @@
-/** Choices that repeat with their seed. */
+/** A seeded source of repeatable random choices. */
 export type Random = {
   /** A whole number below `n`. */
   below(n: number): number;
   chance(probability: number): boolean;
   pick<T>(list: readonly T[]): T;
-  /** Up to `most` picks, each of them once. */
+  /** Picks up to `most` distinct items. */
   some<T>(list: readonly T[], most: number): T[];
 };
 

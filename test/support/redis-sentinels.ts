@@ -19,7 +19,7 @@ type Sentinel = RunningServer & { host: string; port: number };
 export type RedisWithSentinels = AsyncDisposable & {
   servers: readonly RedisServer[];
   sentinels: readonly Sentinel[];
-  /** The name of this Redis at the Sentinels, and their password. */
+  /** The name under which the Sentinels monitor this Redis. `password` is the Sentinels' password. */
   name: string;
   password: string;
 };

@@ -19,39 +19,39 @@ import { waitFor } from './wait-for.ts';
 
 type Build = 'mongodb7' | 'mongodb8';
 
-/** conda-forge's builds of MongoDB 8 take ten times the processor time for a write. Only the soak run can afford that. */
+/** conda-forge's builds of MongoDB 8 use ten times as much CPU per write, which only the soak run can afford. */
 const USUAL_BUILD: Build = isSoakTest ? 'mongodb8' : 'mongodb7';
 
 export type ReplicaSetOptions = {
-  /** The build from conda-forge, if the PATH has no `mongod`. */
+  /** The conda-forge build to use if there is no `mongod` on the PATH. */
   build?: Build;
-  /** How many servers; three unless given. */
+  /** The number of servers. Defaults to three. */
   members?: number;
-  /** How long the others wait for a silent primary before they elect another; MongoDB's ten seconds unless given. */
+  /** How long members wait for a silent primary before electing another. Defaults to MongoDB's ten seconds. */
   electionTimeoutMs?: number;
-  /** The cache of each server; MongoDB's least, 0.25 GiB, unless given. */
+  /** Each server's cache size. Defaults to MongoDB's minimum of 0.25 GiB. */
   cacheGib?: number;
-  /** PEM files; the servers then speak TLS only. */
+  /** PEM files. If set, the servers accept only TLS. */
   tls?: { certFile: string; keyFile: string; caFile: string };
-  /** The folder for their data; a temporary one unless given. */
+  /** The data folder. Defaults to a temporary one. */
   root?: string | undefined;
-  /** Whether users are asked for their passwords; looked at anew at each start. */
+  /** Whether to require authentication. Called again at each start. */
   auth?: () => boolean;
 };
 
 export type ReplicaSetMember = RunningServer & {
-  /** This member alone, whatever its role. */
+  /** A URL that connects directly to this member, whatever its role. */
   readonly url: string;
-  /** Where it keeps its data. */
+  /** The member's data folder. */
   readonly dir: string;
 };
 
 export type ReplicaSet = AsyncDisposable & {
-  /** Names all members. */
+  /** A URL that lists all members. */
   readonly url: string;
-  /** `restart` returns when the member serves again. */
+  /** A member's `restart` returns once it is serving again. */
   readonly members: readonly ReplicaSetMember[];
-  /** The member that takes writes; waits for an election that is under way. */
+  /** Returns the member that accepts writes, waiting for any election in progress. */
   primary(): Promise<ReplicaSetMember>;
 };
 
@@ -61,15 +61,18 @@ const NAME = 'colonnade';
 const START_LIMIT_MS = 120_000;
 const WAIT = { limitMs: START_LIMIT_MS, everyMs: 150 };
 
-/** The `mongod` of the PATH, else conda-forge's. @throws Error that says how to get it */
+/**
+ * Finds `mongod` on the PATH, or installs it from conda-forge.
+ * @throws Error that explains how to get it
+ */
 export async function findMongod(build: Build = USUAL_BUILD): Promise<string> {
   const [installed] = findOnPath('mongod', process.env);
   return installed ?? path.join(await installFromConda(build), 'mongod');
 }
 
 /**
- * A replica set of MongoDB on 127.0.0.1 with free ports and fresh data, whose members can be killed, stopped and
- * restarted one by one. It ends with this process.
+ * Starts a MongoDB replica set on 127.0.0.1 with free ports and fresh data. Its members can be killed, stopped and
+ * restarted individually, and they exit with this process.
  */
 export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<ReplicaSet> {
   const program = await findMongod(options.build);
@@ -101,7 +104,7 @@ async function startMember(launch: Launch): Promise<ReplicaSetMember> {
   const logFile = path.join(launch.dir, 'mongod.log');
   const server = superviseServer(await startProcess(launch, logFile), logFile, async () => {
     const child = await startProcess(launch, logFile);
-    // Alone, it is a secondary for a moment, before it elects itself.
+    // A lone member is briefly a secondary before it elects itself.
     const roles: readonly Role[] = launch.alone ? ['primary'] : ['primary', 'secondary'];
     await waitFor(`${url} to serve`, async () => roles.includes(await roleOf(url, launch)), WAIT);
     return child;
@@ -115,7 +118,7 @@ async function startMember(launch: Launch): Promise<ReplicaSetMember> {
 async function startProcess(launch: Launch, logFile: string) {
   const from = (await stat(logFile).catch(() => undefined))?.size ?? 0;
   const child = await startChild({ command: launch.program, args: await flagsOf(launch), logFile });
-  // Its own word: on the port another process may be listening.
+  // Check the server's own log, because another process could be listening on the port.
   const isReady = async () =>
     (await text(createReadStream(logFile, { start: from }))).includes('"Waiting for connections"')
       ? true
@@ -126,7 +129,7 @@ async function startProcess(launch: Launch, logFile: string) {
 
 async function flagsOf({ dir, port, tls, auth, cacheGib = 0.25 }: Launch): Promise<string[]> {
   const flags = ['--dbpath', dir, '--bind_ip', '127.0.0.1', '--port', String(port), '--replSet', NAME];
-  // Several of them share a machine of few cores.
+  // Keep the servers small, because several of them share a machine with few cores.
   flags.push('--wiredTigerCacheSizeGB', String(cacheGib), '--oplogSize', '990');
   flags.push('--setParameter', 'diagnosticDataCollectionEnabled=false');
   // By default a member waits 15 s after SIGTERM, and would be killed before it shuts down.
@@ -142,13 +145,14 @@ async function flagsOf({ dir, port, tls, auth, cacheGib = 0.25 }: Launch): Promi
   return flags;
 }
 
-/** Makes a replica set of fresh members, and waits until all of them serve. */
+/** Initiates a replica set from fresh members, and waits until all of them are serving. */
 async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSetOptions): Promise<void> {
   const [first] = members as [ReplicaSetMember];
   const config = {
     _id: NAME,
     members: members.map(({ url }, _id) => ({ _id, host: new URL(url).host })),
-    // A member that copied from another one, which a test has stopped, would take long to look for the primary.
+    // Disable chaining: a member that replicates from one that a test has stopped would be slow to switch to the
+    // primary.
     settings: { electionTimeoutMillis: options.electionTimeoutMs ?? 10_000, chainingAllowed: false },
   };
   const ALREADY_INITIALIZED = 23;
@@ -163,7 +167,7 @@ async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSe
     'the replica set to elect a primary',
     async () => {
       if ((await roleOf(first.url, options)) === 'primary') return true;
-      // At once, instead of after the time that a silent primary is given.
+      // Force an election now instead of waiting for the election timeout.
       await command(first.url, options, { replSetStepUp: 1 }).catch(() => undefined);
       return (await Promise.all(members.map(({ url }) => roleOf(url, options)))).includes('primary');
     },
@@ -183,7 +187,7 @@ function findPrimary(
   return waitFor(
     'a primary',
     async () => {
-      // One that was killed refuses; one that was stopped would not answer.
+      // A killed member refuses the connection, and a suspended one never responds.
       const roles = await Promise.all(members.map(({ url }) => roleOf(url, options)));
       return members[roles.indexOf('primary')];
     },

@@ -6,15 +6,15 @@ const guard = path.join(import.meta.dirname, '..', '..', 'infra', 'salt', 'colon
 
 export type SaltConfig = {
   options: SaltOptions;
-  /** Everything of both lies below it. */
+  /** The folder that contains all files of the master and the minion. */
   dir: string;
   /** Salt's configuration folder. */
   config: string;
-  /** Where the master publishes, and where it takes answers. */
+  /** The master's publish and return ports. */
   ports: readonly [number, number];
 };
 
-/** The configuration, the secret files, the states and the pillars of one master and its minion. */
+/** Writes the configuration, secret files, states and pillars for one master and its minion. */
 export async function writeConfig({ options, dir, config, ports }: SaltConfig): Promise<void> {
   const [publish, answers] = ports;
   const secretFile = (name: string) => path.join(dir, 'secrets', name);
@@ -71,10 +71,10 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
   }
 }
 
-/** Short paths: Unix sockets lie below them. */
+/** Keep these paths short, because they contain Unix sockets. */
 function folders(dir: string, role: string) {
   return {
-    // Salt puts it before every path that does not begin with it.
+    // Salt prepends `root_dir` to every path that does not already start with it.
     root_dir: dir,
     pki_dir: path.join(dir, role, 'pki'),
     cachedir: path.join(dir, role, 'cache'),
@@ -84,7 +84,7 @@ function folders(dir: string, role: string) {
   };
 }
 
-/** Every JSON text is YAML. */
+/** JSON is valid YAML, so Salt can read it. */
 async function writeJson(file: string, value: unknown): Promise<void> {
   await writePrivate(file, JSON.stringify(value, undefined, 2));
 }

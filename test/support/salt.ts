@@ -19,18 +19,20 @@ export type SaltVersion = '3006' | '3007' | '3008';
 
 export type SaltOptions = {
   version: SaltVersion;
-  /** The folder of modules named in `module_dirs`, the package installed with pip, or single files on the file server. */
+  /**
+   * How to install the modules: as a folder in `module_dirs`, as a pip package, or as single files on the file server.
+   */
   install: 'folder' | 'package' | 'files';
-  /** Files only their owner may read, by name. */
+  /** The contents of files that only their owner may read, by name. */
   secrets: Readonly<Record<string, string>>;
-  /** The ext_pillar entry's options, given where the secrets lie. */
+  /** Returns the options of the ext_pillar entry, given the paths of the secret files. */
   colonnade: (secretFile: (name: string) => string) => Readonly<Record<string, unknown>>;
   minion: string;
-  /** One more minion of the same master. */
+  /** A second minion of the same master. */
   otherMinion?: string;
-  /** Settings of the master, over those of the tests. */
+  /** Master settings that override the test defaults. */
   masterOptions?: Readonly<Record<string, unknown>>;
-  /** More folders for its file server. */
+  /** Extra folders for the master's file server. */
   fileRoots?: readonly string[];
   /** SLS files by path, such as `app/init.sls`. */
   states: Readonly<Record<string, string>>;
@@ -39,28 +41,28 @@ export type SaltOptions = {
 
 export type SaltResult = {
   code: number;
-  /** What it printed as JSON, and undefined for what is none. */
+  /** The output parsed as JSON, or undefined if it is not JSON. */
   value: unknown;
-  /** Both streams. */
+  /** The combined stdout and stderr. */
   text: string;
 };
 
-/** A salt-master and a salt-minion of one version, on free ports of the loopback, in a folder of their own. */
+/** A salt-master and a salt-minion of the same version, on free loopback ports and in their own folder. */
 export type Salt = AsyncDisposable & {
   dir: string;
   minion: string;
-  /** `salt <minion> …`: the master has the running minion do it. */
+  /** Runs `salt <minion> …`, which sends a job from the master to the running minion. */
   salt(...args: readonly string[]): Promise<SaltResult>;
-  /** The same for another minion. */
+  /** Like `salt`, but for another minion. */
   saltTo(minion: string, ...args: readonly string[]): Promise<SaltResult>;
-  /** `salt-call …` beside the running minion. */
+  /** Runs `salt-call …` alongside the running minion. */
   saltCall(...args: readonly string[]): Promise<SaltResult>;
   saltRun(...args: readonly string[]): Promise<SaltResult>;
-  /** Restarts the master, with or without the Python package redis; returns when it listens. */
+  /** Restarts the master with or without the Python package redis, and returns once it is listening. */
   restartMaster(options: { library: boolean }): Promise<void>;
-  /** What `pillar.items` needs to show values: Salt 3008 masks them by default. */
+  /** The arguments that `pillar.items` needs to show values, because Salt 3008 masks them by default. */
   unmask: readonly string[];
-  /** The external pillar's file, as Salt finds it. */
+  /** The path from which Salt loads the external pillar. */
   moduleFile: string;
   stop(): Promise<void>;
 };
@@ -68,8 +70,8 @@ export type Salt = AsyncDisposable & {
 type Places = { bin: string; config: string; lib: string; packages: string; ports: [number, number] };
 
 /**
- * Starts both and returns when the master has accepted the minion and the minion takes orders.
- * Needs root: Salt's minion is meant to run as it.
+ * Starts a master and a minion, and returns once the minion is accepted and runs jobs. Requires root, because Salt's
+ * minion expects to run as root.
  */
 export async function startSalt(options: SaltOptions): Promise<Salt> {
   await using started = new AsyncDisposableStack();
@@ -113,7 +115,7 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     saltRun: (...args) => command('salt-run', args, hasLibrary),
     async restartMaster({ library }) {
       await endGroup(master);
-      // Its children end after it, and a new master gives up on a port that is taken.
+      // The master's children exit after it does, and a new master gives up if a port is taken.
       for (const port of places.ports) await waitFor('a free port', async () => !(await listens(port)));
       hasLibrary = library;
       master = await startMaster(dir, places, library);
@@ -129,10 +131,10 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
   return { ...salt, stop, [Symbol.asyncDispose]: stop };
 }
 
-/** Salt's own environment has no redis package, so that it can be taken away. */
+/** Copies the redis package to `lib`. It is kept out of Salt's own environment so that a test can remove it. */
 export async function copyLibrary(lib: string): Promise<void> {
   const python = await ensureVenv('redis', ['redis==8.1.0']);
-  // Before Python 3.11.3 the library needs a package of its own.
+  // Before Python 3.11.3, the library needs an extra dependency.
   const program = `
 import importlib.util, redis
 print(redis.__path__[0])
@@ -158,13 +160,13 @@ async function installModule(
   if (install === 'files') {
     for (const kind of ['pillar', 'engines', 'runners', 'output']) {
       const file = path.join(infra, 'colonnade_salt', kind, 'colonnade.py');
-      // The second is where a sync puts the first.
+      // A sync would copy the first folder to the second.
       for (const folder of [`states/_${kind}`, `extmods/${kind}`])
         await cp(file, path.join(dir, folder, 'colonnade.py'));
     }
     return path.join(dir, 'extmods', 'pillar', 'colonnade.py');
   }
-  // Built from a copy: the build leaves files in its source.
+  // Build from a copy, because the build leaves files in the source folder.
   const source = path.join(dir, 'source');
   await cp(infra, source, { recursive: true });
   await run(python, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', packages, source]);
@@ -218,12 +220,15 @@ async function listens(port: number): Promise<boolean> {
   }
 }
 
-/** Salt's daemons are families of processes that take long to part; nothing of theirs is needed afterwards. */
+/**
+ * Kills the whole process group. Salt's daemons have many processes that are slow to exit, and the tests need nothing
+ * more from them.
+ */
 async function endGroup(child: Child): Promise<void> {
   try {
     process.kill(-child.pid, 'SIGKILL');
   } catch {
-    // Nobody was left.
+    // The process group has already exited.
   }
   await child.exited;
 }
@@ -254,7 +259,7 @@ function readJson(text: string): unknown {
   }
 }
 
-/** What Salt's daemons have logged, all of it. */
+/** Returns the complete logs of Salt's daemons. */
 export async function readSaltLogs({ dir }: Pick<Salt, 'dir'>): Promise<string> {
   const files = ['master', 'minion'].flatMap((role) => [
     path.join(dir, role, 'log'),
@@ -263,7 +268,7 @@ export async function readSaltLogs({ dir }: Pick<Salt, 'dir'>): Promise<string> 
   return (await Promise.all(files.map((file) => readFile(file, 'utf8')))).join('\n');
 }
 
-/** Takes away what is at a path and gives back how to bring it back. */
+/** Replaces a file's contents with `broken`, and returns a function that restores them. */
 export async function breakFile(file: string, broken: string): Promise<() => Promise<void>> {
   const whole = await readFile(file);
   const forget = () => rm(path.join(path.dirname(file), '__pycache__'), { recursive: true, force: true });

@@ -1,12 +1,15 @@
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 
-/** How a text may have been written down: as it is, in base64 at each of its three alignments, or escaped in JSON. */
+/**
+ * Returns the forms in which a secret could be stored: verbatim, in base64 at each of three alignments, or
+ * JSON-escaped.
+ */
 function formsOf(secret: string): readonly string[] {
   const bytes = Buffer.from(secret, 'utf8');
   const base64 = [0, 1, 2].map((shift) => {
     const text = Buffer.concat([Buffer.alloc(shift), bytes]).toString('base64');
-    // Only the characters that do not depend on what stands before or after.
+    // Keep only the characters that do not depend on the surrounding bytes.
     return text.slice(shift === 0 ? 0 : shift + 1, text.length - 4 - (text.length % 4));
   });
   const url = base64.map((text) => text.replaceAll('+', '-').replaceAll('/', '_'));
@@ -23,14 +26,14 @@ function unicodeEscape(character: string): string {
     .join('');
 }
 
-/** Every trace of a secret in some bytes, as `<place>: <which secret>`; the secret itself is not repeated. */
+/** Returns every trace of a secret in `bytes` as `<place>: <which secret>`, without repeating the secret itself. */
 export function findTraces(place: string, bytes: Buffer, secrets: readonly string[]): string[] {
   return secrets.flatMap((secret, i) =>
     formsOf(secret).some((form) => bytes.includes(form)) ? [`${place}: secret ${i}`] : [],
   );
 }
 
-/** Searches every file below a folder; a file or folder that goes away meanwhile is passed over. */
+/** Searches every file under a folder, skipping files and folders that disappear during the search. */
 export async function searchFolder(
   dir: string,
   secrets: readonly string[],

@@ -16,14 +16,14 @@ const finders = { nats: findNatsServer, redis: findRedisServer };
 
 export type ServerName = keyof typeof finders;
 
-/** The program of a server; a missing one is installed, which is told on standard error. */
+/** Finds a server's program, installing it if necessary and reporting that on stderr. */
 export async function findForTests(name: ServerName): Promise<FoundServer> {
   return await finders[name]({ report: (text) => console.error(text) });
 }
 
 /**
- * What to hand to a test's `skip`: false when the servers are here or could be installed, else why not.
- * `npm test` counts a skip as a failure where everything is required.
+ * Returns false if the servers are available or can be installed, and otherwise the reason to skip the test. With
+ * COLONNADE_REQUIRE_ALL=1, `npm test` counts a skip as a failure.
  */
 export async function skipWithout(...names: readonly ServerName[]): Promise<false | string> {
   for (const name of names) {
@@ -34,15 +34,18 @@ export async function skipWithout(...names: readonly ServerName[]): Promise<fals
 }
 
 /**
- * A nats-server of the test's own: a free port, a fresh store, the users and rights given. It and its files go when
- * it is disposed of: `await using nats = await natsForTests({ configText })`.
+ * Starts a nats-server for one test, with a free port, a fresh store, and the given users and permissions. Disposing of
+ * it removes the server and its files: `await using nats = await natsForTests({ configText })`.
  */
 export async function natsForTests(options: Pick<NatsOptions, 'configText'>): Promise<NatsServer> {
   const { path: binary } = await findForTests('nats');
   return await inTempDir('nats', (dir) => startNats({ binary, dir, ...options }));
 }
 
-/** A redis-server of the test's own, set up as the bridge's: a free port, an administrator, the users given. */
+/**
+ * Starts a redis-server for one test, configured like the bridge, with a free port, an administrator and the given
+ * users.
+ */
 export async function redisForTests(
   options: Omit<RedisOptions, 'binary' | 'dir' | 'unixSocket'> & { unixSocket?: boolean } = {},
 ): Promise<RedisServer> {
@@ -54,7 +57,7 @@ export async function redisForTests(
   });
 }
 
-/** Ties a folder's life to the server's in it. */
+/** Starts a server in a temporary folder that is removed when the server is disposed of. */
 async function inTempDir<T extends AsyncDisposable>(
   label: string,
   start: (dir: string) => Promise<T>,

@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { createApiClient } from '@colonnade/embedded';
 import type { TestStack } from './stack.ts';
 
-/** Gives a stack the stream of shared files, as an operator does. */
+/** Provisions the stream for shared files, as an operator would. */
 export async function provisionSharedFiles({ stack }: TestStack, mib: number): Promise<void> {
   const script = path.join(import.meta.dirname, '..', '..', 'scripts', 'provision.ts');
   const env = {
@@ -15,7 +15,7 @@ export async function provisionSharedFiles({ stack }: TestStack, mib: number): P
   await promisify(execFile)(process.execPath, [script, 'streams'], { env });
 }
 
-/** The token of a new identity of a master. */
+/** Enrolls a master and returns the token of its new identity. */
 export async function enrolMaster({ api, stack }: TestStack, master: string): Promise<string> {
   const tokenOf = ({ value }: { value: unknown }) => (value as { token: string }).token;
   const once = tokenOf(await api.call('POST', `/masters/${master}/enrolments`, {}));

@@ -6,16 +6,18 @@ import { type TempDir, tempDir } from './temp.ts';
 
 const run = promisify(execFile);
 
-/** A file system of its own that is soon full; it is in memory and goes with the test. */
+/** A small in-memory file system that fills up quickly, and is removed on disposal. */
 export type SmallDisk = AsyncDisposable & { readonly path: string };
 
-/** Why there can be none here, or false: mounting needs Linux and root. */
+/**
+ * Returns the reason to skip tests that mount a file system, or false if they can run. Mounting needs Linux and root.
+ */
 export function skipWithoutMount(): false | string {
   if (process.platform !== 'linux') return 'a small file system needs Linux';
   return process.getuid?.() === 0 ? false : 'a small file system needs root';
 }
 
-/** @throws Error when the system does not let us mount one */
+/** @throws Error if the system does not allow the mount */
 export async function smallDisk(megabytes: number): Promise<SmallDisk> {
   const dir: TempDir = await tempDir('disk');
   const point = path.join(dir.path, 'mount');

@@ -1,7 +1,10 @@
 import { type TestFn, test } from 'node:test';
 import { isSoakTest } from './generated-cases.ts';
 
-/** Adds a variation of a claim that another test proves on the real thing. The soak run takes each file that has one. */
+/**
+ * Adds a soak-only variation of something that another test already proves against real servers. The soak run includes
+ * every file that calls this.
+ */
 export function soakTest(name: string, run: TestFn): void {
   if (isSoakTest) void test(name, run);
 }

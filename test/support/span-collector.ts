@@ -19,11 +19,11 @@ type Export = {
 };
 
 export type SpanCollector = Disposable & {
-  /** Makes a service send its spans here. */
+  /** The variables that make a service send its spans here. */
   env: Record<string, string>;
-  /** Each named `service: span`. */
+  /** The spans received so far, each named `service: span`. */
   spans: readonly Span[];
-  /** Every request, as it came. */
+  /** The raw body of every request. */
   bodies: readonly Buffer[];
   /** Waits until the trace has a span whose ancestors match, outermost first and joined by ` > `. */
   untilPath(traceId: string, pattern: RegExp): Promise<Span>;
@@ -57,7 +57,7 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
       OTEL_EXPORTER_OTLP_ENDPOINT: `http://${host}:${(server.address() as AddressInfo).port}`,
       OTEL_EXPORTER_OTLP_PROTOCOL: 'http/json',
       OTEL_BSP_SCHEDULE_DELAY: '50',
-      // Traces must stay whole, whatever this says.
+      // Traces must stay connected regardless of this setting.
       OTEL_PROPAGATORS: 'b3',
     },
     async untilPath(traceId, pattern) {

@@ -16,13 +16,13 @@ import { tempDir } from './temp.ts';
 export type TestStack = AsyncDisposable & {
   stack: Stack;
   api: ApiClient;
-  /** Registers a master and lets it into Redis. */
+  /** Registers a master and gives it access to Redis. */
   addMaster(id: string, envs?: readonly string[]): Promise<MasterCredentials>;
-  /** A master's side of the bridge; closed with the stack. */
+  /** Connects to the bridge as a master. The connection is closed with the stack. */
   bridge(credentials: MasterCredentials): BridgeClient;
 };
 
-/** A whole Colonnade for one test file, in a folder of its own. */
+/** Starts a full installation for one test file, in its own folder. */
 export async function stackForTests(
   options: Pick<
     StackOptions,
@@ -69,7 +69,7 @@ export async function stackForTests(
   }
 }
 
-/** Writes through the API as an operator does; each returns what the API answered. */
+/** Helpers that write through the API as an operator would. Each returns the API's response. */
 export function writeEstate(api: ApiClient) {
   const plain = (value: Value | undefined) => toPlain(value ?? null) as Record<string, unknown>;
   return {

@@ -4,9 +4,10 @@ import path from 'node:path';
 
 export type TempDir = AsyncDisposable & { readonly path: string };
 
-/** A fresh folder that goes with its owner: `await using dir = await tempDir('relay')`. */
+/** Creates a temporary folder that is removed on disposal: `await using dir = await tempDir('relay')`. */
 export async function tempDir(label = 'test'): Promise<TempDir> {
-  // The real path: macOS hands out one below a link, and unix sockets need it short.
+  // Resolve the real path, because macOS puts temporary folders behind a symlink. Unix sockets need the path to be
+  // short.
   const dir = await realpath(await mkdtemp(path.join(tmpdir(), `colonnade-${label}-`)));
   return {
     path: dir,

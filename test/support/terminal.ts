@@ -3,24 +3,32 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
 export type Ended = { code: number; stdout: string; stderr: string };
-/** What came on the terminal, with CR LF made LF; `missed`: answers nobody asked for. */
+/**
+ * `output` is the terminal's output with CRLF converted to LF. `missed` counts the answers whose prompt never appeared.
+ */
 export type TerminalEnded = { code: number; output: string; missed: number };
 
 export type RunOptions = { env: NodeJS.ProcessEnv; cwd: string };
 
 const LIMIT_MS = 60_000;
 
-/** The interpreter itself: `python3` may be a script of a version manager, which takes longer than Python. */
+/**
+ * The path of the real interpreter. `python3` may be a version manager's shim, which takes longer to start than Python
+ * itself.
+ */
 let python: string | undefined;
 
-/** Runs a command with pipes. @param stdin what it reads; nothing unless given */
+/**
+ * Runs a command with pipes.
+ * @param stdin the command's input, empty by default
+ */
 export async function runInPipe(
   argv: readonly [string, ...string[]],
   { env, cwd, stdin = '' }: RunOptions & { stdin?: string },
 ): Promise<Ended> {
   const [command, ...args] = argv;
   const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: LIMIT_MS });
-  // A command may end without reading its input.
+  // A command may exit without reading its input.
   child.stdin.on('error', () => {});
   child.stdin.end(stdin);
   const [stdout, stderr, code] = await Promise.all([
@@ -31,7 +39,10 @@ export async function runInPipe(
   return { code, stdout, stderr };
 }
 
-/** Runs a command in a pseudo-terminal. @param steps what a person types when something has come */
+/**
+ * Runs a command in a pseudo-terminal.
+ * @param steps the prompts to wait for, and what to type at each
+ */
 export async function runInTerminal(
   argv: readonly [string, ...string[]],
   options: RunOptions & { columns?: number; steps?: readonly { expect: string; send: string }[] },

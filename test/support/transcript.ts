@@ -1,4 +1,4 @@
-// Runs the blocks of a page of the manual on a terminal, and compares what they print with the page.
+// Runs the code blocks of a manual page in a terminal, and compares their output with the page.
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -13,19 +13,22 @@ export type Run = (command: string) => Promise<Printed>;
 export type Reader = RunOptions & {
   /** Only the blocks above this heading are run. */
   above?: string;
-  /** Runs a command otherwise than it is written, if the test must. */
+  /** Lets a test run a command differently from how the page writes it. */
   adapt?: (command: string, run: Run) => Promise<Printed>;
 };
 
 const BLOCK = /^```(sh|console)\n(.*?)^```$/gmsu;
-/** `$ `, a command with its here-document or continued lines, and what it prints. */
+/** Matches `$ `, a command with its here-document or continuation lines, and its output. */
 const STEP = /^\$ (.*<<'?END'?\n[\s\S]*?\nEND|(?:.*[\\|]\n)*.*)\n((?:(?!\$ ).*\n)*)/gmu;
-/** These only read, and show what happens in the background. A person is slower than a test. */
+/**
+ * These read-only commands show the results of background work. They are retried, because a test is faster than a
+ * person.
+ */
 const CATCHES_UP =
   /^colonnade (?:audit (?:find|verify)|exposure|generation (?:list|get)|minion diff|health|status)|test\.ping|pillar\.get/u;
 const PATIENCE_MS = 120_000;
 
-/** What differs from run to run. */
+/** Patterns for output that differs from run to run. */
 const VARYING: readonly (readonly [RegExp, string])[] = [
   [/\d{4}-\d\d-\d\d[T ]\d\d:\d\d(?::\d\d)?(?:\.\d+)?Z?/gu, 'TIME'],
   [/\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/gu, 'ID'],
@@ -34,14 +37,14 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   [/^(etag|clock) .*|("etag"): .*/gmu, '$1$2'],
   [/(?<=clock"?:? )\d+/gu, 'CLOCK'],
   [/(?<=127\.0\.0\.1:)\d+/gu, 'PORT'],
-  // The widths of columns follow their contents.
+  // Column widths depend on their contents.
   [/[ \t]+/gu, ' '],
   [/^ | $/gmu, ''],
 ];
 
 const steady = (text: string) => VARYING.reduce((now, [varies, name]) => now.replace(varies, name), text);
 
-/** In `shown`, `…` stands for any text in its line, and a line with only `…` for any lines. */
+/** In `shown`, `…` matches any text within a line, and a line with only `…` matches any number of lines. */
 export function isShown(shown: string, output: string): boolean {
   const lines = steady(shown).match(/.*\n/gu) ?? [];
   const pattern = lines.map((line) => {
@@ -51,7 +54,9 @@ export function isShown(shown: string, output: string): boolean {
   return new RegExp(`^${pattern.join('')}$`, 'u').test(steady(output));
 }
 
-/** Each command has a terminal of its own, so a file carries the variables, functions and folder along. */
+/**
+ * Each command runs in its own terminal, so a file carries the variables, functions and working directory to the next.
+ */
 function openTerminal({ env, cwd }: RunOptions, stateFile: string): Run {
   let lastCode = 0;
   const save = `trap '{ export -p; declare -f; printf "cd %q\\n" "$PWD"; } > "${stateFile}"' EXIT`;
@@ -63,7 +68,7 @@ function openTerminal({ env, cwd }: RunOptions, stateFile: string): Run {
       columns: 120,
     });
     lastCode = code;
-    // A line of progress is overwritten after its carriage return.
+    // A carriage return overwrites a progress line.
     const visible = stripVTControlCharacters(output).replace(/[^\n]*\r(?!\n)| +$/gmu, '');
     const lines = visible.trimEnd();
     return { code, output: lines === '' ? '' : `${lines}\n` };
@@ -71,8 +76,8 @@ function openTerminal({ env, cwd }: RunOptions, stateFile: string): Run {
 }
 
 /**
- * Does what a page of docs/ says. A block of `sh` must succeed. A command in a block of `console` must print what the page
- * shows, and may fail only if the page shows its error, or goes on with `echo $?`.
+ * Follows a page in docs/. An `sh` block must succeed. A command in a `console` block must print what the page shows,
+ * and may fail only if the page shows its error or continues with `echo $?`.
  * With `COLONNADE_WRITE_PAGES=1`, output that differs is written into the page.
  */
 export async function followPage(page: string, reader: Reader): Promise<void> {

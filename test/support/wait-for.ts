@@ -2,15 +2,18 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
 export type WaitOptions = {
-  /** How long to go on, in milliseconds. It ends a test that fails, so it must be ample for a slow machine. */
+  /**
+   * How long to keep trying, in milliseconds. Only a failing test should reach this limit, so make it generous for slow
+   * machines.
+   */
   limitMs?: number;
-  /** The pause between two looks, in milliseconds. */
+  /** The pause between attempts, in milliseconds. */
   everyMs?: number;
 };
 
 /**
- * Looks again and again until `condition` gives something truthy, and returns that. A throw counts as "not yet".
- * @throws Error that says what was waited for, for how long, and what the last look gave
+ * Polls `condition` until it returns something truthy, and returns that. An exception counts as "not yet".
+ * @throws Error that says what was awaited, for how long, and the result of the last attempt
  */
 export async function waitFor<T>(
   what: string,

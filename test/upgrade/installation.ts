@@ -18,7 +18,9 @@ import { connectWitness, withWitness } from '../faults/witness.ts';
 import { natsForTests, redisForTests } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-/** Installs the release as its own files say, with two processes of each service. `owner` stops everything. */
+/**
+ * Installs a release using its own files, with two processes of each service. Disposing of `owner` stops everything.
+ */
 export async function startInstallation(
   { dir, release, storeUrl }: { dir: string; release: string; storeUrl: string },
   owner: AsyncDisposableStack,
@@ -29,7 +31,7 @@ export async function startInstallation(
   await provision(release, secrets, { NATS_URL: nats.url, EVENTS_MAX_MIB: '64', AUDIT_MAX_MIB: '256' });
   const links = path.join(dir, 'current');
   const program = (name: string) => path.join(links, name);
-  /** A process that starts from now on is of the Colonnade in this folder. */
+  /** Makes processes started from now on run the version in this folder. */
   async function select(version: string): Promise<void> {
     await rm(links, { recursive: true, force: true });
     await mkdir(links);

@@ -15,7 +15,7 @@ import { fixedKeys, openValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
 import { installRelease, RELEASES } from './release.ts';
 
-// The release's own code meets a stored outline. Our keyring answers for crypto-kms.
+// Runs the release's own code against a stored outline. The current keyring stands in for crypto-kms.
 
 const release = await installRelease(RELEASES['0.2']);
 const load = (file: string) => import(path.join(release, 'services', file));
@@ -49,7 +49,7 @@ test("release 0.2's merger refuses an outline, and delivers no part of it", asyn
   await assert.rejects(merge(outline), { code: 'kms_refused' });
 });
 
-test("release 0.2's rewrap leaves an outline as it is, and reports it", async () => {
+test("release 0.2's rewrap leaves an outline unchanged, and reports it", async () => {
   const { rewrapRows } = await load('pillar-api/src/secrets/rewrap/step.ts');
   const rewrap = answerEach(
     ({ context: _, ...wrapping }: Parameters<typeof rewrapDek>[2] & { context: unknown }) =>

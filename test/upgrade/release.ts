@@ -10,7 +10,7 @@ export const LAST_RELEASE = RELEASES['0.3'];
 /**
  * Installs a release from this repository's history into the tools cache, once.
  * @returns its folder
- * @throws Error when the history lacks the commit, or its packages cannot be installed
+ * @throws Error if the commit is not in the history, or its packages cannot be installed
  */
 export async function installRelease(commit: string): Promise<string> {
   const cache = toolsCache(process.env);
@@ -22,7 +22,7 @@ export async function installRelease(commit: string): Promise<string> {
     });
     await runCommand('tar', ['-xf', archive], { cwd });
     await rm(archive);
-    // The first command installs the packages of the release's own lockfile.
+    // The first CLI call installs the packages from the release's own lockfile.
     await runCommand(process.execPath, ['scripts/colonnade.mjs', '--help'], { cwd });
   });
   return target;

@@ -22,7 +22,7 @@ test('release 0.2 refuses an estate with reviews, and its copy, until they are d
   await switchReviews(true);
   await assert.rejects(running.ping(), /run the newer program/u);
   await copyStore({ kind: 'sqlite', path: file }, { kind: 'sqlite', path: copy });
-  // The runner would give an earlier writer our own thread, so only its reader is asked.
+  // Test only the old reader, because the test runner would give the old writer this version's worker thread.
   await using ofCopy = await earlier.openSqliteReader({ path: copy });
   await assert.rejects(ofCopy.ping(), /run the newer program/u);
   await switchReviews(false);
@@ -56,7 +56,7 @@ for (const kind of ['SQLite', 'MongoDB'] as const) {
     assert.match(String(plain(refused).detail), /1 process of an earlier release .*: pillar-api/u);
     assert.equal(await store.hasReviews(), false);
 
-    // As for a process that was cut off from NATS, and so was not counted.
+    // Write to the store directly, as if the old process had been cut off from NATS and therefore not counted.
     const switchReviews = (isOn: boolean) =>
       store.write({
         mutations: [{ kind: 'reviews.switch', isOn }],

@@ -19,9 +19,9 @@ import { askDuring, generate, runTask, tour } from './tour.ts';
 
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
-/** Thirty processes start one after the other. */
+/** Allows time for thirty processes to start in sequence. */
 const timeout = 900_000;
-/** The operators work on the same pillars, so they get these from each other. */
+/** The simulated operators edit the same pillars, so they cause these errors for each other. */
 const RACES = /^http: (?:404|409|412) /u;
 
 /** Adds the test of a rolling upgrade from a release to this checkout, and back. */
@@ -72,7 +72,7 @@ async function upgradeAndGoBack(commit: string, store: StoreKind): Promise<void>
       await (replica.name === 'hook-runner' ? askDuring(replacing, system.directApi) : replacing);
       const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
       await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), checkLoad(history)]);
-      // When both processes of a service are replaced.
+      // Exercise everything once both processes of a service have been replaced.
       if (version === CHECKOUT && id.endsWith('-2')) await useAll();
     }
   }
@@ -82,7 +82,7 @@ async function upgradeAndGoBack(commit: string, store: StoreKind): Promise<void>
   assertNoFailure(history);
 }
 
-/** Waits until operators and masters have worked with the processes that run now. */
+/** Waits until the operators and masters have used the processes that are currently running. */
 async function checkLoad(history: History): Promise<void> {
   const [operations, merges] = [history.operations.length + 8, history.merges.length + 8];
   const hasWorked = () => history.operations.length >= operations && history.merges.length >= merges;

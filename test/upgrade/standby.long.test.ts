@@ -14,7 +14,7 @@ async function prepare() {
   return { release, hosts: await prepareHosts(new Map([['served-0', 'first']])) };
 }
 
-test('a standby never leads beside hook-runner 0.3, follows it after the upgrade, and going back works', async () => {
+test('a standby never leads alongside hook-runner 0.3, follows it after the upgrade, and rolling back works', async () => {
   const { release, hosts } = await prepare();
   await using _hosts = hosts;
   await hosts.hook('key-changed', '10', 'exit 0');
@@ -33,7 +33,7 @@ test('a standby never leads beside hook-runner 0.3, follows it after the upgrade
       PATIENT,
     );
 
-  // The standby is there first, so only its setting holds it back.
+  // The standby starts first, so only its setting keeps it from leading.
   const standby = await hosts.start(hosts.envOf('b', STANDBY));
   const old = await hosts.startProcess('a', {}, release);
   await hosts.change();

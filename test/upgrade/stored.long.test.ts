@@ -69,7 +69,7 @@ describe(`a data folder of ${LAST_RELEASE}`, {
   });
   after(() => dir?.[Symbol.asyncDispose]());
 
-  test('opens whole in this version, and the released CLI still works with it', async () => {
+  test('opens intact in this version, and the released CLI still works with it', async () => {
     await using current = await start(cliProgram());
     assert.equal(await current.shell(readAll('colonnade')), stored);
     await current.shell('colonnade plan estate --check; old health --json');

@@ -5,7 +5,7 @@ import { LIMITS } from '@colonnade/contracts';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
 import { waitFor } from '../support/wait-for.ts';
 
-/** Reads for which pillar-api asks another service. */
+/** Reads that make pillar-api call another service. */
 const READS = [
   '/explain?master=m1&minion_id=web',
   '/keys',
@@ -15,7 +15,9 @@ const READS = [
   '/.well-known/jwks.json',
 ];
 
-/** Uses what the load leaves out. What `one` pillar-api writes, the `other` one reads and deletes. */
+/**
+ * Exercises the features that the background load omits. `one` pillar-api writes, and the `other` reads and deletes.
+ */
 export async function tour(one: ApiClient, other: ApiClient): Promise<void> {
   for (const where of READS) await one.call('GET', where);
   const creations = {
@@ -29,7 +31,9 @@ export async function tour(one: ApiClient, other: ApiClient): Promise<void> {
   }
 }
 
-/** Keeps asking for what only the leading hook-runner knows, until `handover` has ended. Every request must succeed. */
+/**
+ * Keeps requesting data that only the leading hook-runner has, until `handover` finishes. Every request must succeed.
+ */
 export async function askDuring(handover: Promise<void>, api: ApiClient): Promise<void> {
   const ended = handover.then(() => true);
   try {
@@ -39,7 +43,7 @@ export async function askDuring(handover: Promise<void>, api: ApiClient): Promis
   }
 }
 
-/** Registers a new minion by a merge, and gives it a task with a secret and an identity. */
+/** Registers a new minion through a merge, and gives it a task with a secret and an identity. */
 export async function runTask(api: ApiClient, bridge: BridgeClient, master: string): Promise<void> {
   const id = randomUUID();
   const reply = await bridge.ask({ minionId: id, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
@@ -56,7 +60,7 @@ export async function runTask(api: ApiClient, bridge: BridgeClient, master: stri
 
 type Generation = { id: string; status: string; failed_count: bigint };
 
-/** Asks for a generation, and waits until one has succeeded: hook-runner needs pillar-api and a merger for it. */
+/** Requests a generation and waits for one to succeed, which requires hook-runner, pillar-api and a merger. */
 export async function generate(api: ApiClient): Promise<void> {
   const list = async () => ((await api.call('GET', '/generations')).value as { items: Generation[] }).items;
   const known = new Set((await list()).map(({ id }) => id));

@@ -16,14 +16,14 @@ const REQUESTS = 8;
 type Case = { policy: string; requests: readonly AuditAttributes[] };
 type Answer = {
   error?: string;
-  /** The fields an error is about, when Kubernetes names them. */
+  /** The fields that the error refers to, if Kubernetes names them. */
   places: readonly string[];
   warnings: readonly string[];
   results: readonly { level: string; omitStages: readonly string[]; omitManagedFields: boolean }[];
 };
 
 const skip = skipWithoutGo();
-// The build is outside the tests, because a slow machine needs more time for it than a test has.
+// Build outside the tests, because on a slow machine the build takes longer than a test's timeout.
 const oracle = skip ? '' : await buildGo(import.meta.dirname);
 
 describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, () => {
@@ -47,7 +47,7 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
     const theirs = ask(cases);
     assert.equal(theirs.length, cases.length);
     for (const [index, one] of cases.entries()) assertSame(one, theirs[index] as Answer);
-    // The comparison is worth something only while there is something of everything.
+    // The comparison is meaningful only if every kind of outcome occurs.
     const accepted = theirs.filter((answer) => answer.error === undefined);
     const warned = accepted.filter(({ warnings }) => warnings.length > 0).length;
     const located = theirs.filter(({ places }) => places.length > 0).length;
@@ -57,7 +57,7 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
     assert.equal(levels.size, 4);
   });
 
-  test('a policy of the kind cloud providers ship, for every request its words can make: no difference', async () => {
+  test('a typical cloud provider policy, with every request that can be built from its terms: no difference', async () => {
     const policy = await readFile(path.join(import.meta.dirname, 'cloud-policy.yaml'), 'utf8');
     const requests = requestsAbout(policy);
     assert.ok(requests.length > 5000, `${requests.length} requests`);
@@ -66,7 +66,7 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
     assert.equal(new Set(theirs?.results.map(({ level }) => level)).size, 4);
   });
 
-  test('v1beta1 is read as v1, with a warning, where Kubernetes refuses it', () => {
+  test('v1beta1 is read as v1 with a warning, although Kubernetes rejects it', () => {
     const random = createRandom(seed);
     const requests = Array.from({ length: 20 }, () => generateRequest(random));
     const old = 'apiVersion: audit.k8s.io/v1beta1\nkind: Policy\nrules:\n- level: Metadata\n';
@@ -82,7 +82,10 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
   });
 });
 
-/** Users, groups, verbs, resources and namespaces a policy names, and one of each that it does not, in every combination. */
+/**
+ * Builds every combination of the users, groups, verbs, resources and namespaces in a policy, plus one unlisted value
+ * of each.
+ */
 function requestsAbout(text: string): AuditAttributes[] {
   const { rules } = loadPolicy(text, { strict: false }).policy;
   const unique = (words: readonly string[]) => [...new Set([...words, 'other'])];
@@ -135,7 +138,7 @@ function assertSame({ policy: text, requests }: Case, theirs: Answer): void {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     assert.equal(thrown.code, 'misconfigured');
     assert.notEqual(theirs.error, undefined, `${context}${thrown.message}`);
-    // Kubernetes does not say which of a rule's resources it means.
+    // Kubernetes does not say which of a rule's resources is at fault.
     const ours = thrown.message
       .split('; ')
       .map((fault) => fault.split(': ')[0]?.replace(/(resources)\[\d+\]\./u, '$1.'));

@@ -3,7 +3,7 @@ import type { Random } from '../../support/random.ts';
 import { type Tree, toJson, toYaml } from './tree.ts';
 import { patterns, words } from './words.ts';
 
-/** Scalars that only look like texts, or that have the wrong type. */
+/** Scalars that only look like strings, or that have the wrong type. */
 const LITERALS = ['null', '1', '1.5', 'true', 'false', '-0', '1e3', '[]', '{}'];
 const YAML_LITERALS = [
   'yes',
@@ -35,7 +35,7 @@ const YAML_BAD = [
 ];
 const NAMES = ['foo', 'Level', 'rule', 'users ', 'metadata', 'namespace', 'RULES', 'x.y', ''];
 
-/** One policy as text: most are well formed, many have a fault or two, in JSON or YAML. */
+/** Generates a policy in JSON or YAML. Most are well formed, and many contain an error or two. */
 export function generatePolicy(random: Random): string {
   const yaml = random.chance(0.6);
   const faults = random.chance(0.5) ? 0 : random.pick([0.005, 0.02, 0.1]);
@@ -167,7 +167,7 @@ function makeMetadata(making: Making): Tree {
   ]);
 }
 
-/** Sometimes a key too many, a key twice, or a key that goes elsewhere. */
+/** Occasionally adds an unknown, duplicate or misplaced key. */
 function disturb(making: Making, entries: [string, Tree][]): Tree {
   const { random } = making;
   const result = [...entries];
@@ -206,7 +206,7 @@ function shuffle<T>(list: T[], random: Random): T[] {
     .map(([, item]) => item);
 }
 
-/** The first rules named, and others that repeat or merge them. */
+/** Adds YAML anchors to the first rules, and further rules that alias or merge them. */
 function addAnchors(text: string, random: Random): string {
   if (!random.chance(0.15)) return text;
   const lines = text.split('\n');
@@ -239,8 +239,8 @@ function addAnchors(text: string, random: Random): string {
 }
 
 /**
- * Damages a text: cuts it off, removes a line, or adds a character. Only JSON gets the added character, because parsers
- * disagree about badly broken YAML.
+ * Corrupts a document by truncating it, removing a line or adding a character. Only JSON gets the extra character,
+ * because parsers disagree about badly broken YAML.
  */
 function spoil(text: string, yaml: boolean, random: Random): string {
   const at = random.below(text.length);

@@ -1,9 +1,9 @@
 import type { Random } from '../../support/random.ts';
 
-/** A document to be written as JSON or YAML; maps may have a key twice. */
+/** A document to write as JSON or YAML. Maps may contain duplicate keys. */
 export type Tree =
   | { text: string }
-  /** Written as it is; in JSON and YAML the same. */
+  /** Written verbatim in both JSON and YAML. */
   | { literal: string }
   | { list: Tree[] }
   | { map: [string, Tree][] };
@@ -28,7 +28,7 @@ function writeText(text: string, random: Random): string {
   return json.replace(/[a-z/]/u, (c) => (c === '/' ? '\\/' : `\\u00${c.charCodeAt(0).toString(16)}`));
 }
 
-/** Plain scalars that are texts to every YAML. */
+/** Plain scalars that every YAML version reads as strings. */
 const PLAIN = /^[a-zA-Z][a-zA-Z0-9_:./-]*[a-zA-Z0-9]$/u;
 const WORD = /^(?:y|n|yes|no|on|off|true|false|null|~)$/iu;
 
@@ -54,7 +54,7 @@ function writeEntry(key: string, value: Tree, indent: number, random: Random): s
   const comment = random.chance(0.05) ? ' # why' : '';
   const isBlock = ('list' in value && value.list.length > 0) || ('map' in value && value.map.length > 0);
   if (!isBlock) return `${start} ${writeFlow(value, random)}${comment}`;
-  // A list may stand as far left as its key.
+  // A list may have the same indentation as its key.
   const inner = 'list' in value && random.chance(0.5) ? indent : indent + 2;
   const block = writeBlock(value, inner, random);
   const isFlow = block.startsWith('[') || block.startsWith('{');

@@ -1,4 +1,4 @@
-/** Texts that policies and requests share, so that they meet often. */
+/** Strings shared by policies and requests, so that rules match often. */
 export const words = {
   users: [
     'alice',
@@ -22,7 +22,7 @@ export const words = {
   paths: ['/', '/api', '/api/v1', '/apis', '/version', '/healthz', '/healthz/etcd', '/metrics', '/*', ''],
 } as const;
 
-/** What a rule may ask for beyond the words themselves. */
+/** Patterns that a rule may use in addition to the literal words. */
 export const patterns = {
   resources: [
     ...words.resources,

@@ -40,7 +40,7 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
   const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
   const contexts = fc.sample(arbitraryContext(), { numRuns: COUNT, seed });
 
-  test(`${COUNT} values sealed by Python open here`, () => {
+  test(`${COUNT} values encrypted by Python decrypt here`, () => {
     const sealed = runPython('seal', (at) => ({
       context: contexts[at] as OpenContext,
       value: values[at] as Value,
@@ -51,13 +51,13 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
     }
   });
 
-  test(`${COUNT} values sealed here open in Python, byte for byte`, () => {
+  test(`${COUNT} values encrypted here decrypt in Python, byte for byte`, () => {
     const opened = runPython('open', (at) => ({ context: contexts[at] as OpenContext, enc: sealHere(at) }));
     for (const [at, line] of opened.entries())
       assert.equal(line, canonicalText(values[at] as Value), `value ${at}`);
   });
 
-  test('both refuse what is bound to another context or was touched', () => {
+  test('both reject a value that is bound to another context or was tampered with', () => {
     const changed = runPython('open', (at) => breakOne(at, sealHere(at)), 400);
     assert.deepEqual(new Set(changed), new Set(['!InvalidTag']));
     for (let at = 0; at < 400; at += 1) {
@@ -73,7 +73,7 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
     return encodeTree(zEnc, sealValue(keys, aadOf(contexts[at] as OpenContext), values[at] as Value));
   }
 
-  /** One thing of a sealed value or its context is not what it was. */
+  /** Alters one part of an encrypted value or its context. */
   function breakOne(at: number, enc: Value): { context: OpenContext; enc: Value } {
     const context = contexts[at] as OpenContext;
     const fields = ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'] as const;
@@ -91,7 +91,7 @@ function aadOf(c: OpenContext): string {
   return pillarAad({ tgtType: c.tgt_type, tgtId: c.tgt_id, pillarenv: c.pillarenv, name: c.name });
 }
 
-/** Every kind of target, with ids and names in any script. */
+/** Generates every kind of target, with IDs and names in any writing system. */
 function arbitraryContext(): fc.Arbitrary<OpenContext> {
   const id = fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: 12 })
@@ -115,7 +115,7 @@ function arbitraryContext(): fc.Arbitrary<OpenContext> {
 
 function runPython(mode: 'seal' | 'open', message: (at: number) => ValueObject, count = COUNT): string[] {
   const input = Array.from({ length: count }, (_, at) => `${canonicalText(message(at))}\n`).join('');
-  // -I: nothing of the environment or the folder changes what Python does.
+  // -I isolates Python from environment variables and the working directory.
   const result = spawnSync(python, ['-I', SCRIPT, mode, key.toString('base64'), KID], {
     input,
     maxBuffer: 2 ** 28,

@@ -11,8 +11,8 @@ import { seed } from '../../support/seed.ts';
 const SCRIPT = fileURLToPath(new URL('json_dumps.py', import.meta.url));
 const COUNT = generatedCases(12_000);
 
-describe(`canonical texts and Python's json.dumps, seed ${seed}`, () => {
-  test(`${COUNT} values of ours come back from Python as the same bytes`, () => {
+describe(`canonical JSON and Python's json.dumps, seed ${seed}`, () => {
+  test(`${COUNT} values written here come back from Python as the same bytes`, () => {
     const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
     const ours = values.map((value) => Buffer.from(canonicalBytes(value)));
     const python = splitLines(runPython(['rewrite'], joinLines(ours)));
@@ -23,7 +23,7 @@ describe(`canonical texts and Python's json.dumps, seed ${seed}`, () => {
     }
   });
 
-  test(`${COUNT} values of Python's, in any notation, come out as the bytes of json.dumps`, () => {
+  test(`${COUNT} values written by Python, in any notation, produce the same bytes as json.dumps`, () => {
     const lines = splitLines(runPython(['generate', String(seed), String(COUNT)]));
     assert.equal(lines.length, 2 * COUNT, named('lines from Python'));
     for (let index = 0; index < COUNT; index++) {
@@ -54,7 +54,7 @@ describe(`canonical texts and Python's json.dumps, seed ${seed}`, () => {
 });
 
 function runPython(args: string[], input?: Buffer): Buffer {
-  // -I: nothing of the environment or the folder changes what Python does.
+  // -I isolates Python from environment variables and the working directory.
   const result = spawnSync('python3', ['-I', SCRIPT, ...args], { input, maxBuffer: 2 ** 28 });
   assert.ifError(result.error);
   assert.equal(result.status, 0, named(`python3: ${result.stderr.toString('utf8')}`));
@@ -65,7 +65,7 @@ function joinLines(lines: Buffer[]): Buffer {
   return Buffer.concat(lines.flatMap((line) => [line, Buffer.from('\n')]));
 }
 
-// By byte: U+2028 and U+0085 in a text end no line here.
+// Split on bytes, so that U+2028 and U+0085 in a string do not end a line.
 function splitLines(output: Buffer): Buffer[] {
   const lines: Buffer[] = [];
   for (let start = 0; start < output.length; ) {

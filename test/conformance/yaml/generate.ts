@@ -1,6 +1,6 @@
 import { fc } from '../../support/property.ts';
 
-/** YAML documents that are likely to be read in more than one way. */
+/** Words that YAML parsers are likely to interpret differently. */
 
 const WORDS = [
   'yes Yes YES yEs y Y no NO n N on On off OFF true True tRue false FALSE ~ null Null NULL nUll << = == < <<< none None . ..',
@@ -15,7 +15,7 @@ const WORDS = [
   .flatMap((words) => words.split(' '))
   .concat('2001-12-14 21:59:43.10 -5', 'a b', '1 2', '0 1', 'yes no');
 
-/** Numbers as people and programs write them, and what only looks like one. */
+/** Numbers in the notations that people and programs use, and strings that only look like numbers. */
 const numberLike = fc
   .array(fc.constantFrom(...'00112345678_.:+-eExXbBoTZ'), { minLength: 1, maxLength: 9 })
   .map((parts) => parts.join(''));
@@ -29,13 +29,13 @@ const twisted = fc
 
 const plainScalar = fc
   .oneof(fc.constantFrom(...WORDS), numberLike, twisted)
-  // Alone on a line it ends a document.
+  // On a line of its own, `...` ends the document.
   .filter((text) => text !== '...');
 
-/** A `-` alone in brackets is text to Salt only, and refused here. */
+/** Only Salt reads a lone `-` in a flow collection as a string. Our parser rejects it. */
 const inFlow = (text: string) => !/^-$|[[\]{},]/.test(text);
 
-/** A scalar in a place of a document: by itself, as an item, as a value, as a key, in brackets, quoted, anchored. */
+/** Places a scalar in a document: alone, as an item, value or key, in a flow collection, quoted or anchored. */
 export const scalarDocument = fc.tuple(plainScalar, fc.integer({ min: 0, max: 11 })).map(([text, place]) => {
   if (place >= 5 && place <= 7 && !inFlow(text)) return `- ${text}\n`;
   switch (place) {
@@ -66,7 +66,10 @@ export const scalarDocument = fc.tuple(plainScalar, fc.integer({ min: 0, max: 11
   }
 });
 
-/** A mapping of few names, so that keys meet: in merges, as anchors, twice, once as text and once as a number. */
+/**
+ * Draws from only a few names so that keys collide: in merges, as anchors, as duplicates, or as both a string and a
+ * number.
+ */
 const key = fc.oneof(
   {
     weight: 30,
@@ -123,7 +126,7 @@ export const mergeDocument = fc
   .map((maps) => {
     const text = maps.map(([pairs, merged, place, flow], index) => {
       const lines = pairs.map(([name, value]) => (flow ? `${name}: ${value || '~'}` : `  ${name}: ${value}`));
-      // A mapping that merges itself is beyond what is worth reading; Salt does.
+      // Avoid mappings that merge themselves. Salt reads them, but they are not worth supporting.
       const target = merged?.replaceAll(new RegExp(`\\*m[${index}-9]`, 'g'), '{y: 3}');
       if (target !== undefined)
         lines.splice(Math.min(place, lines.length), 0, flow ? `<<: ${target}` : `  <<: ${target}`);
@@ -138,7 +141,7 @@ const STARTS = '|  |    |- |k: |k:|  k: |  - |? |k: >-|---|...'.split('|').conca
 
 const line = fc.array(fc.constantFrom(...PIECES), { maxLength: 7 }).map((parts) => parts.join(''));
 
-/** Lines that may or may not be YAML, indented at random: what the two grammars make of them. */
+/** Randomly indented lines that may or may not be valid YAML, for comparing the two grammars. */
 export const roughDocument = fc
   .array(fc.tuple(fc.constantFrom(...STARTS), line), { minLength: 1, maxLength: 5 })
   .map((lines) => lines.map(([start, rest]) => start + rest).join('\n'));

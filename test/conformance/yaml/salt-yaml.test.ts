@@ -18,11 +18,11 @@ for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
   describe(`valueFromSaltYaml and the loader of Salt ${version}, seed ${seed}`, () => {
     test('scalars, as values, keys, items, aliases and in quotes', () =>
       compare(version, sample(scalarDocument, 6000)));
-    test('documents of anchors, merge keys and keys that meet', () =>
+    test('documents with anchors, merge keys and colliding keys', () =>
       compare(version, sample(mergeDocument, 3000)));
-    test('what is not quite YAML is never read as something else', () =>
+    test('malformed YAML is never read as a different value', () =>
       compareRough(version, sample(roughDocument, 3000)));
-    test('values that are written here are the same to Salt', async () => {
+    test('Salt reads values written here unchanged', async () => {
       const values = sample(arbitraryValue(), 4000);
       const answers = await askSalt(version, values.map(valueToYaml));
       for (const [index, value] of values.entries()) {
@@ -36,7 +36,7 @@ function sample<T>(arbitrary: fc.Arbitrary<T>, all: number): T[] {
   return fc.sample(arbitrary, { numRuns: generatedCases(all, 300), seed });
 }
 
-/** The same value, or a refusal on both sides. */
+/** Asserts that both parsers return the same value, or that both reject the document. */
 async function compare(version: string, documents: readonly string[]): Promise<void> {
   const answers = await askSalt(version, documents);
   const told = { value: 0, refused: 0 };
@@ -44,16 +44,16 @@ async function compare(version: string, documents: readonly string[]): Promise<v
     const ours = read(document);
     const salts = answers[index] ?? '';
     told[ours.startsWith('value ') ? 'value' : 'refused'] += 1;
-    // Named in the README: what the two parsers do not take alike in brackets.
+    // The README lists the flow collections that the two parsers treat differently.
     if (/in brackets/u.test(ours)) continue;
     if (salts.startsWith('value ')) assert.equal(ours, salts, named(document));
     else assert.match(ours, /^refused /u, `${named(document)}: Salt says ${salts}, we ${ours}`);
   }
-  // A generator that makes only one kind proves nothing.
+  // The comparison proves nothing unless the generator produces both valid and invalid documents.
   assert.ok(told.value > documents.length / 5 && told.refused > documents.length / 50, JSON.stringify(told));
 }
 
-/** Where both read a document, they read the same. The two parsers need not take the same malformed texts. */
+/** Asserts that the parsers agree whenever both accept a document. They need not accept the same malformed input. */
 async function compareRough(version: string, documents: readonly string[]): Promise<void> {
   const answers = await askSalt(version, documents);
   let both = 0;

@@ -1,5 +1,5 @@
-// A stand-in for kube-apiserver as a static pod. It takes the same flags, and starts in a fraction of the time.
-// `/loaded-ca` answers with the file of `--oidc-ca-file` as it was at the start. Every other path answers "ok".
+// A stand-in for kube-apiserver as a static pod. It takes the same flags and starts much faster. `/loaded-ca` returns
+// the contents of `--oidc-ca-file` as read at startup. Every other path returns "ok".
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import process from 'node:process';

@@ -3,7 +3,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 export type Balancer = AsyncDisposable & { port: number };
 
-/** A port of this host behind which several servers are: each connection goes to the next one that takes it. */
+/** Starts a local TCP load balancer that forwards each connection to the next server that accepts it. */
 export async function startBalancer(targets: readonly { host: string; port: number }[]): Promise<Balancer> {
   const open = new Set<Socket>();
   let turn = 0;

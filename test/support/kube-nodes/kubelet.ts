@@ -1,10 +1,10 @@
-// A stand-in for the kubelet, as far as static pods go: `node kubelet.ts MANIFESTS STATE_FOLDER`.
+// A stand-in for the kubelet that runs only static pods: `node kubelet.ts MANIFESTS STATE_FOLDER`.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, openSync, readdirSync, readFileSync, watch, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-/** What a pod's manifest says that matters here. */
+/** The parts of a pod manifest that this stand-in uses. */
 type Pod = {
   metadata: { name: string };
   spec: { terminationGracePeriodSeconds?: number; containers: readonly { command: readonly string[] }[] };
@@ -17,7 +17,7 @@ const RESTART_MS = 1000;
 const stateFile = path.join(state, 'running.json');
 mkdirSync(state, { recursive: true });
 
-/** Containers outlive the kubelet: those that an earlier one started are taken over. */
+/** Containers outlive the kubelet, so take over those that an earlier one started. */
 const running = new Map<string, Running>(readState());
 const earliest = new Map<string, number>();
 
@@ -29,7 +29,7 @@ function readState(): [string, Running][] {
   }
 }
 
-/** Every file whose name does not begin with a dot, whatever it ends in: also a `.bak`. */
+/** Reads every manifest whose name does not start with a dot, whatever its extension, even `.bak`. */
 function wanted(): Map<string, { pod: Pod; hash: string }> {
   const found = new Map<string, { pod: Pod; hash: string }>();
   for (const entry of readdirSync(manifests, { withFileTypes: true })) {
@@ -45,7 +45,7 @@ function wanted(): Map<string, { pod: Pod; hash: string }> {
   return found;
 }
 
-/** When a process started: a pid alone may be another's by now. */
+/** Returns a process's start time, because its pid alone may have been reused. */
 function startOf(pid: number): string | undefined {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
@@ -80,7 +80,7 @@ function kill(one: Running, signal: NodeJS.Signals): void {
   try {
     process.kill(one.pid, signal);
   } catch {
-    // It has just ended.
+    // The process has just exited.
   }
 }
 
@@ -91,14 +91,14 @@ function sync(): void {
     else if (!one.stopping && pods.get(name)?.hash !== one.hash) stop(name, one);
   }
   for (const [name, { pod, hash }] of pods) {
-    // A pod that is still ending keeps its place.
+    // Do not replace a pod that is still terminating.
     if (running.has(name) || Date.now() < (earliest.get(name) ?? 0)) continue;
     start(name, pod, hash);
   }
   writeFileSync(stateFile, JSON.stringify([...running]));
 }
 
-// One that was on its way out when an earlier kubelet ended is told again.
+// Stop again any pod that was terminating when the previous kubelet exited.
 for (const [name, one] of running) if (one.stopping) stop(name, one);
 watch(manifests, () => sync());
 setInterval(sync, SCAN_MS);

@@ -6,17 +6,17 @@ import { findOnPath } from '@colonnade/embedded/servers';
 const run = promisify(execFile);
 
 export type Network = AsyncDisposable & {
-  /** The address of this side, which every node reaches. */
+  /** The host's address, which every node can reach. */
   gateway: string;
-  /** The address of the node with this number, from 1. */
+  /** Returns the address of a node. Nodes are numbered from 1. */
   address(number: number): string;
-  /** The name of that node's network namespace. */
+  /** Returns the name of a node's network namespace. */
   namespace(number: number): string;
-  /** Connects that node to the bridge, or disconnects it. */
+  /** Connects a node to the bridge, or disconnects it. */
   setLink(number: number, state: 'up' | 'down'): Promise<void>;
 };
 
-/** Why there can be no nodes here, or false. */
+/** Returns the reason to skip tests that need nodes, or false if they can run. */
 export function skipWithoutNodes(): false | string {
   if (process.platform !== 'linux' || process.getuid?.() !== 0) return 'nodes need Linux and root';
   const missing = ['ip', 'unshare', 'cron', 'sudo', 'ssh-keygen'].filter(
@@ -28,14 +28,14 @@ export function skipWithoutNodes(): false | string {
     : `no ${missing.join(', ')}: apt-get install openssh-server cron sudo iproute2`;
 }
 
-/** Why no node can have systemd as its first process, or false. */
+/** Returns the reason why nodes cannot boot with systemd, or false if they can. */
 export function skipWithoutSystemd(): false | string {
   if (!existsSync('/usr/lib/systemd/systemd')) return 'no systemd on this machine';
   const isOwn = existsSync('/sys/fs/cgroup/systemd') || existsSync('/sys/fs/cgroup/cgroup.controllers');
   return isOwn ? false : 'no cgroup hierarchy for systemd';
 }
 
-/** A bridge with a network namespace for each node. */
+/** Creates a bridge with a network namespace for each node. */
 export async function startNetwork(nodes: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
   const [bridge, base] = [`cb${tag}`, `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`];

@@ -5,12 +5,12 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** A user of the nodes that has to use sudo. */
+/** An unprivileged user on the nodes, who has to use sudo. */
 export const PLAIN_USER = 'rotator';
 
 /**
- * The files of a node: an /etc of its own with its users and an empty control plane, and the keys of its sshd.
- * @returns the host keys, a line of known_hosts without its name each
+ * Creates a node's files: its own /etc with users and an empty control plane, and the keys for its sshd.
+ * @returns the host keys, each as a known_hosts line without the host name
  */
 export async function makeNodeFiles(dir: string, authorizedKey: string): Promise<string[]> {
   const etc = path.join(dir, 'etc');
@@ -22,7 +22,7 @@ export async function makeNodeFiles(dir: string, authorizedKey: string): Promise
   for (const folder of ['manifests', 'pki'])
     await mkdir(path.join(etc, 'kubernetes', folder), { recursive: true });
   await addUsers(etc);
-  // sshd reads it as the user who logs in.
+  // sshd reads this file as the user who is logging in.
   await writeFile(path.join(etc, 'ssh', 'authorized_keys'), authorizedKey, { mode: 0o644 });
   const keys: string[] = [];
   for (const type of ['ed25519', 'ecdsa', 'rsa']) {
@@ -48,7 +48,7 @@ async function addUsers(etc: string): Promise<void> {
     `${PLAIN_USER}:x:4242:4242::/:/bin/sh`,
   ]);
   await edit('group', [`${PLAIN_USER}:x:4242:`]);
-  // A locked account lets nobody in, with a key or without.
+  // A locked account rejects every login, even with a key.
   await edit('shadow', [`${PLAIN_USER}:*:19000:0:99999:7:::`], (text) =>
     text.replace(/^root:[^:]*/mu, 'root:*'),
   );
@@ -69,7 +69,7 @@ function sshdConfig(dir: string): string {
     'PermitRootLogin prohibit-password',
     'AllowTcpForwarding local',
     'PidFile none',
-    // Commands must not run the .bashrc of this host's root.
+    // Keep commands from running the .bashrc of the host's root user.
     `SetEnv HOME=${dir}`,
     '',
   ].join('\n');

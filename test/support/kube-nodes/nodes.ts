@@ -15,19 +15,19 @@ import { makeNodeFiles } from './node-files.ts';
 const run = promisify(execFile);
 const PORT = 6443;
 
-/** A machine of the control plane. */
+/** A control plane node. */
 export type TestNode = {
   name: string;
   address: string;
   dir: string;
-  /** A path of the node, as this side sees it. */
+  /** Translates a path on the node into a path on the host. */
   file: (onNode: string) => string;
-  /** As `type base64`, of every host key. */
+  /** The node's host keys, each as `type base64`. */
   hostKeys: readonly string[];
-  /** Everything on it ends at once, as when its power goes; `start` boots it again. */
+  /** Kills every process on the node at once, like a power failure. `start` boots it again. */
   kill(): Promise<void>;
   start(): Promise<void>;
-  /** Runs a command on the node, past sshd. */
+  /** Runs a command on the node, bypassing sshd. */
   exec(...command: string[]): Promise<string>;
 };
 
@@ -35,30 +35,30 @@ export type TestNodes = AsyncDisposable & {
   dir: string;
   nodes: readonly TestNode[];
   network: Network;
-  /** The authority of the API servers' certificates, PEM. */
+  /** The CA of the API servers' certificates, as PEM. */
   ca: string;
-  /** The private key that sshd lets in, OpenSSH form. */
+  /** The private key that sshd accepts, in OpenSSH format. */
   sshKey: string;
   knownHosts: string;
 };
 
 export type NodesOptions = {
   count?: number;
-  /** Starts what the API servers need, at an address they reach; what it gives goes to `flags`. */
+  /** Starts whatever the API servers depend on, at an address that they can reach. Its result is passed to `flags`. */
   before?: (gateway: string) => Promise<string>;
-  /** More flags of every kube-apiserver. */
+  /** Extra flags for every kube-apiserver. */
   flags?: (given: string) => readonly string[];
-  /** Files below /etc/kubernetes/pki of every node. */
+  /** Files to create under /etc/kubernetes/pki on every node. */
   pki?: Readonly<Record<string, string>> | ((given: string) => Readonly<Record<string, string>>);
   graceSeconds?: number;
   /** The static pod is `api-server.ts`, which answers probes and serves no Kubernetes API. */
   standIn?: boolean;
-  /** What starts everything else on a node: a script, with cron; or systemd (see `skipWithoutSystemd`). */
+  /** The node's init: a plain script with cron, or systemd (see `skipWithoutSystemd`). */
   init?: 'plain' | 'systemd';
 };
 
 /**
- * Machines with sshd, cron and a stand-in for the kubelet, which runs kube-apiserver from its manifest.
+ * Starts nodes with sshd, cron and a stand-in kubelet that runs kube-apiserver from its manifest.
  * @throws Error when the programs are missing (`skipWithoutKube`, `skipWithoutNodes`)
  */
 export async function startNodes(options: NodesOptions = {}): Promise<TestNodes> {
@@ -120,7 +120,7 @@ export const IN_OWN_CGROUP = `for root in ${CGROUPS}; do
   mkdir -p $root/$0 && echo $$ >$root/$0/cgroup.procs
 done
 exec "$@"`;
-/** Removes that control group. Its killed processes may take a moment to end. */
+/** Removes the control group that `IN_OWN_CGROUP` created. Its killed processes may take a moment to exit. */
 export const REMOVE_CGROUP = `for root in ${CGROUPS}; do
   tries=0
   while [ -d $root/$0 ] && [ $tries -lt 50 ]; do
@@ -176,7 +176,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
   };
 }
 
-/** The first process of a node, as this side numbers it; it ends after all others on the node. */
+/** Returns the host pid of a node's init process, which exits after every other process on the node. */
 async function firstProcess({ pid }: Child): Promise<string> {
   return (await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')).trim();
 }
@@ -191,7 +191,7 @@ function isAlive(pid: string): boolean {
 
 type Shared = Awaited<ReturnType<typeof makeShared>>;
 
-/** What all nodes have in common: authority, keys of service accounts, tokens, the key for SSH. */
+/** Creates what all nodes share: the CA, the service account keys, the tokens and the SSH key. */
 async function makeShared(dir: string) {
   const authority = await makeAuthority(dir, 'cluster');
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
@@ -223,7 +223,10 @@ async function copyPki(
     await writeFile(path.join(pki, file), text, { mode: 0o644 });
 }
 
-/** As kubeadm leaves it, in JSON. Moved into the folder whole: the kubelet reads whatever it sees. */
+/**
+ * Writes a manifest like kubeadm's, in JSON. The file is moved into place atomically because the kubelet reads whatever
+ * it finds.
+ */
 async function writeManifest(
   folder: string,
   command: readonly string[],
@@ -271,7 +274,7 @@ async function prepareRealApiServer(
   owner: AsyncDisposableStack,
 ): Promise<string[]> {
   const { etcd, apiserver } = await findKube();
-  // The address is this network's own, so the usual ports are free.
+  // The address belongs to this test's network, so the default ports are free.
   const url = `http://${host}:2379`;
   const args = etcdFlags(path.join(dir, 'etcd'), url, host);
   owner.use(await startChild({ command: etcd, args, logFile: path.join(dir, 'etcd.log') }));
