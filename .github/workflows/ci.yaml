@@ -19,12 +19,12 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The oldest Node.js a newcomer may have, whose bootstrap installs a newer one, and the one we run on.
+        # The oldest Node.js that the bootstrap supports (it installs a newer one), and the version that Colonnade runs on.
         node: [18, 24]
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests start earlier releases from the history.
+          # The upgrade tests install earlier releases from the git history.
           fetch-depth: 0
       - uses: ./.github/actions/tools
         with:

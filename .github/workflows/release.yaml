@@ -8,7 +8,7 @@ permissions:
   contents: read
 
 jobs:
-  # The packages of others run here, so this job can neither sign nor publish.
+  # This job runs third-party packages, so it has no permission to sign or publish.
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 20

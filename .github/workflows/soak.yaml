@@ -6,7 +6,7 @@ on:
   workflow_dispatch:
     inputs:
       seed:
-        description: The seed of a run to repeat. Empty draws a fresh one.
+        description: The seed of a run to repeat. Leave it empty for a fresh one.
 
 permissions:
   contents: read
@@ -18,7 +18,7 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          # The upgrade tests start earlier releases from the history.
+          # The upgrade tests install earlier releases from the git history.
           fetch-depth: 0
       - uses: ./.github/actions/tools
         with:

@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. `runbook` names the page of the manual that says what to do.
-# A counter with labels appears with its first event, which increase() misses: `unless ... offset` finds it.
+# A labeled counter does not exist until its first event, so increase() misses that event. `unless ... offset` catches it.
 groups:
   - name: colonnade
     rules:
@@ -107,7 +107,7 @@ groups:
           summary: "{{ $labels.ingresstls }} has been paused or unfinished for an hour."
           runbook: docs/optional/tls-rotation.md#status
       - alert: NoTlsRotator
-        # Only where one has run: tls-rotator is optional.
+        # tls-rotator is optional, so alert only if it has run before.
         expr: count(last_over_time(colonnade_tls_leader[1d])) unless sum(colonnade_tls_leader) > 0
         for: 5m
         labels: { severity: critical }

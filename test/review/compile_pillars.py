@@ -1,6 +1,6 @@
 """Compiles pillars as a master does for ``pillar.items``: one line of JSON in, one out.
 
-A line names a minion and a pillarenv. Salt takes long to load its modules, so each such pair keeps its compiler.
+Each line names a minion and a pillarenv. Salt is slow to load its modules, so the compiler for each pair is cached.
 """
 
 import functools

@@ -9,12 +9,12 @@ from faststream.redis import RedisBroker
 
 async def ask(broker, body):
     try:
-        # A master waits 3 seconds. The mergers give up before that, so a longer wait only spares a slow machine.
+        # A master waits 3 seconds. The mergers give up before that, so waiting longer only allows for a slow machine.
         reply = await broker.request(body, channel="master_get_pillar_data", timeout=8)
     except TimeoutError:
         return None
     answer = await reply.decode()
-    # As text, so that the test sees the types and the order that Python got.
+    # Serialize the pillars here, so that the test sees the types and key order that Python received.
     pillars = json.dumps(answer["pillars"], separators=(",", ":"), ensure_ascii=False)
     return {**answer, "pillars": pillars}
 

@@ -1,7 +1,8 @@
 """Runs one command in a pseudo-terminal and answers it as a person would.
 
 Standard input: JSON {argv, env, cwd, columns, timeout_s, steps: [{expect, send}]}; `expect` is a regular expression
-over what came since the last answer, or empty: typed without being asked. Standard output: JSON {output, code, missed}.
+matched against the output since the last answer, or empty to type without waiting for a prompt.
+Standard output: JSON {output, code, missed}.
 """
 
 import fcntl

@@ -13,7 +13,7 @@ runs:
     - uses: actions/setup-python@v5
       with:
         python-version: '3.11'
-    # Compiles Kubernetes' own evaluator of audit policies, for the tests that compare with it.
+    # Go builds Kubernetes' own audit policy evaluator, which the conformance tests compare against.
     - uses: actions/setup-go@v5
       with:
         go-version: '1.26'

@@ -1,4 +1,4 @@
-# IngressTLS: one ingress certificate for all namespaces, its CA for all API servers.
+# An IngressTLS distributes one ingress certificate to all namespaces, and its CA to all API servers.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -88,7 +88,7 @@ spec:
                           key: {type: string, maxLength: 317, pattern: "^([-a-z0-9.]+/)?[-A-Za-z0-9_.]+$"}
                           operator: {type: string, enum: [In, NotIn, Exists, DoesNotExist]}
                           values: {type: array, maxItems: 1024, items: {type: string, maxLength: 63}}
-                # No default for the object itself: tls-rotator 0.1.0 refuses a spec that has it.
+                # `verify` itself has no default, because tls-rotator 0.1.0 rejects a spec that contains it.
                 verify:
                   description: How tls-rotator checks which certificate each ingress host serves.
                   type: object

@@ -1,4 +1,4 @@
-# Two replicas: one leads, the other takes over. The image comes from the Dockerfile of this repository.
+# Runs two replicas, a leader and a standby. Build the image from this repository's Dockerfile.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -24,7 +24,7 @@ spec:
       containers:
         - name: tls-rotator
           image: colonnade:0.4.0
-          # A core dump would hold private keys.
+          # A core dump would contain private keys.
           command: [sh, -ec, 'ulimit -c 0; exec node lib/tls-rotator.cjs']
           env:
             - name: POD_NAME
@@ -32,7 +32,7 @@ spec:
             - name: POD_NAMESPACE
               valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: ALLOWED_SOURCE_NAMESPACES, value: dapp-ingress}
-            # The control-plane nodes, and nothing else.
+            # This range should cover only the control plane nodes.
             - {name: ALLOWED_NODE_ADDRESSES, value: 10.0.0.0/28}
             - {name: SPOOL_DIR, value: /var/lib/tls-rotator/spool}
             - {name: NATS_URL, value: "nats://nats.colonnade.svc:4222"}
@@ -57,11 +57,11 @@ spec:
             - {name: tmp, mountPath: /tmp}
             - {name: nats-ca, mountPath: /etc/tls-rotator/nats, readOnly: true}
       volumes:
-        # Records that NATS has not taken yet survive a restart of the container; use a PersistentVolumeClaim to keep
-        # them beyond the Pod.
+        # Records that NATS has not accepted yet survive a container restart. Use a PersistentVolumeClaim to keep them
+        # when the Pod is deleted.
         - name: spool
           emptyDir: {sizeLimit: 256Mi}
-        # Where OpenSSH is used (nodes with host certificates), the SSH key is a file here while a connection is made.
+        # For nodes with host certificates, tls-rotator uses OpenSSH and stores the SSH key here while it connects.
         - name: tmp
           emptyDir: {medium: Memory, sizeLimit: 16Mi}
         - name: nats-ca

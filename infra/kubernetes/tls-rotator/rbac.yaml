@@ -1,4 +1,4 @@
-# What the rotator may do. Names of Secrets are listed: with another secretName or source name, list those.
+# The permissions of tls-rotator. Secrets are listed by name, so update the lists if you use another secretName or source.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -23,18 +23,18 @@ rules:
   - apiGroups: [""]
     resources: [nodes]
     verbs: [list]
-  # To check which certificate each host serves.
+  # Needed to check which certificate each host serves.
   - apiGroups: [networking.k8s.io]
     resources: [ingresses]
     verbs: [list]
-  # List and watch of one name: Kubernetes allows them where the field selector names it.
+  # Kubernetes allows list and watch on a single name if the request's field selector specifies it.
   - apiGroups: [""]
     resources: [secrets]
     resourceNames: [ingress-tls]
     verbs: [get, list, watch, patch]
 ---
 # Granted by default. Remove this role and its binding unless you use apiServerOIDC.reload.
-# An API server's metrics say which configuration it runs with.
+# tls-rotator reads an API server's metrics to learn which configuration it has loaded.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -82,7 +82,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: colonnad
 subjects:
   - {kind: ServiceAccount, name: tls-rotator, namespace: colonnade}
 ---
-# Its Lease, and the SSH key and known hosts of the nodes.
+# Grants access to tls-rotator's Lease, and to the SSH key and known hosts for the nodes.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -110,7 +110,7 @@ roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: tls-rotator}
 subjects:
   - {kind: ServiceAccount, name: tls-rotator, namespace: colonnade}
 ---
-# Events of a cluster's own object stand in the namespace default.
+# Kubernetes stores the Events of a cluster-scoped object in the default namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,5 +1,5 @@
-# A policy of the kind cloud providers give their clusters: quiet for what controllers do all day, no bodies where
-# secrets are, bodies for changes, everything else by its metadata.
+# A typical cloud provider policy: it ignores routine controller traffic, omits bodies that may contain secrets, records
+# the bodies of changes, and logs only metadata for everything else.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: ["RequestReceived"]

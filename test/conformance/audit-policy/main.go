@@ -1,4 +1,4 @@
-// Kubernetes' own audit policy loader and evaluator, behind JSON lines.
+// Exposes Kubernetes' own audit policy loader and evaluator through JSON lines.
 //
 // Each line of standard input is {"policy": <text, base64>, "requests": [<attributes>]}; each line of standard output is
 // {"error": "..."} or {"warnings": ["..."], "results": [{"level", "omitStages", "omitManagedFields"}]}.
@@ -50,14 +50,14 @@ type result struct {
 
 type answer struct {
 	Error string `json:"error,omitempty"`
-	// The fields that an error is about, when the loader knows them.
+	// The fields that the error refers to, if the loader knows them.
 	Places   []string `json:"places"`
 	Warnings []string `json:"warnings"`
 	Results  []result `json:"results"`
 }
 
 func main() {
-	// What the loader only logs is asked for again below, as a list.
+	// The loader only logs its warnings. strictFaults collects them as a list instead.
 	klog.LogToStderr(false)
 	klog.SetOutput(io.Discard)
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
@@ -107,7 +107,7 @@ func places(err error) []string {
 	return found
 }
 
-// strictFaults is what the loader warns of before it falls back to lenient decoding.
+// strictFaults returns the warnings that the loader logs before it falls back to lenient decoding.
 func strictFaults(text []byte) []string {
 	strict := serializer.NewCodecFactory(audit.Scheme, serializer.EnableStrict).UniversalDecoder()
 	_, _, err := strict.Decode(text, nil, &auditinternal.Policy{})

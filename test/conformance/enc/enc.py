@@ -1,4 +1,4 @@
-"""The $enc format written down once more, with Python's `cryptography`: what another implementation of it does.
+"""An independent implementation of the $enc format, using Python's `cryptography`.
 
     enc.py seal KEK_B64 KID    each line of stdin, {"context": {...}, "value": any}, to {"$enc": {...}}
     enc.py open KEK_B64 KID    each line of stdin, {"context": {...}, "enc": {"$enc": {...}}}, to the canonical value,
@@ -56,7 +56,7 @@ def open_sealed(kek, kid, context, sealed):
     dek = AESGCM(kek).decrypt(from_b64(enc["dek_wrap_nonce_b64"]), from_b64(enc["dek_wrapped_b64"]), wrap_aad)
     plaintext = AESGCM(dek).decrypt(from_b64(enc["nonce_b64"]), from_b64(enc["ct_b64"]), data_aad)
     value = json.loads(plaintext)
-    # What was sealed are the canonical bytes themselves, not just the same value.
+    # The plaintext must be exactly the canonical bytes, not just an equal value.
     assert plaintext == canonical(value).encode("utf-8")
     return canonical(value)
 

@@ -1,4 +1,4 @@
-"""Python's side of the comparison of canonical texts. Standard library only.
+"""The Python side of the canonical JSON comparison. Uses only the standard library.
 
     json_dumps.py rewrite               each line of stdin, a JSON text, as json.dumps writes what json.loads read
     json_dumps.py generate SEED COUNT   COUNT pairs of lines: a random value in some notation, then in the canonical one
@@ -19,7 +19,7 @@ def canonical(value):
 
 
 def any_notation(rng, value):
-    """The same value in one of the many ways JSON allows, on one line."""
+    """Write the value on one line, in one of the many notations that JSON allows."""
     separators = rng.choice([(",", ":"), (", ", ": "), ("\t,", " :\r")])
     return json.dumps(value, ensure_ascii=rng.random() < 0.5, separators=separators)
 
@@ -84,7 +84,7 @@ def main():
         return
     rng = random.Random(int(sys.argv[2]))
     for _ in range(int(sys.argv[3])):
-        # A container more often than not: most of what can go wrong is in its keys.
+        # Favor containers, because most mistakes involve their keys.
         value = random_value(rng, 4) if rng.random() < 0.4 else {random_text(rng): random_value(rng, 3) for _ in range(4)}
         write_line(any_notation(rng, value))
         write_line(canonical(value))

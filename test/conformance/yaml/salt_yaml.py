@@ -1,6 +1,6 @@
-"""Salt's own YAML loader, asked from outside: each line in is a JSON text, a YAML document; each line out what Salt makes of it.
+"""Runs Salt's own YAML loader. Each input line is a YAML document encoded as a JSON string.
 
-`value <json>` where JSON can hold it, else `unfit <why>`; `error` where Salt itself fails.
+Each output line is `value <json>` if JSON can represent the result, `unfit <why>` if not, or `error` if Salt fails.
 """
 
 import json

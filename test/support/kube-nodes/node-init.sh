@@ -1,4 +1,4 @@
-# The first process of a node: its own host name, mounts and processes, and what runs on it.
+# A node's init process. It sets up the node's host name and mounts, and starts its daemons.
 #   sh node-init.sh FOLDER NAME NODE_JS KUBELET plain|systemd
 set -eu
 dir=$1 name=$2 node=$3 kubelet=$4 init=$5
@@ -7,7 +7,7 @@ mount --make-rprivate /
 mount --bind "$dir/etc" /etc
 mount -t tmpfs tmpfs /run
 mkdir -p /run/sshd /run/lock
-# Every start is a boot: its id is new.
+# Every start counts as a boot, so generate a new boot ID.
 cat /proc/sys/kernel/random/uuid >/run/boot-id
 mount --bind /run/boot-id /proc/sys/kernel/random/boot_id
 ip link set lo up
@@ -16,10 +16,10 @@ ip link set lo up
 cron -f >>"$dir/cron.log" 2>&1 &
 while :; do
   "$node" "$kubelet" /etc/kubernetes/manifests "$dir/kubelet" >>"$dir/kubelet.log" 2>&1 || true
-  # As a service manager does.
+  # Restart the kubelet after a pause, as a service manager would.
   sleep 0.2
 done &
-# Orphans are ours to reap.
+# As init, this process must reap orphans.
 while :; do
   wait || true
   sleep 1

@@ -1,4 +1,4 @@
-# systemd as the first process of a node, with the few units that are named here and none of what the host would start.
+# Boots a node with systemd as init, running only the units named here and none of the host's.
 #   sh node-systemd.sh FOLDER NODE_JS KUBELET
 set -eu
 dir=$1 node=$2 kubelet=$3
@@ -21,7 +21,7 @@ if [ ! -d "$units" ]; then
   service kubelet "$node $kubelet /etc/kubernetes/manifests $dir/kubelet" "$dir/kubelet.log"
 fi
 mount --bind "$units" /usr/lib/systemd/system
-# Its own part of the hierarchy, and of no other machine's.
+# Give the node only its own part of the cgroup hierarchy.
 if [ -d /sys/fs/cgroup/systemd ]; then
   mount -t tmpfs tmpfs /sys/fs/cgroup
   mkdir /sys/fs/cgroup/systemd
