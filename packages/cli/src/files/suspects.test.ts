@@ -23,6 +23,7 @@ test('accepts the values that the export leaves unencrypted', () => {
     ssl_certificate_key: '/etc/ssl/site.key',
   };
   assert.deepEqual(suspectsIn('proxy', { ...proxy, pass: 2n }), { refused: [], doubted: [] });
+  assert.deepEqual(suspectsIn('colonnade_merge', { app_secrets: 'deep' }), { refused: [], doubted: [] });
 });
 
 test('warns about a value that earlier releases accepted, instead of refusing it', () => {

@@ -1,4 +1,4 @@
-import type { FileRecord } from '@colonnade/contracts';
+import { type FileRecord, MERGE_OPTIONS } from '@colonnade/contracts';
 import { fitsGlob, type Settings } from '@colonnade/estate-files';
 import { writeReference } from '@colonnade/value/outline';
 import { suspectedPaths } from '../host/likely-secrets.ts';
@@ -14,7 +14,8 @@ export function findSuspects(
   record: FileRecord,
   settings: Settings | undefined,
 ): { refused: string[]; doubted: string[] } {
-  if (record.kind !== 'pillar') return { refused: [], doubted: [] };
+  // The keys of the merge options are the names of other pillars, such as `app_secrets`.
+  if (record.kind !== 'pillar' || record.name === MERGE_OPTIONS) return { refused: [], doubted: [] };
   const listed = settings?.not_secret ?? [];
   const isListed = (path: string) => listed.some((glob) => glob === path || fitsGlob(glob, path));
   const refused = new Set<string>();
