@@ -341,4 +341,26 @@ describe("an operator's daily work", () => {
     await run('import list.CSV --dry-run');
     await run('pillar get n1 --root', 3);
   });
+
+  test('a write warns if the merge overrides it, or if its reference replaces a mapping', async () => {
+    const rule = { field: 'minion_id', op: 'eq', value: 'web-2' };
+    const inCollection = { kind: 'pillar', tgt_type: 'collection', collection_id: 'late' };
+    const records = [
+      ...['early', 'late'].map((id) => ({ kind: 'collection', id, name: id, rule })),
+      { ...inCollection, name: 'colonnade_merge', value: { app: 'deep', cache: 'deep' } },
+      ...['app', 'cache', 'site'].map((name) => ({ ...inCollection, name, value: { db: { port: 1 } } })),
+    ];
+    await privateFile(cli.dir, 'ruled.json', JSON.stringify(records));
+    await run('import ruled.json --yes');
+    const notes = async (line: string) => (await cli.pipe(`pillar create ${line}`.split(' '))).stderr;
+    assert.match(
+      await notes('app --collection early --value {"db":{"port":2}}'),
+      /warning: app has no effect on its 1 minion, because collection:late wins/u,
+    );
+    assert.doesNotMatch(await notes('cache --collection early --value {"size":2}'), /warning/u);
+    const ended = await cli.pipe('pillar create app --minion web-2 --master east --as yaml'.split(' '), {
+      stdin: 'db: !ref site',
+    });
+    assert.match(ended.stderr, /the reference at app:db replaces the whole mapping from collection:late/u);
+  });
 });

@@ -17,6 +17,7 @@ import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answ
 import { confirmLoss } from '../terminal/losses.ts';
 import type { Output } from '../terminal/output.ts';
 import { confirm } from '../terminal/prompt.ts';
+import { warnOfSurprises } from './merge-surprises.ts';
 import { askForSecrets } from './outline-input.ts';
 import { lossesOf, pathsText, recipesOnlyIn, sealsPlainValue } from './outline-losses.ts';
 import { resolvePid, type TargetOptions } from './target.ts';
@@ -91,6 +92,7 @@ export async function writeOutline(
     : session.api().call('PUT /pillars/:pid', { ...request, body: { value } }));
   await show(session, answer, pillarFields);
   describeFields(out, outline, before);
+  await warnOfSurprises(session, answer, before);
 }
 
 export function historyLoss(name: string) {

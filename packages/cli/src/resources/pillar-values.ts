@@ -19,6 +19,7 @@ import { escapeLine } from '../terminal/escape.ts';
 import { PLAIN_VALUE_OPTION, pointOutName, VALUE_DETAILS, VALUE_OPTIONS } from '../terminal/input.ts';
 import { outlineText } from '../terminal/outline-text.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
+import { warnOfSurprises } from './merge-surprises.ts';
 import {
   asSecretFields,
   asUsage,
@@ -82,6 +83,7 @@ export const PILLAR_VALUES = [
       await show(session, pillar, pillarFields);
       if (is_secret && !hasEncMarker(value)) session.out.note(`the secret is saved: ${describeValue(value)}`);
       describeFields(session.out, outline, null);
+      await warnOfSurprises(session, pillar);
     },
   }),
   apiCommand('pillar get', {
