@@ -1,12 +1,16 @@
 """From rendered pillars to collections and rules; no Salt is needed."""
 
 import base64
+import importlib
 import json
 import pathlib
 import random
 import re
+import sys
 import unittest
+from unittest import mock
 
+from colonnade_salt.lib.api import ApiError
 from colonnade_salt.lib.export import rules
 from colonnade_salt.lib.export.dimensions import survey_grains
 from colonnade_salt.lib.export.estate import Estate
@@ -15,13 +19,14 @@ from colonnade_salt.lib.export.layers import find_layers, task_of, top_task
 from colonnade_salt.lib.export.naming import Names
 from colonnade_salt.lib.export.numbering import find_numbers, number
 from colonnade_salt.lib.export.plan import Plan
-from colonnade_salt.lib.export.proof import Prover
+from colonnade_salt.lib.export.proof import prove as prove_file
 from colonnade_salt.lib.export.secrecy import Secrecy
 from colonnade_salt.lib.export.secret_fields import Pillar
 from colonnade_salt.lib.export.secret_guess import looks_secret
 from colonnade_salt.lib.export.shared_secrets import share_secrets
 from colonnade_salt.lib.export.stored import Stored, stored_of
 from colonnade_salt.lib.export.thresholds import numbers_in, values_around
+from colonnade_salt.lib.export.upgraded import find_outdated
 from colonnade_salt.lib.export.values import field_id, merge_all, text_of
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
@@ -57,9 +62,12 @@ def plan_of(files, strategy="deep", minions=GRAINS):
             renderings.append(minion)
             if not task["file"]:
                 return {text_of(file): text_of([target]) for target, [file] in listed}, set()
-            return {"x": text_of(by_file[task["file"]][1](minion, grains))}, set(SENT)
+            try:
+                return {"x": text_of(by_file[task["file"]][1](minion, grains))}, {"id", *SENT}
+            except KeyError:
+                return None, {"id", *SENT}
 
-        return Prover(render, task, survey_grains(list(minions.values()), SENT), {}).prove()
+        return prove_file(render, task, survey_grains(list(minions.values()), SENT), {})
 
     layers = find_layers(estate, prove(top_task(estate, SENT)), {}, SENT)
     for layer in layers:
@@ -86,22 +94,24 @@ class Rules(unittest.TestCase):
             "web* and not G@roles:cache": "web22 webx",
             "not ( L@web1,webx or G@roles:db )": "web22",
             "N@some": "webx db1",
+            "* and not web?": "web22 db1",
+            "not ( db* or not G@os:Ro* )": "web22",
         }.items():
             self.assertEqual(self.members(text), members, text)
 
     def test_no_rule_is_wider_than_its_target(self):
-        for text in (r"E@web\d+$", "E@a|b", "not web*", "S@192.0.2.0/24", "web[!1]", "N@loop", "N@globs", "web* and"):
+        for text in (r"E@web\d+$", "E@a|b", "not G@a:1*", "S@192.0.2.0/24", "web[!1]", "N@loop", "N@globs", "web* and"):
             with self.subTest(text), self.assertRaises(rules.NoRule):
                 self.members(text)
 
 
 class Plans(unittest.TestCase):
     def test_a_target_without_a_rule_names_its_members(self):
-        plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)})
+        plan, *_ = plan_of({"S@192.0.2.0/24": (["db1"], lambda *_: 1)})
         self.assertEqual((plan.collections["m.sls.f0"].rule, plan.named("db1")), (None, ["m.sls.f0"]))
 
     def test_a_variant_without_a_rule_names_only_its_own_members(self):
-        plan, *_ = plan_of({"not none*": (GRAINS, lambda _, grains: grains["os"] == "Rocky")})
+        plan, *_ = plan_of({"S@192.0.2.0/24": (GRAINS, lambda _, grains: grains["os"] == "Rocky")})
         self.assertEqual([plan.named("db1"), plan.named("web1")], [["m.sls.f0.os-rocky"], ["m.sls.f0.os-not-rocky"]])
 
     def test_the_next_member_never_gets_what_is_computed_from_the_id(self):
@@ -144,14 +154,14 @@ class Plans(unittest.TestCase):
             return members, lambda minion, _: given.get(minion, values[0])
 
         for number in range(100):
-            files = {"not none*": file(dice.sample(list(GRAINS), 3)), "G@os:Debian": file(["web1", "webx"])}
+            files = {"S@192.0.2.0/24": file(dice.sample(list(GRAINS), 3)), "G@os:Debian": file(["web1", "webx"])}
             plan, estate, _ = plan_of(files, dice.choice(["whole", "deep", "deep_unique"]))
             for minion, pillar in estate.pillars.items():
                 ruled = [one.id for one in plan.collections.values() if one.rule and minion in one.members]
                 scopes = [*(plan.collections[one].pillars for one in ruled + plan.named(minion)), plan.own[minion]]
                 options = merge_all([{"x": "whole"}, *(one.get("colonnade_merge", {}) for one in scopes)], "deep")
                 given = [one["x"] for one in scopes if "x" in one]
-                got = text_of(filled(merge_all(given, options["x"]), minion)) if given else None
+                got = text_of(filled(merge_all(given, options["x"]), minion, GRAINS[minion])) if given else None
                 self.assertEqual(got, pillar.get("x"), number)
 
     def test_the_numbers_of_a_template_are_tried_in_the_form_of_the_grain(self):
@@ -305,6 +315,37 @@ class Secrets(unittest.TestCase):
         self.assertEqual(names(refers, SHARED), ["shared/x/pw-2", "shared/x/pw"])
         self.assertEqual(names(None, SHARED), ["shared/x/pw-2", "shared/x/pw-3"])
         self.assertEqual(names(refers, DB), ["shared/x/pw-2", "shared/x/pw-3"])
+
+
+class Errors(unittest.TestCase):
+    def test_a_crashed_worker_shows_only_the_type_of_its_exception(self):
+        salt = dict.fromkeys(("salt", "salt.loader", "salt.utils", "salt.utils.minions"), mock.Mock())
+        ours = {f"colonnade_salt.lib.{name}": mock.Mock() for name in ("fleet", "export.sources", "export.worker")}
+        with mock.patch.dict(sys.modules, {**salt, **ours}):
+            render = importlib.import_module("colonnade_salt.lib.export.render")
+        with mock.patch.object(render, "_WORKER", f"raise KeyError({OF_OTHER!r})"):
+            [result] = render.run_worker({"tasks": [{}]})
+        self.assertRegex(result["error"], r"^Salt stopped with code 1 \(KeyError\): to see why")
+        self.assertNotIn(OF_OTHER, result["error"])
+
+    def test_a_message_of_the_api_shows_no_secret_however_short(self):
+        known = Secrecy(Estate(), [], [], [("x", text_of({"password": "hunter", "token": LONG}))]).known
+        self.assertEqual(known.scrubbed(f'"hunter" or -p{LONG}, hunters'), '"*******" or -p*******, hunters')
+
+    def test_an_older_service_is_named_as_the_cause_only_if_it_refuses_the_syntax(self):
+        def refusing(word):
+            def preview(records):
+                if word in text_of(records):
+                    raise ApiError("409", 409, {"detail": "1 process of an earlier release"})
+                return {"problems": []}
+
+            return preview
+
+        plan, *_ = plan_of({"not web*": (["db1"], lambda *_: 1)})
+        [problem] = find_outdated(plan, refusing('"not"'))
+        self.assertRegex(problem, "^this tree needs rules with not.*Upgrade.*1 process of an earlier release$")
+        self.assertEqual(find_outdated(plan, refusing("collection")), [])
+        self.assertEqual(find_outdated(plan_of({"db*": (["db1"], lambda *_: 1)})[0], refusing('"not"')), [])
 
 
 class Numbers(unittest.TestCase):

@@ -9,10 +9,11 @@ GRAINS = {
     "virtual": ("kvm", "physical", "xen"),
     "area": ("north", "south", "west"),
     "rack": ("r1", "r2", "r3"),
-    "osmajorrelease": (11, 12, 13),
+    "osmajorrelease": (11, 12, 13, 17),
 }
 NODEGROUPS = {"stores": "db* or G@roles:cache", "edge": ["web1.example", "mail*"]}
 TARGETS = ("web*", "db*", "mail*", "G@os:Debian", "web* and G@area:north", "N@stores", "N@edge", "not web*")
+TARGETS += ("* and not db1*", "G@os:Rocky and not ( mail* or web2* )")
 _TEXTS = (
     "{{ grains['id'] }}",
     "www.{{ grains.host }}.org",
@@ -20,6 +21,8 @@ _TEXTS = (
     "{{ grains.id | length }}",
     "{{ grains.area }}",
     "{{ grains.area }}-{{ grains.virtual }}",
+    "{{ grains.host }}.{{ grains.area }}.v{{ grains.osmajorrelease }}",
+    "at-{{ grains.get('area', 'home') }}",
     "{{ {'north': 'n', 'south': 'n', 'west': 'w'}[grains.area] }}",
     "{{ salt['grains.get']('rack') }}",
     "{{ grains.get('roles', []) | json }}",
@@ -29,7 +32,7 @@ _TEXTS = (
 
 def minion(dice, number, is_new=False):
     """An id and its grains."""
-    grains = {name: dice.choice(values[: 3 if is_new else 2]) for name, values in GRAINS.items()}
+    grains = {name: dice.choice(values if is_new else values[:2]) for name, values in GRAINS.items()}
     roles = dice.sample(ROLES, dice.randint(0, 2))
     return f"{dice.choice(KINDS)}{number}.example", {**grains, **({"roles": roles} if roles else {})}
 
@@ -78,10 +81,12 @@ def _maybe(dice, lines):
 
 
 def _test(dice):
-    name = dice.choice([*GRAINS, "roles"])
+    name = dice.choice([*GRAINS, "roles", "id"])
+    if name == "id":
+        return f"grains.id != '{dice.choice(KINDS)}{dice.randint(1, 4)}.example'"
     if name == "roles":
         return f"'{dice.choice(ROLES)}' in grains.get('roles', [])"
     value = dice.choice(GRAINS[name])
     if name == "osmajorrelease":
-        return f"grains.osmajorrelease | int {dice.choice(['>=', '<', '=='])} {value}"
+        return f"grains.osmajorrelease | int {dice.choice(['>=', '>', '<', '<=', '=='])} {value}"
     return dice.choice([f"grains['{name}'] == '{value}'", f"salt['grains.get']('{name}') != '{value}'"])

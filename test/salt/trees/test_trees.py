@@ -22,6 +22,8 @@ from master import Master
 SETTINGS = json.load(sys.stdin)
 NORTH = {"os": "Debian", "area": "north", "virtual": "physical", "cpus": 2}
 SOUTH = {"os": "Debian", "area": "south", "virtual": "kvm", "cpus": 2}
+# Ends a warned path that excuses only the order of keys.
+ORDER = object()
 
 
 def differences(given, wanted, path=()):
@@ -32,6 +34,8 @@ def differences(given, wanted, path=()):
     for key in {**given, **wanted}:
         if key in given and key in wanted:
             yield from differences(given[key], wanted[key], (*path, key))
+        elif isinstance(only := {**given, **wanted}[key], dict) and only:
+            yield from differences(only, {}, (*path, key))
         else:
             yield (*path, key)
     if path and [key for key in given if key in wanted] != [key for key in wanted if key in given]:
@@ -45,6 +49,9 @@ def warned_paths(warnings, grains):
         if unknown := re.match(r"if the grain (\w+) of a new minion is not one of (.*), check", reason):
             if str(grains[unknown[1]]) in unknown[2].split(", "):
                 continue
+        if reason.endswith("keys in a different order in"):
+            yield from ([name, ORDER] for name in subjects.split(", "))
+            continue
         if "(" in subjects:
             subjects = ", ".join(re.findall(r"\((.*?)\)", subjects))
         yield from (subject.split(":") for subject in subjects.split(", "))
@@ -52,6 +59,8 @@ def warned_paths(warnings, grains):
 
 def is_warned(path, warned):
     """A warning of one key excuses no more than that key and its place among the others."""
+    if path[-1] == "*" and [path[0], ORDER] in warned:
+        return True
     above = (one for one in warned if len(one) <= len(path))
     return any(all("*" in pair or pair[0] == pair[1] for pair in zip(path, one, strict=False)) for one in above)
 
@@ -66,10 +75,10 @@ class Trees(unittest.TestCase):
 
     def assert_as_files(self, master, minion, grains, collections=(), but=()):
         found = differences(master.add(minion, grains, collections), master.from_files(minion, grains))
-        self.assertEqual([":".join(path) for path in found], list(but))
+        self.assertCountEqual([":".join(path) for path in found], but)
 
     def test_a_new_minion_gets_what_the_files_give_or_the_export_has_named_the_key(self):
-        values = unwarned = 0
+        values = unwarned = missed = 0
         for number in range(SETTINGS["trees"]):
             dice = random.Random(f"{SETTINGS['seed']} {number}")
             minions = dict(generate.minion(dice, at) for at in range(1, 5))
@@ -82,14 +91,15 @@ class Trees(unittest.TestCase):
                 for minion, grains in new.items():
                     wanted = master.from_files(minion, grains, pillarenv.strip("*") or None)
                     warned = list(warned_paths(warnings, grains))
-                    found = differences(master.add(minion, grains), wanted)
+                    found = list(differences(master.add(minion, grains), wanted))
                     wrong = [one for one in found if not is_warned(one, warned)]
                     tree = "".join(f"# {name}\n{text}" for name, text in files.items())
                     self.assertEqual(wrong, [], f"{minion} {grains}\n{minions}\n{tree}" + "\n".join(warnings))
                     paths = [path for path, _ in leaves(wanted, ())]
                     values += len(paths)
                     unwarned += sum(not is_warned(path, warned) for path in paths)
-        print(f"warnings name {values - unwarned} of the {values} values of new minions")
+                    missed += sum(is_warned(path, [one for one in found if one[-1] != "*"]) for path in paths)
+        print(f"warnings name {values - unwarned} of the {values} values of new minions, and {missed} really differ")
         self.assertGreater(unwarned, values / 8, "an export that warns of everything proves nothing")
 
     def test_a_value_follows_the_grain_or_the_name_that_its_file_reads(self):
@@ -272,12 +282,20 @@ base:
         self.assert_as_files(master, "web3", {**NORTH, "virtual": "kvm"})
 
     def test_an_estate_of_release_0_3_keeps_its_pillars_and_memberships(self):
+        host = "{% import_yaml 'hosts/' ~ grains.id ~ '.sls' as host %}"
+        top = "base: {'*': [common, real], 'not db*': [mon], web1: [hosts.web1], web2: [hosts.web2], web3: [hosts.web3]"
         files = {
-            "top.sls": "base: {'*': [common], web1: [hosts.web1], web2: [hosts.web2]}",
-            "common.sls": "label: {{ grains.area }}-{{ grains.virtual }}\nq: {routing_key: orders, password: hunter}",
-            **{f"hosts/{host}.sls": "backup: {hour: 3}" for host in ("web1", "web2")},
+            "common.sls": "label: {{ grains.area }}-{{ grains.virtual }}\nq: {routing_key: orders, password: hunter}\n"
+            "ssh: {port: 22 {% if grains.id != 'web1' %}, relay: true {% endif %}}",
+            "real.sls": host + "real: {port: 1, {% if grains.os == 'Rocky' %} dnf: 1 {% else %} apt: 1 {% endif %}}\n"
+            "psk: of-{{ 'n' if grains.area == 'north' else 's' }}",
+            "mon.sls": "mon: true",
+            **{f"areas/{area}.sls": f"gateway: {area}" for area in ("north", "south")},
+            **{f"hosts/{host}.sls": "backup: {hour: 3}" for host in ("web1", "web2", "web3")},
         }
-        master = Master(SETTINGS, files, {"web1": NORTH, "web2": SOUTH})
+        by_grain = ", 'area:{{ grains.area }}': [{match: grain}, 'areas.{{ grains.area }}']}"
+        minions = {"web1": NORTH, "web2": SOUTH, "web3": SOUTH}
+        master = Master(SETTINGS, {**files, "top.sls": host + top + by_grain}, minions)
         master.export_with_release("0.3")
 
         def state():
@@ -286,19 +304,29 @@ base:
             return master.stored().keys(), rules, [(one["collections"], one["rule_collections"]) for one in minions]
 
         before = state()
-        self.assertIn(("same.backup.web1-f90539", "backup"), before[0])
-        self.moved(master, replace_secrets=True)
-        self.assertEqual(state(), before)
+        self.assertRegex(str(before[0]), "same.backup.web1-[0-9a-f]{6}")
+        self.assertRegex(str(before[1]), "real.os-rocky.*areas.north|areas.north.*real.os-rocky")
+        master.write({"real.sls": files["real.sls"].replace("port: 1", "port: 2")})
+        warnings = self.moved(master, replace_secrets=True)["warnings"]
+        self.assertEqual(state(), before, warnings)
+        self.assertNotRegex(str(warnings), "no longer needed|lose their rules")
+        given = master.add("web4", {**NORTH, "os": "Rocky"})
+        self.assertEqual((given["real"], given["psk"], given["gateway"]), ({"port": 2, "dnf": 1}, "of-n", "north"))
+
         report = self.moved(master, replace_secrets=True, restructure=True)
         self.assertIn(("web1", "backup"), master.stored())
         self.assertNotIn("minions: 0", str(report["collections"]))
-        self.assertIn("grains that minions have, so for others check: label", str(report["warnings"]))
+        self.assertEqual(master.add("web5", {**NORTH, "area": "east"}, ["sls.common"])["label"], "east-physical")
 
     def test_what_cannot_move_stops_the_import(self):
         files = {"top.sls": "base: {'*': [a]}", "a.sls": "rate: .inf\nnonce: {{ salt['random.rand_int'](1, 10**15) }}"}
         master = Master(SETTINGS, files, {"web1": NORTH})
         self.assertRegex(master.export()["problems"][0], r"a\.sls: rate is infinite.*keep=rate")
         self.assertRegex(master.export(keep="rate")["problems"][0], "^nonce changes with each rendering")
+        master.write({"a.sls": "codes: {Hq7nD4s: .inf}\nlicence: Zk3pQ9xLm2\nuses: {Zk3pQ9xLm2: .inf}"})
+        for name, keep in (("codes", "uses"), ("uses", "codes")):
+            [problem] = master.export(secrets="codes,licence", keep=keep)["problems"]
+            self.assertIn(f"{name}:******* is infinite", problem)
 
     def test_the_export_does_not_guess_the_environment_of_a_minion(self):
         files = {f"{env}/top.sls": f"{env}: {{'*': [app]}}" for env in ("base", "dev")}
@@ -400,21 +428,48 @@ def lease(*words):
                     self.assertLess(time.monotonic(), deadline)
                     time.sleep(0.1)
 
-    def test_a_numeric_comparison_is_proved_near_its_number_and_named_beyond(self):
+    def test_negations_comparisons_grains_and_exceptions_keep_their_logic(self):
+        app = """
+label: {{ grains.area }}-{{ grains.virtual }}
+lower: {{ grains.area | lower }}
+mine_interval: {{ grains.area }}
+login: {host: {{ grains.area }}-db, password: of-{{ grains.area }}}
+"""
+        but_one = """
+listen: {https: 443 {% if grains.id != 'web11' %}, http: 80 {% endif %}}
+vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}}
+"""
         files = {
-            "top.sls": "base: {'*': [tls, odd]}",
-            "tls.sls": "tls: {{ 'modern' if grains.osmajorrelease | int >= 13 else 'legacy' }}\nport: 443",
+            "top.sls": "base: {'*': [tls, odd, app, but, loose], '* and not test-*': [mon]}",
+            "tls.sls": "tls: {{ 'modern' if grains.osmajorrelease | int > 12 else 'legacy' }}\n"
+            "init: {{ 'new' if grains.osrelease | int >= 22 else 'old' }}",
             "odd.sls": "odd: {{ grains.area.startswith('we') }}",
+            "app.sls": app,
+            "but.sls": but_one,
+            "mon.sls": "mon: true",
+            "loose.sls": "loose: at-{{ grains.get('area') }}",
         }
-        minions = {f"web{release}": {**NORTH, "osmajorrelease": release} for release in (11, 12)}
+        old = {**NORTH, "osmajorrelease": 11, "osrelease": "20.04"}
+        minions = {"web11": old, "web12": {**old, "osmajorrelease": 12}, "test-1": {**old, **SOUTH}}
         master = Master(SETTINGS, files, minions)
         warnings = self.moved(master)["warnings"]
-        self.assert_as_files(master, "web13", {**NORTH, "osmajorrelease": 13})
-        self.assertEqual(master.add("web20", {**NORTH, "osmajorrelease": 20}), {"port": 443, "odd": False})
-        self.assertIn(
-            "with a new value of the grain osmajorrelease, a new minion needs its own value for: tls", warnings
-        )
+        new = {**old, "area": "east", "virtual": "xen", "osmajorrelease": 20, "osrelease": "24.04"}
+        gaps = ["login:host", "login:password", "loose", "lower", "mine_interval", "vault:token"]
+        self.assert_as_files(master, "web20", new, but=gaps)
+        self.assert_as_files(master, "test-2", {**old, "osmajorrelease": 8, "osrelease": "21.10"}, but=["vault:token"])
+        named = {":".join(path) for path in warned_paths([one for one in warnings if "forges" not in one], new)}
+        self.assertEqual(named, {*gaps, "odd"}, warnings)
         self.assertIn("odd reads area, but no tried value changed the result, so check: odd", warnings)
+
+        stored = master.stored()
+        label = {"!text": "${colonnade:grains:area}-${colonnade:grains:virtual}"}
+        self.assertEqual(stored["sls.03-app", "label"]["outline"], label)
+        self.assertEqual(stored["web11", "listen"]["outline"], {"http": {"!remove": None}})
+        self.assertEqual(stored["sls.04-but", "vault"]["value"], {"port": 1})
+        rule = master.call("GET", f"/collections/{master.id}.sls.01-tls.osmajorrelease-from-13")["rule"]
+        self.assertIn({"field": "properties.grains.osmajorrelease", "op": "ge", "value": 13}, rule["all"])
+        again = self.moved(master, replace_secrets=True)
+        self.assertRegex(again["records"]["collections"], "^0 created, 0 updated")
 
     def test_git_pillar_and_the_gpg_pillar_move_like_files(self):
         keys = pathlib.Path(SETTINGS["folder"], "gpg")

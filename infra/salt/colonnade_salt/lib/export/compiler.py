@@ -1,4 +1,4 @@
-"""Salt's compiler, which also tells what the top file lists and what each SLS gives, for any grains."""
+"""Salt's pillar compiler, extended to report what the top file lists and what each SLS gives, for any grains."""
 
 import contextlib
 import copy
@@ -13,11 +13,12 @@ import salt.loader.lazy
 import salt.pillar
 import salt.utils.entrypoints
 
-from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key
+from ..masking import MASK
+from ..outline import INTEGERS, NoOutline, from_outline, read_key, to_outline, write_key, write_path
 from .calls import calls_in, is_python, watch_calls
 from .decryption import Rendering, changed, under_way, watch_salt
-from .known_secrets import KnownSecrets
-from .secret_guess import looks_secret
+from .estate import Estate
+from .secrecy import Secrecy
 from .thresholds import numbers_in
 from .values import ENCRYPTED, field_id, keys_of, label_of, leaves, matches_any, text_of
 from .watched_grains import read_grains
@@ -27,7 +28,7 @@ _MODULES = salt.loader.lazy.LOADED_BASE_NAME
 
 @functools.cache
 def prepare_salt():
-    """Change the Salt of this process, so that a :class:`Compiler` can watch it."""
+    """Patch Salt in this process, so that a :class:`Compiler` can watch it."""
     watch_salt()
     watch_calls()
     _list_modules_once()
@@ -64,7 +65,7 @@ def compile_templates_once():
 
 
 def _list_modules_once():
-    """Salt lists its folders of modules many times for each minion. The modules themselves still load anew."""
+    """Salt lists its folders of modules many times for each minion. The modules themselves are still loaded again."""
     entrypoints, loader_class = salt.utils.entrypoints, salt.loader.lazy.LazyLoader
     entrypoints.iter_entry_points = functools.cache(entrypoints.iter_entry_points)
     refresh, listed = loader_class._refresh_file_mapping, {}
@@ -81,9 +82,9 @@ def _list_modules_once():
 
 class Given(dict):
     """
-    Salt's record of included files. It begins with those that every minion has before, so no collection repeats them.
+    Salt's record of included files. It starts with those that every minion already has, so no collection repeats them.
 
-    ``asked``: those of them that a file has included.
+    ``asked`` collects those of them that a file includes.
     """
 
     def __init__(self, names, asked):
@@ -97,9 +98,9 @@ class Given(dict):
 
 class Compiler(salt.pillar.Pillar):
     """
-    For one id and one of its trees. Values come as JSON texts of outlines, by name.
+    Compiles one tree for one id. Values are returned by name, each as the JSON of its outline.
 
-    The order has ``keep``, globs of names to leave out, and ``secret_files``, globs of SLS files.
+    The order has the runner's arguments ``keep``, ``secrets`` and ``secret_files``.
 
     Salt's modules hold the options of the compiler that loaded them last. So compilers that are in use together need
     different ``modules``: the name below which Salt loads them.
@@ -150,7 +151,7 @@ class Compiler(salt.pillar.Pillar):
         return [(self.tagged(env), sls) for env in envs for sls in self.avail[env] if sls != "top"]
 
     def set_grains(self, grains):
-        """What follows is rendered with these grains."""
+        """Use these grains for all further renderings."""
         self._use_own_modules()
         self._grains.clear()
         self._grains.update(copy.deepcopy(grains))
@@ -174,7 +175,7 @@ class Compiler(salt.pillar.Pillar):
                 yield env, (self.tagged(env), text, kind), items, [(self.tagged(env), sls) for sls in names]
 
     def render_file(self, env, sls, given):
-        """The values of one SLS with its includes but the :class:`Given`, and Salt's errors. Raises ``NoOutline``."""
+        """The values of one SLS and its includes, except :class:`Given` ones, and the errors. Raises ``NoOutline``."""
         self._callers.clear()
         env = next((one for one in self.avail if self.tagged(one) == env), env)
         state, _, errors = self.render_pstate(sls, env, given)
@@ -208,16 +209,22 @@ class Compiler(salt.pillar.Pillar):
         return {name: _exact_text(name, value) for name, value in pillar.items() if not matches_any(name, keep)}
 
     def describe(self, fault):
-        """A ``NoOutline`` with its file, and what to do."""
+        """The message for a ``NoOutline``, with its file and the next step. It shows no secret."""
         file = next((f"{file}: " for file, state in self._sources.items() if _has_fault(state, fault)), "")
-        # The path may contain a secret, and a failed rendering tells the estate of none.
-        known = KnownSecrets()
-        for path, scalar in leaves(json.loads(_loose_text(self.of_files)), ()):
-            if looks_secret(keys_of(path), str(scalar)):
-                known.add(keys_of(path)[-1], str(scalar))
-        for key, plaintext in self._opened:
-            known.add(str(key), str(plaintext), is_certain=True)
-        return known.masked(f"{file}{fault}, or leave it in its file with keep={read_key(fault.path[0])}")
+        # The path may contain a secret, and the runner learns of no secrets from a failed rendering.
+        estate, pillar = Estate(), json.loads(_loose_text(self.of_files))
+        estate.note("", {"notes": [self.notes()]})
+        for why, keys in self._whole_keys.items():
+            estate.encrypted.update({name: why for name in pillar if _has_key({name: pillar[name]}, keys)})
+        values = [(str(read_key(name)), text_of(value)) for name, value in pillar.items()]
+        secrecy = Secrecy(estate, self._order["secrets"], [], values)
+        listed = ((keys[-1], scalar) for keys, scalar in map(json.loads, self._listed_fields))
+        for key, plaintext in (*self._opened, *listed):
+            secrecy.known.add(str(key), str(plaintext), is_certain=True)
+        shown = secrecy.visible_part(fault.path)
+        path = write_path(shown) + f":{MASK}" * (shown != fault.path)
+        name = secrecy.known.masked(str(read_key(fault.path[0])))
+        return f"{file}{secrecy.known.scrubbed(path)} {fault.why}, or leave it in its file with keep={name}"
 
     def remembered(self, path, arguments, render):
         """A file is rendered again only if a grain that it has read is different now."""
@@ -356,7 +363,7 @@ def _has_key(value, keys):
 
 def _exact_text(name, value):
     if not isinstance(name, str):
-        raise NoOutline((write_key(str(name)),), "is a name that is not text: quote it")
+        raise NoOutline((write_key(str(name)),), "is a name that is not a string: quote it")
     root = (write_key(name),)
     text = text_of(outline := to_outline(value, root))
     if ENCRYPTED.search(text):

@@ -19,7 +19,7 @@ class Rendering:
 
     sls: str
     compiler: object
-    # Its own text, and those that its Jinja has imported. Ciphertext may stand in each.
+    # Its own text, and those that its Jinja has imported. Any of them may contain ciphertext.
     texts: list = dataclasses.field(default_factory=list)
     # What its renderers decrypted: pairs of the nearest key and a plaintext.
     opened: set = dataclasses.field(default_factory=set)
@@ -65,7 +65,7 @@ def watch_salt():
 
 
 def changed(before, after, key=None):
-    """Yield each text or bytes of ``after`` that differs from ``before``, with its nearest key."""
+    """Yield each string or bytes value of ``after`` that differs from ``before``, with its nearest key."""
     if isinstance(after, dict):
         for inner, item in after.items():
             yield from changed(before.get(inner) if isinstance(before, dict) else None, item, inner)

@@ -24,7 +24,7 @@ class Dimension(collections.namedtuple("Dimension", "path item")):
 
     @classmethod
     def of(cls, pair):
-        """From JSON."""
+        """Read a dimension from its JSON form."""
         return cls(tuple(pair[0]), pair[1])
 
     @property
@@ -112,14 +112,15 @@ def dimensions_of(field, compared):
     return {Dimension(path, ""): ([HAS, LACKS] if is_flag else [*values, OTHER]) + [ABSENT] * field["may_lack"]}
 
 
-def other_values(choices):
-    """Two values that no choice has: a low one and a high one, of the grain's kind."""
+def other_values(choices, label=""):
+    """A low and a high value of the grain's kind that no choice has. ``label`` tells grains apart in a string."""
     values = named_values(choices)
     if values and all(isinstance(value, (int, float)) for value in values):
         return min(0, min(values) - 1), max(values) + 1000
     if values and all(re.fullmatch(r"[\d.]+", str(value)) for value in values):
         return "0.1", "9999.1"
-    return f"a-{MADE_UP}", f"z-{MADE_UP}"
+    word = re.sub(r"\W", "-", label)
+    return f"a-{MADE_UP}-{word}", f"z-{MADE_UP}-{word}"
 
 
 def altered(value):
@@ -137,7 +138,7 @@ def altered(value):
 
 
 def remote(value, is_high):
-    """Like ``altered``, but no digit or letter of a text stays, and a number is far higher or lower."""
+    """Like ``altered``, but every digit and letter of a string changes, and a number is far higher or lower."""
     if isinstance(value, dict):
         return {key: remote(item, is_high) for key, item in value.items()}
     if isinstance(value, list):
@@ -151,7 +152,7 @@ def remote(value, is_high):
 
 
 def set_grain(grains, path, value):
-    """None removes it. Inner mappings are copied, so a shallow copy of the grains is enough."""
+    """None removes the grain. Inner mappings are copied, so a shallow copy of the grains is enough."""
     for key in path[:-1]:
         grains[key] = copy.copy(grains[key]) if isinstance(grains.get(key), dict) else {}
         grains = grains[key]

@@ -1,37 +1,45 @@
-"""The warnings of what the export could not prove for new minions. Each names its reason, and then the keys."""
+"""Warnings about what the export could not prove for new minions. Each gives its reason, and then the keys."""
 
 import itertools
+import json
+from collections.abc import Iterable, Iterator
 
 from ..outline import write_key, write_path
-from .dimensions import MADE_UP, OTHER, Dimension, named_values
+from .dimensions import ABSENT, OTHER, Dimension, named_values
+from .keys import Keys
 from .plan import is_proved, names_of
 from .proof import ID, STRANGERS
+from .ranges import in_order
 from .sharing import choices_of
-from .values import text_of
+from .values import differing, is_mapping, text_of
 
 
 def find_doubts(layers, top_proof, plan, sent, whole_secrets):
-    """The keys or other subjects by the text of their warning. No key inside the whole secrets is named."""
-    found = {}
+    """The keys or other subjects, by the text of their warning."""
+    found, keys, reordered = {}, Keys(layers, whole_secrets), set(plan.by_key)
     for layer in layers:
-        for text, subjects in _of_layer(layer, plan, sent, whole_secrets):
+        for text, subjects in _of_layer(layer, plan, sent, keys):
             found.setdefault(text, set()).update(subjects)
-        for text in _of_grains(top_proof, text_of(layer.file)) if "names" in top_proof else ():
-            found.setdefault(text, set()).update(_keys(names_of(layer)))
+        for text, _ in _of_grains(top_proof, text_of(layer.file)) if "names" in top_proof else ():
+            found.setdefault(text, set()).update(keys.of_file(layer))
     if idle := top_proof.get("idle"):
         text = f"the top file reads {', '.join(idle)}, but no tried value changed the result, so check"
         found[text] = ["the files of a new minion"]
     if set(top_proof.get("ids") or ()).isdisjoint(STRANGERS):
         text = "the top file fails for a made-up id, so check that new minions may join"
-        found[text] = [one for layer in layers if layer.rule for one in _collections(layer, plan)]
+        found[text] = [one for layer in layers if layer.rule for one in _collections(layer, plan, keys)]
     for first, second in itertools.combinations([one for one in layers if one.file in plan.of_file], 2):
         if first.is_templated and first.file in second.included:
-            found[f"{second.label} includes {first.label}, which a new minion may lack"] = _keys(names_of(first))
+            found[f"{second.label} includes {first.label}, which a new minion may lack"] = keys.of_file(first)
         # Salt merges a file again where a later one includes it.
         is_repeated = any(first.file in one.included for one in layers[layers.index(second) + 1 :])
         if is_repeated or (second.rule and _may_swap(first, second)):
-            text = f"for a new minion, Salt may merge {first.label} at another place than Colonnade, so check"
-            found.setdefault(text, set()).update(_keys(plan.conflicts(first.file, second.file)))
+            for name, paths in plan.conflicts(first.file, second.file):
+                text = f"for a new minion, Salt may merge {first.label} in a different order than Colonnade, so check"
+                found.setdefault(text, set()).update(keys.at(first, name, paths))
+                reordered.add(name)
+    found["a new minion may get the keys in a different order in"] = _whole(reordered)
+    found["these keep the variants of an earlier export, which restructure=True would simplify"] = _whole(plan.listed)
     return found
 
 
@@ -42,61 +50,78 @@ def find_frozen(estate, plan):
     for label, (functions, names) in sorted(estate.calls.items()):
         text = f"{label} calls {', '.join(sorted(functions))}, and Colonnade keeps only today's answers"
         if names:
-            found[f"{text}; if they can change, use keep= for"] = _keys(names & exported)
+            found[f"{text}; if they can change, use keep= for"] = _whole(names & exported)
         else:
             found[f"{text}, so it will not notice changes to"] = ["what it gives"]
     return found
 
 
-def _of_layer(layer, plan, sent, whole_secrets):
-    keys = _keys(names_of(layer))
+def _of_layer(layer, plan, sent, keys):
+    everything = keys.of_file(layer)
+    if layer.file in plan.carried:
+        text = f"{layer.label} keeps earlier collections that cannot be proved again, so for a new minion check"
+        yield text, everything or ["all of it"]
+        return
     if not layer.members and layer.file not in plan.of_file:
         if targets := ", ".join(text for _, text, _ in layer.targets):
             advice = " (for salt-ssh, use hosts=)" if layer.is_own else ""
-            yield f"no minion matches {targets}{advice}, so {layer.label} is not exported", keys or ["all of it"]
-        elif keys:
-            yield "no minion gets these files, so they are not exported", [f"{layer.label} ({', '.join(keys)})"]
+            yield f"no minion matches {targets}{advice}, so {layer.label} is not exported", everything or ["all of it"]
+        elif everything:
+            yield "no minion gets these files, so they are not exported", [f"{layer.label} ({', '.join(everything)})"]
         return
     if layer.is_own:
         if layer.is_templated:
-            yield "each minion has a file of its own, so a new minion needs its own value for", keys
+            yield "each minion has a file of its own, so a new minion needs its own value for", everything
         return
     if not is_proved(layer):
-        yield f"{layer.label} renders for no other id, so a new minion needs its own value for", keys
+        yield f"{layer.label} renders for no other id, so a new minion needs its own value for", everything
         return
     if layer.file in plan.of_file and not layer.rule:
-        yield f"{layer.why}, so you must add new minions to", _collections(layer, plan)
+        yield f"{layer.why}, so you must add new minions to", _collections(layer, plan, keys)
     if unused := plan.unused.get(layer.file):
         text = "these files are exported only for the grains of today's members, so for other grains check"
-        yield text, [f"{layer.label} ({', '.join(sorted(_keys(unused)))})"]
+        paths = (key for name in sorted(unused) for key in keys.at(layer, name, unused[name]))
+        yield text, [f"{layer.label} ({', '.join(paths)})"]
     for name, paths in plan.left_out.get(layer.file, {}).items():
         text = f"{layer.label} is exported only for the combinations of grains that minions have, so for others check"
-        yield text, _keys([name]) if name in whole_secrets else map(write_path, paths)
+        yield text, keys.at(layer, name, paths)
     if set(layer.proof["ids"]).isdisjoint(STRANGERS):
-        yield f"{layer.label} fails for a made-up id, so for a new minion check", keys
+        yield f"{layer.label} fails for a made-up id, so for a new minion check", everything
     for grain in layer.proof["only_known"]:
-        yield f"{layer.label} fails for a made-up value of the grain {grain}, so for a new minion check", keys
-    if untried := layer.proof["untried"]:
-        text = f"{layer.label} reads {', '.join(untried)}, and not all their combinations were tried, so check"
-        yield text, keys
-    if idle := layer.proof["idle"]:
-        yield f"{layer.label} reads {', '.join(idle)}, but no tried value changed the result, so check", keys
+        yield f"{layer.label} fails for a made-up value of the grain {grain}, so for a new minion check", everything
+    if idle := layer.proof.get("concise", layer.proof)["idle"]:
+        yield f"{layer.label} reads {', '.join(idle)}, but no tried value changed the result, so check", everything
     for name in names_of(layer):
-        paths = [() if name in whole_secrets else path for path in plan.gaps.get((layer.file, name), ())]
-        paths = [tuple("*" if MADE_UP in key else key for key in path) for path in paths]
-        yield _why_own(layer, name, sent), [write_path((write_key(name), *path)) for path in paths]
-        for text in _of_grains(layer.proof, name):
-            yield text, _keys([name])
+        proof, gaps = plan.proofs[layer.file, name], plan.gaps.get((layer.file, name), ())
+        yield _why_own(layer, proof, name, sent), keys.at(layer, name, gaps)
+        if unexplained := [grain for grain in proof["idle"] if grain not in idle]:
+            text = f"{layer.label} reads {', '.join(unexplained)}, but no tried value changed the result, so check"
+            yield text, keys.at(layer, name, _beyond(gaps, [()]))
+        for text, paths in _of_grains(proof, name):
+            yield text, keys.at(layer, name, _beyond(gaps, paths))
+        if untried := proof["untried"]:
+            text = f"{layer.label} reads {', '.join(untried)}, and not all their combinations were tried, so check"
+            yield text, keys.at(layer, name, _beyond(gaps, _varying(proof, name) if proof["has_all_pairs"] else [()]))
 
 
-def _collections(layer, plan):
-    return [f"{one.id} ({', '.join(_keys(one.pillars))})" for one in plan.of_file.get(layer.file, ())]
+def _beyond(gaps: Iterable[tuple], paths: Iterable[tuple]) -> list[tuple]:
+    """The paths that no warning about a gap has named already."""
+    return [path for path in paths if not any(path[: len(gap)] == gap for gap in gaps)]
 
 
-def _why_own(layer, name, sent):
-    causes = layer.proof["causes"].get(name, ())
+def _collections(layer, plan, keys):
+    def given(pillars):
+        for name, value in pillars.items():
+            is_shared = is_mapping(value) and value and keys.of_file(layer, [name]) != _whole([name])
+            yield from keys.at(layer, name, [(key,) for key in value] if is_shared else [()])
+
+    return [f"{one.id} ({', '.join(given(one.pillars))})" for one in plan.of_file.get(layer.file, ())]
+
+
+def _why_own(layer, proof, name, sent):
+    causes = proof["causes"].get(name, ())
     grains = [one for one in causes if one != ID]
-    dimensions = [Dimension.of(one).label for one in layer.proof["names"].get(name, {}).get("dimensions", ())]
+    dimensions = [Dimension.of(one).label for one in proof["names"].get(name, {}).get("dimensions", ())]
     if not causes and dimensions:
         unknown = " or ".join(dict.fromkeys(dimensions))
         return f"with a new value of the grain {unknown}, a new minion needs its own value for"
@@ -110,13 +135,39 @@ def _why_own(layer, name, sent):
 
 
 def _of_grains(proof, name):
-    choices = choices_of(proof)
-    for dimension in map(Dimension.of, proof["names"].get(name, {}).get("dimensions", ())):
-        if OTHER in choices[dimension]:
+    """Yield the warnings about values of grains that were not tried, each with its paths."""
+    choices, found = choices_of(proof), proof["names"].get(name, {})
+    for at, dimension in enumerate(map(Dimension.of, found.get("dimensions", ()))):
+        if OTHER not in choices[dimension]:
+            continue
+        lines = {}
+        for chosen, pairs in found["cells"]:
+            lines.setdefault((*chosen[:at], *chosen[at + 1 :]), {})[chosen[at]] = pairs[0][1]
+        if paths := {path for line in lines.values() for path in _unexplained(proof, dimension, line)}:
             values = ", ".join(map(str, named_values(choices[dimension]))) or "absent"
-            yield f"if the grain {dimension.label} of a new minion is not one of {values}, check"
+            yield f"if the grain {dimension.label} of a new minion is not one of {values}, check", paths
     for grain in proof["unseen"].get(name, ()):
-        yield f"if a new minion has the grain {grain}, check"
+        yield f"if a new minion has the grain {grain}, check", [()]
+
+
+def _unexplained(proof: dict, dimension: Dimension, line: dict[str, str | None]) -> Iterator[tuple]:
+    """Yield the paths that change with the grain in a way that the file's comparisons do not account for."""
+    compared = set(proof["compared"].get(dimension.label, ()))
+    if dimension in map(Dimension.of, proof["ordered"]):
+        pairs = (pair for pair in itertools.pairwise(in_order(line)) if not compared.issuperset(pair))
+    else:
+        pairs = itertools.pairwise(one for one in line if not compared or one not in {*compared, ABSENT})
+    for one, other in pairs:
+        yield from _differing(line[one], line[other])
+
+
+def _varying(proof: dict, name: str) -> set[tuple]:
+    texts = {text for _, pairs in proof["names"].get(name, {}).get("cells", ()) for _, text in pairs}
+    return {path for pair in itertools.pairwise(texts) for path in _differing(*pair)}
+
+
+def _differing(one: str | None, other: str | None) -> list[tuple]:
+    return [] if one == other else [()] if None in (one, other) else list(differing(json.loads(one), json.loads(other)))
 
 
 def _may_swap(first, second):
@@ -125,5 +176,5 @@ def _may_swap(first, second):
     return not first.rule or is_unlisted or (first.is_templated and second.is_templated) or first.file in second.later
 
 
-def _keys(names):
+def _whole(names):
     return [write_path((write_key(name),)) for name in names]

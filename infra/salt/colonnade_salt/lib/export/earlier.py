@@ -1,10 +1,11 @@
-"""What earlier exports have made, and what becomes of it."""
+"""What earlier exports created, and what happens to it."""
 
 import dataclasses
 import re
 
 from ..api import ApiError, call_api
 from ..fleet import counted
+from ..outline import read_key
 from .naming import Names
 from .plan import MERGE_OPTIONS
 from .stored import Stored, list_all, read_stored
@@ -37,13 +38,23 @@ class Earlier:
                 self.names.members.setdefault(one, set()).add(minion)
         self.pillars = read_stored(options, token, {f"{master}.00-shared", *self.collections}, pillars_of_files)
         self._leaving_of, self._of_files, self._sealed = (None, {}), pillars_of_files, {}
-        for (_, name), stored in self.pillars.items():
+        self.names.titles = {key: one["name"] for key, one in self.collections.items()}
+        for ((kind, scope), name), stored in self.pillars.items():
+            if kind == "collection":
+                self.names.pillars.setdefault(scope, {})[name] = stored
             self._sealed.setdefault(name, set()).update(map(keys_of, stored.secret))
 
     @property
     def sealed(self):
         """The keys of the fields that are secret in the estate."""
         return {keys for found in self._sealed.values() for keys in found}
+
+    @property
+    def replaced_whole(self) -> set[str]:
+        """The names that some minions do not merge. That option stays in effect, so they need their whole value."""
+        options = (stored for (_, name), stored in self.pillars.items() if name == MERGE_OPTIONS)
+        found = {read_key(path[-1]) for stored in options for path, how in stored.plain.items() if how == "whole"}
+        return set() if self._restructure else found
 
     def named(self, plan, minion):
         """The collections that are to name the minion. Those that somebody added stay, and win."""
@@ -61,7 +72,7 @@ class Earlier:
         return dataclasses.replace(found, secret={**{path: {} for path in elsewhere}, **found.secret})
 
     def retiring_records(self, plan):
-        """The records that end what the plan replaces, in the moment of the import."""
+        """The records that retire what the plan replaces, as part of the same import."""
         for one in self._retired(plan):
             place = {field: one[field] for field in ("id", "name", "parent_id")}
             yield {"kind": "collection", **place, "rule": None}
@@ -83,18 +94,18 @@ class Earlier:
             f"pillars with these names are no longer needed in their scopes, and {stale}": {
                 name for name, _ in self._stale(plan)
             },
-            "these whole secrets become readable but for their secret fields, unless secrets= names them": (
+            "these whole secrets become readable except for their secret fields, unless secrets= names them": (
                 opened if self._restructure else ()
             ),
         }
 
     def problems(self, plan):
         """Somebody may have added these pillars, or removed their file because it has moved."""
-        advice = "move it to a collection of your own, bring its file back, or let it go with restructure=True"
+        advice = "move it to a collection of your own, bring its file back, or drop it with restructure=True"
         lost = () if self._restructure else self._lost(plan)
         return [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
 
-    def finish(self, plan, pillars):
+    def finish(self, plan, pillars, known):
         """After the import, do what an import cannot. Raises ``ApiError``."""
         if not self._restructure:
             return
@@ -105,8 +116,9 @@ class Earlier:
             try:
                 call_api(self._options, self._token, method, route, body, headers={"If-Match": "*"}, timeout_s=120)
             except ApiError as error:
-                advice = "The import is done. Mend the cause, then run the same command again"
-                raise ApiError(f"{error}: {error.problem.get('detail', 'no detail')}. {advice}") from None
+                advice = "The import is done. Fix the cause, then run the same command again"
+                detail = known.scrubbed(str(error.problem.get("detail", "no detail")))
+                raise ApiError(f"{error}: {detail}. {advice}") from None
 
     def _retired(self, plan):
         named = {one for ids in self._named.values() for one in ids}
@@ -119,9 +131,9 @@ class Earlier:
         return sorted(f"{name} in {scope[1]}" for scope, name in lost)
 
     def _leaving(self, plan):
-        """By name, the scopes and pillars that the files' values leave. Other names are somebody's own."""
+        """By name, the scopes and pillars that the files' values leave. Other names were added by hand."""
         if self._leaving_of[0] is not plan:
-            planned = {("collection", one.id): one.pillars for one in plan.collections.values()}
+            planned = {("collection", one.id): {*one.pillars, *one.untouched} for one in plan.collections.values()}
             planned.update({("minion", minion): own for minion, own in plan.own.items()})
             planned.update({("collection", one["id"]): {} for one in self._retired(plan)})
             self._leaving_of = plan, {}

@@ -8,7 +8,7 @@ from .rules import holds
 @dataclasses.dataclass
 class Estate:
     """
-    Values are outlines as JSON texts, so equal means equal in type and order too.
+    Values are the JSON of outlines, so comparing them also compares types and key order.
 
     A file is an environment and an SLS. A target is an environment, a text and a matcher.
     """
@@ -28,7 +28,7 @@ class Estate:
     order: dict = dataclasses.field(default_factory=dict)
     # Target -> member -> the target's files, in the order of the top file.
     targets: dict = dataclasses.field(default_factory=dict)
-    # A rendered top file, as pairs of a target and its files -> the minions for which it reads so.
+    # A rendered top file, as pairs of a target and its files -> the minions for which it renders that way.
     listings: dict = dataclasses.field(default_factory=dict)
     # The name of each pillar whose file is secret as a whole -> the reason.
     encrypted: dict = dataclasses.field(default_factory=dict)
@@ -45,7 +45,7 @@ class Estate:
     errors: dict = dataclasses.field(default_factory=dict)
 
     def add(self, minion, result):
-        """Take a worker's result for a minion."""
+        """Record a worker's result for a minion."""
         minion_id = minion["id"]
         if not self.note(minion_id, result):
             return
@@ -62,7 +62,7 @@ class Estate:
             self.targets.setdefault(target, {}).update({minion_id: files} if is_member else {})
 
     def note(self, minion_id, result):
-        """Take the error or the notes of any result. Returns whether it has no error."""
+        """Record the error or the notes of a result. Returns whether it succeeded."""
         if "error" in result:
             self.errors.setdefault(result["error"], []).append(minion_id)
             return False

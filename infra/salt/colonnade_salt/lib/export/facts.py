@@ -3,16 +3,17 @@
 import json
 import re
 
-from .values import host_of, is_mapping, text_of
+from .rules import grain_at
+from .values import host_of, is_mapping, leaves, text_of
 
-_MINION, _HOST = "colonnade:minion", "colonnade:host"
-_PLACE = re.compile(r"\$\$\{|\$\{colonnade:(minion|host)\}")
+_MINION, _HOST, _GRAINS = "colonnade:minion", "colonnade:host", "colonnade:grains:"
+_PLACE = re.compile(r"\$\$\{|\$\{(colonnade:[^}]+)\}")
 _MOST_NAMED_KEYS = 3
 
 
 def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
     """
-    From pairs of an id and JSON text: what all share, and the paths at which they differ.
+    Given pairs of an id and JSON text, return what all of them share and the paths at which they differ.
 
     A key that all have with different values is null, so that it keeps its position. If lists are joined, it is an
     empty list instead of a list, because null would remove the items of earlier collections.
@@ -24,7 +25,7 @@ def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
             return values[0], []
         if not all(map(is_mapping, values)):
             for minion, value in samples[:3] if may_refer(path) else ():
-                template = _with_references(value, minion)
+                template = with_references(value, minion)
                 if all(text_of(filled(template, one)) == text_of(wanted) for one, wanted in samples):
                     return template, []
             return [] if joins_lists and all(isinstance(value, list) for value in values) else None, [path]
@@ -42,37 +43,48 @@ def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
     return common([(minion, parsed[text]) for minion, text in pairs], ())
 
 
-def filled(value, minion):
-    """The value as the minion gets it."""
+def filled(value, minion, grains=None):
+    """The value as the minion gets it. Without ``grains``, references to grains stay as they are."""
     if isinstance(value, list):
-        return [filled(item, minion) for item in value]
+        return [filled(item, minion, grains) for item in value]
     if is_mapping(value):
-        return {key: filled(item, minion) for key, item in value.items()}
-    if not is_reference(value):
+        return {key: filled(item, minion, grains) for key, item in value.items()}
+    if not is_reference(value) or (grains is None and grains_used(value)):
         return value
-    facts = {"minion": minion, "host": host_of(minion), None: "${"}
-    return _PLACE.sub(lambda place: facts[place[1]], value.get("!text") or f"${{{value['!ref']}}}")
+    facts = {_MINION: minion, _HOST: host_of(minion), None: "${"}
+    facts.update({_GRAINS + ":".join(path): grain_at(grains, path) for path in grains_used(value)})
+    return facts[value["!ref"]] if "!ref" in value else _PLACE.sub(lambda place: str(facts[place[1]]), value["!text"])
 
 
 def is_reference(value):
-    """Whether it is a marker that the export has made of a minion's name."""
+    """Whether this is a marker that the export wrote for a minion's name or grains."""
     return isinstance(value, dict) and list(value) in (["!ref"], ["!text"])
+
+
+def grains_used(value: object) -> set[tuple[str, ...]]:
+    """The paths of the grains that the value refers to."""
+    markers = (scalar for _, scalar in leaves(value, ()) if is_reference(scalar))
+    targets = (one for marker in markers for one in _PLACE.findall(marker.get("!text", "")) or [marker.get("!ref", "")])
+    return {tuple(one.removeprefix(_GRAINS).split(":")) for one in targets if one.startswith(_GRAINS)}
+
+
+def with_references(value: object, minion: str, grains: dict[tuple, object] | None = None) -> object:
+    """The value with references in place of the minion's names, and of the values that ``grains`` has by path."""
+    if isinstance(value, list):
+        return [with_references(item, minion, grains) for item in value]
+    if is_mapping(value):
+        return {key: with_references(item, minion, grains) for key, item in value.items()}
+    facts = {host_of(minion): _HOST, minion: _MINION}
+    facts.update({item: _GRAINS + ":".join(path) for path, item in (grains or {}).items()})
+    if type(value) in (str, int) and value in facts:
+        return {"!ref": facts[value]}
+    if not isinstance(value, str) or not any(str(item) in value for item in facts):
+        return value
+    places = {"${": "$${", **{str(item): f"${{{fact}}}" for item, fact in facts.items()}}
+    words = (re.escape(one) for one in sorted(places, key=len, reverse=True))
+    pattern = "|".join(rf"(?<!\d){word}(?!\d)" if word.isdigit() else word for word in words)
+    return {"!text": re.sub(pattern, lambda found: places[found[0]], value)}
 
 
 def _has_name(mapping, keys, minion):
     return any(host_of(minion) in key for key in mapping if key in keys)
-
-
-def _with_references(value, minion):
-    if isinstance(value, list):
-        return [_with_references(item, minion) for item in value]
-    if is_mapping(value):
-        return {key: _with_references(item, minion) for key, item in value.items()}
-    facts = {host_of(minion): _HOST, minion: _MINION}
-    if not isinstance(value, str) or host_of(minion) not in value:
-        return value
-    if value in facts:
-        return {"!ref": facts[value]}
-    places = {"${": "$${", **{text: f"${{{fact}}}" for text, fact in facts.items()}}
-    pattern = "|".join(map(re.escape, ["${", minion, host_of(minion)]))
-    return {"!text": re.sub(pattern, lambda found: places[found[0]], value)}

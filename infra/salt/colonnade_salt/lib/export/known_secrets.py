@@ -29,9 +29,12 @@ class KnownSecrets:
     def __init__(self) -> None:
         # The first characters -> each secret that starts with them -> whether a key that contains it is secret too.
         self._by_start: dict[str, dict[str, bool]] = {}
+        # Every secret, however short or ordinary.
+        self._all: set[str] = set()
 
     def add(self, key: str, text: str, is_certain: bool = False) -> None:
         """Add the value of a secret field. Unless it is certain to be a secret, an ordinary string is ignored."""
+        self._all.update([text.strip(), *embedded_secrets(text)])
         for password in embedded_secrets(text):
             self._add(password, True)
             self._add(urllib.parse.unquote(password), True)
@@ -67,6 +70,14 @@ class KnownSecrets:
             for secret in sorted({one for one, in_keys in self._find(report) if in_keys}, key=len, reverse=True):
                 report = report.replace(secret, MASK)
         return report
+
+    def scrubbed(self, text: str) -> str:
+        """Mask a message from another program, which may quote any value. A short secret counts as a whole word."""
+        for secret in sorted({one for one, _ in self._find(text)}, key=len, reverse=True):
+            text = text.replace(secret, MASK)
+        for secret in sorted((one for one in self._all if one and one in text), key=len, reverse=True):
+            text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", MASK, text)
+        return text
 
     def _find(self, text: str) -> Iterator[tuple[str, bool]]:
         for at in range(len(text) - _SHORTEST + 1):

@@ -7,6 +7,7 @@ import re
 
 from . import rules
 from .facts import generalise
+from .proof import fails_for_strangers
 from .sharing import find_shares
 from .values import host_of, label_of, text_of
 
@@ -26,13 +27,15 @@ class Layer:
     targets: list
     # The files that the top file lists after it, anywhere.
     later: set = dataclasses.field(default_factory=set)
-    # Without a rule, members are named, and `why` says why.
+    # Without a rule, members are listed by name, and `why` gives the reason.
     rule: dict = None
     why: str = ""
-    # The top file lists it otherwise for some ids or grains.
+    # The top file lists it differently for some ids or grains.
     is_templated: bool = False
-    # It is the file of one minion, or of one id that is no minion.
+    # It is the file of one minion, or of an id that is not a minion.
     is_own: bool = False
+    # Release 0.3 found no rule for such a target, and named the members.
+    has_newer_rule: bool = False
     proof: dict = None
 
     @property
@@ -123,7 +126,13 @@ def _find_rule(layer, estate, proof, members, nodegroups):
     if "names" not in proof:
         return
     name = text_of(layer.file)
-    shares, gaps, _ = find_shares(proof, name, members, lambda pairs: generalise(pairs, may_refer=lambda _: False))
+
+    def common(pairs):
+        if len({text for _, text in pairs}) > 1 and not fails_for_strangers(proof):
+            pairs = [(minion, _without_own_id(text, minion)) for minion, text in pairs]
+        return generalise(pairs, may_refer=lambda _: False)
+
+    shares, gaps, _ = find_shares(proof, name, members, common)
     if gaps:
         if len({minion["pillarenv"] for minion in estate.minions.values()}) > 1:
             layer.why = "the minions have different pillarenvs, which no rule can test"
@@ -134,11 +143,22 @@ def _find_rule(layer, estate, proof, members, nodegroups):
     with contextlib.suppress(rules.NoRule, re.error):
         options = []
         for share in shares:
-            targets = [rules.rule_of(kind, text, nodegroups, estate.grains.values()) for _, text, kind in share.value]
+            # A nodegroup that the master does not define matches nobody.
+            known = [one for one in share.value if one[2] != "nodegroup" or one[1] in nodegroups] or share.value
+            targets = [rules.rule_of(kind, text, nodegroups, estate.grains.values()) for _, text, kind in known]
+            layer.has_newer_rule |= known != share.value
             options.append(rules.joined("all", [rules.joined("any", targets), *(one for _, one in share.conditions)]))
         rule = rules.joined("any", options)
         if options and rules.fits(rules.for_master("", rule)) and estate.selected(rule) == layer.members.keys():
+            proved = {tuple(target) for share in shares for target in share.value}
             layer.rule = rule
+            layer.has_newer_rule |= rules.is_newer(rule) or not proved.issuperset(layer.targets)
+
+
+def _without_own_id(text: str, minion: str) -> str:
+    """The target ``'{{ grains.id }}'`` matches every minion."""
+    own = ([minion, "compound"], [minion, "glob"])
+    return text_of([[env, "*", "compound"] if rest in own else [env, *rest] for env, *rest in json.loads(text)])
 
 
 def _find_own(layers):

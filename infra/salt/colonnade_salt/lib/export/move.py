@@ -1,6 +1,7 @@
 """The steps of ``colonnade.export`` and ``colonnade.compare``, and their reports. No report holds a value."""
 
 import dataclasses
+import functools
 import itertools
 import os
 import time
@@ -18,8 +19,9 @@ from .dimensions import survey_grains
 from .doubts import find_doubts, find_frozen
 from .earlier import Earlier
 from .estate import Estate
+from .facts import grains_used
 from .layers import find_layers, task_of, top_task
-from .plan import Plan
+from .plan import Limits, Plan, names_of
 from .render import find_minions, render_master, render_minions, run_proofs, without_key
 from .rules import grains_in
 from .secrecy import Secrecy
@@ -28,6 +30,7 @@ from .shared_secrets import share_secrets
 from .sources import Sources
 from .stored import scope_of
 from .targets import keep_targets
+from .upgraded import find_outdated
 from .values import keys_of, matches_any, text_of
 from .withholding import withhold_secrets
 
@@ -73,7 +76,7 @@ def export_estate(opts, token_file, **arguments):
     choices = Choices(**arguments)
     options = required_options(opts, "master", "api_url")
     token = read_secret({"token_file": str(token_file)}, "token")
-    # A wrong option or token shows before minutes of rendering.
+    # A wrong option or token should fail now, not after minutes of rendering.
     bridge = _bridge(opts)
     call_api(options, token, "GET", f"/masters/{options['master']}")
     sources = Sources(opts)
@@ -93,22 +96,25 @@ def export_estate(opts, token_file, **arguments):
         return secrecy.known.masked(_failed("Nothing was imported.", [problem]))
     if doubts is None:
         whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
+        whole.update(name for layer in layers for name in names_of(layer) if secrecy.names_whole(name))
         doubts = find_doubts(layers, top_proof, plan, sent_grains(options), whole | set(estate.encrypted))
     grains = _grains_of(plan)
     shared_id = f"{options['master']}.00-shared"
     shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
     records = [pillars[line].record() if line in pillars else record for line, record in enumerate(records, 1)]
     records.extend([*_shared_records(shared, shared_id, plan, options), *earlier.retiring_records(plan)])
-    send = _importer(options, token, records, choices.replace_secrets)
+    send = _importer(options, token, choices.replace_secrets, secrecy.known)
+    if problems := find_outdated(plan, functools.partial(send, dry_run="true")):
+        return _failed("Nothing was imported.", problems)
     say(f"checking {quantity(len(records), 'record')}")
-    preview = send(dry_run="true")
+    preview = send(records, dry_run="true")
     found = {**doubts, **find_frozen(estate, plan), **_risks(plan, pillars.values(), secrecy, options)}
     found.update(earlier.changes(plan, pillars.values()))
     warnings = [f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names]
     warnings.extend(sources.warnings(estate.minions.values()))
     report = {**_report(plan, preview), **_report_secrets(pillars.values(), shared), "warnings": warnings}
-    # Our own problems of a record say more than pillar-api's.
-    by_line = {one["line"]: [one["detail"]] for one in preview["problems"]}
+    # The export's own description of a problem is more specific than pillar-api's.
+    by_line = {one["line"]: [secrecy.known.scrubbed(one["detail"])] for one in preview["problems"]}
     by_line.update({line: pillar.problems for line, pillar in pillars.items() if pillar.problems})
     problems = [f"{_describe(records[line - 1])}: {one}" for line, found in sorted(by_line.items()) for one in found]
     if missing := sorted(grains - set(sent_grains(options))):
@@ -125,8 +131,8 @@ def export_estate(opts, token_file, **arguments):
         report["summary"] = "This is a preview. To import, run it again with apply=True."
     else:
         say("importing")
-        send(confirm=preview["confirm"])
-        earlier.finish(plan, pillars.values())
+        send(records, confirm=preview["confirm"])
+        earlier.finish(plan, pillars.values(), secrecy.known)
         report.update(_compare(opts, estate, bridge, choices.keep))
         report["summary"] = f"Imported. {report['summary']}"
     return secrecy.known.masked(report)
@@ -144,7 +150,8 @@ def compare_estate(opts, **arguments):
 
 
 def _secrecy_of(estate, choices, layers=(), sealed=()):
-    proved = ((name, one["cells"]) for layer in layers for name, one in layer.proof.get("names", {}).items())
+    proofs = (one for layer in layers for one in (layer.proof, layer.proof.get("concise", {})))
+    proved = ((name, one["cells"]) for proof in proofs for name, one in proof.get("names", {}).items())
     made_up = ((name, text) for name, cells in proved for _, pairs in cells for _, text in pairs if text is not None)
     return Secrecy(estate, choices.secrets, choices.plain, itertools.chain(estate.values(), made_up), sealed)
 
@@ -154,7 +161,7 @@ def _render(opts, sources, choices):
     minions = {host: without_key(host, grains) for host, grains in hosts.items()}
     minions.update(find_minions(opts, choices.skip, choices.cached))
     if not minions:
-        raise misconfigured("no minion is accepted, or skip names them all: see salt-key --list accepted")
+        raise misconfigured("no minion is accepted, or skip= excludes them all: see salt-key --list accepted")
     estate = Estate()
     render_minions(estate, opts, sources, minions, choices)
     if not estate.errors and not matches_any(opts["id"], choices.skip):
@@ -183,14 +190,14 @@ def _find_unsteady(layers):
 
 def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
     """The plan, its records, its pillars by the lines of their records, and the doubts if it keeps targets."""
-    # No reference can stand in a secret, and only a plan shows what is secret.
-    unreferred = {()} if earlier.of_targets else set()
+    # A secret cannot hold a reference, and only a plan shows what is secret.
+    limits = Limits(unreferred={()} if earlier.of_targets else set(), without_exceptions=earlier.replaced_whole)
     while True:
-        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), unreferred, earlier.names), None
+        plan, doubts = Plan(estate, options["master"], _strategy_of(opts), limits, earlier.names), None
         if earlier.of_targets:
             doubts = keep_targets(plan, estate, layers, earlier)
         else:
-            plan.add_layers(layers)
+            plan.add_layers(layers, top_proof.get("needs_real_id", False))
         records = list(_records(estate, plan, options, earlier))
         pillars = {}
         for line, record in enumerate(records, 1):
@@ -199,14 +206,21 @@ def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
                 joins_lists = plan.strategies.get(pillar.name) == "deep_unique"
                 pillar.mark(secrecy, joins_lists, choices.restructure)
         clashes = {path for pillar in pillars.values() for path in pillar.secret_references()}
+        stricter = Limits(
+            limits.unreferred | clashes,
+            limits.without_grains | {one.name for one in pillars.values() if grains_used(list(one.fields.values()))},
+            # A minion can ask for a single collection, so removing a secret from its pillar would not hide it.
+            limits.without_exceptions | {one.name for one in pillars.values() if one.reasons} & plan.excepted,
+        )
         is_outdated = withhold_secrets(layers, top_proof, plan, pillars.values(), earlier)
-        if clashes <= unreferred and not is_outdated:
+        if stricter == limits and not is_outdated:
             return plan, records, pillars, doubts
-        unreferred |= clashes
+        limits = stricter
 
 
 def _grains_of(plan):
-    return {grain for one in plan.collections.values() if one.rule for grain in grains_in(one.rule)}
+    of_rules = {grain for one in plan.collections.values() if one.rule for grain in grains_in(one.rule)}
+    return of_rules | {path[0] for one in plan.collections.values() for path in grains_used([*one.pillars.values()])}
 
 
 def _strategy_of(opts):
@@ -241,17 +255,18 @@ def _shared_records(shared, collection_id, plan, options):
         yield {"kind": "pillar", "tgt_type": kind, **target, **content}
 
 
-def _importer(options, token, records, replace_secrets):
-    body = "".join(f"{text_of(record)}\n" for record in records).encode()
+def _importer(options, token, replace_secrets, known):
     how = {"headers": {"Content-Type": "application/x-ndjson"}, "timeout_s": IMPORT_LIMIT_S}
 
-    def send(**query):
+    def send(records, **query):
+        body = "".join(f"{text_of(record)}\n" for record in records).encode()
         query["replace_secrets"] = text_of(replace_secrets)
         try:
             return call_api(options, token, "POST", "/import", body, query=query, **how)
         except ApiError as error:
-            advice = error.problem.get("detail", "salt-run colonnade.compare shows what Colonnade has now")
-            raise ApiError(f"{error}: {advice}") from None
+            detail = known.scrubbed(str(error.problem.get("detail", "")))
+            advice = detail or "salt-run colonnade.compare shows what Colonnade has now"
+            raise ApiError(f"{error}: {advice}", error.status, {"detail": detail}) from None
 
     return send
 
@@ -285,11 +300,15 @@ def _report_secrets(pillars, shared):
 
 def _risks(plan, pillars, secrecy, options):
     by_grains = {one.id for one in plan.collections.values() if one.rule and grains_in(one.rule)}
+    referring = {name for one in plan.collections.values() for name, value in one.pillars.items() if grains_used(value)}
     with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
     return {
         "as in Salt, a minion that forges its grains gets the secrets of": by_grains & with_secrets,
         "without the option inventory_token_file, no new minion joins": (
             [] if "inventory_token_file" in options else by_grains
+        ),
+        "without the option inventory_token_file, a new minion gets an error, because grains are used in": (
+            [] if "inventory_token_file" in options else referring
         ),
         "plain= leaves these readable although they seem to hold a secret; for git, list them under not_secret": {
             write_path(path) for one in pillars for path in one.exempted
@@ -311,7 +330,7 @@ def _bridge(opts):
 
 
 def _find_strangers(estate, bridge, keep):
-    """Warn of pillars that Colonnade has for these minions already, and the files do not."""
+    """Warn about pillars that Colonnade already has for these minions, but the files do not."""
     names = set()
     for minion, wanted in counted("looked up", estate.pillars.items(), len(estate.pillars)):
         try:
@@ -330,7 +349,7 @@ def _compare(opts, estate, bridge, keep):
         try:
             pillar = bridge(estate.minions[minion])
         except ColonnadeError as error:
-            summary = "The comparison stopped. Mend the cause, then run colonnade.compare."
+            summary = "The comparison stopped. Fix the cause, then run colonnade.compare."
             return _failed(summary, [f"{minion}: {error}: {error.detail}"])
         given = {name: text_of(to_outline(value)) for name, value in pillar.items() if not matches_any(name, keep)}
         for name, how in _differing(wanted, given):

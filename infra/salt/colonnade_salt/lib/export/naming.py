@@ -3,12 +3,14 @@
 import dataclasses
 import hashlib
 import itertools
+import re
 from collections.abc import Sequence
 
 from .values import host_of, slug, text_of
 
 # Colonnade allows 128 bytes. The rest is left for a number that tells equal ids apart.
 MAX_ID = 120
+MAX_TITLE = 60
 _LONGEST_LABEL = 40
 
 
@@ -20,6 +22,22 @@ class Names:
     members: dict[str, set[str]] = dataclasses.field(default_factory=dict)
     # The user lets the export drop collections that it would not make today.
     restructure: bool = False
+    # The display name of each earlier collection, and its `Stored` pillars by name.
+    titles: dict[str, str] = dataclasses.field(default_factory=dict)
+    pillars: dict[str, dict] = dataclasses.field(default_factory=dict)
+
+    def of_file(self, master: str, label: str) -> list[str]:
+        """The earlier collections of an SLS that must be kept, in the order in which they apply."""
+        pattern = re.compile(rf"{re.escape(master)}\.sls\.(\d+-)?{re.escape(slug(label, '.', 48))}(\..+)?")
+        found = (match for one in sorted(self.rules) if self.must_keep(one) and (match := pattern.fullmatch(one)))
+        # The id of a variant can also be that of a file in a folder of this name.
+        title = f"{label}, "[:MAX_TITLE].rstrip()
+        return [match[0] for match in found if not match[2] or self.titles.get(match[0], "").startswith(title)]
+
+    def holding(self, name: str, prefix: str) -> set[str]:
+        """The earlier collections with this prefix that have the pillar and must be kept."""
+        found = (one for one, some in self.pillars.items() if one.startswith(prefix) and name in some)
+        return set(filter(self.must_keep, found))
 
     def must_keep(self, collection: str) -> bool:
         return collection in self.rules and not self.restructure

@@ -1,7 +1,7 @@
 """
 The numbers in the ids of collections, which keep them in the order of the top file.
 
-Ids are compared as texts, so numbers sort like the digits after a decimal point: 015 lies between 01 and 02.
+Ids are compared as strings, so numbers sort like the digits after a decimal point: 015 comes between 01 and 02.
 """
 
 import difflib
@@ -22,7 +22,7 @@ def find_numbers(slugs, ids):
 
 
 def number(slugs, earlier):
-    """A rising number for each file. Files that are still in their earlier order keep their numbers."""
+    """An increasing number for each file. Files that are still in their earlier order keep their numbers."""
     # No number lies between 01 and 010, or below 00.
     before = sorted({digits.rstrip("0"): (digits, slug) for slug, digits in earlier.items() if int(digits)}.values())
     matcher = difflib.SequenceMatcher(None, [slug for _, slug in before], slugs, autojunk=False)

@@ -1,27 +1,47 @@
 """
-From what Salt rendered to collections and pillars.
+Turns what Salt rendered into collections and pillars.
 
 Each SLS of the top file becomes a collection, with one more for each variant that its proof shows. Colonnade applies
 those with a rule in the order of their ids, which is the order of the top file, and then those that name the minion.
 """
 
+import collections
 import dataclasses
 import functools
 import itertools
 import json
+import re
 
 from ..outline import is_marker, write_key
 from . import rules
-from .facts import filled, generalise
-from .naming import MAX_ID, Names
+from .carried import carry_over
+from .facts import filled, generalise, grains_used
+from .naming import MAX_ID, MAX_TITLE, Names
 from .numbering import find_numbers, number
-from .sharing import find_shares, with_base
-from .values import difference, host_of, is_mapping, keys_to_order, leaves, merge, merge_all, slug, text_of
+from .ranges import UnknownBoundary
+from .sharing import find_shares, find_shares_by_key, with_base
+from .templates import with_templates
+from .values import (
+    difference,
+    differing,
+    host_of,
+    is_mapping,
+    keys_to_order,
+    leaves,
+    merge,
+    merge_all,
+    slug,
+    text_of,
+    with_removals,
+)
 
 MERGE_OPTIONS = "colonnade_merge"
 # Colonnade allows 64 collections for a minion. The rest is left for what comes later.
 MAX_COLLECTIONS = 48
-# Beyond so many unused combinations of grains, a value is built from the grains rather than chosen by them.
+_CONTROLS_SALT = re.compile(
+    r"schedule|beacons|mine_(functions|interval)|minion_blackout(_whitelist)?|master|proxy|(master_|technique/).*", re.S
+)
+# Beyond this many unused combinations of grains, a value is built from the grains rather than chosen by them.
 _MOST_UNUSED_COMBINATIONS = 2
 
 
@@ -33,34 +53,58 @@ class Collection:
     # Without a rule, its members are named.
     rule: dict = None
     pillars: dict = dataclasses.field(default_factory=dict)
+    # The names of the pillars from an earlier export that stay as they are.
+    untouched: set = dataclasses.field(default_factory=set)
+
+
+@dataclasses.dataclass
+class Limits:
+    """What a plan may not use. Most of it concerns secrets, which only an earlier attempt at the plan can show."""
+
+    # The paths below which no reference to the minion's name may appear.
+    unreferred: set[tuple] = dataclasses.field(default_factory=set)
+    # The names that may not refer to grains.
+    without_grains: set[str] = dataclasses.field(default_factory=set)
+    # The names of which a collection may hold only what all its members get.
+    without_exceptions: set[str] = dataclasses.field(default_factory=set)
 
 
 class Plan:
     """
     ``collections`` by id, and ``own`` pillars by minion. Values are outlines.
 
-    ``gaps``: by file and name, the paths that a new minion would lack. ``unused``: by file, the names with a variant
-    that nobody could join. ``left_out``: by file, the paths of variants that nobody has and that are not worth a
+    ``gaps``: by file and name, the paths that a new minion would lack. ``unused``: by file, the paths of variants
+    that nobody could join. ``left_out``: the same for variants that nobody has and that are not worth a
     collection. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
-    ``unreferred``: paths below which no reference to a fact may stand.
+    ``proofs``: by file and name, the proof that was used. ``excepted``: the names for which some minion overrides or
+    removes what its collections give. ``carried``: the files that keep the collections of an earlier export.
+    ``listed``: the names that keep an earlier export's lists of values, although they could be more concise.
+    ``by_key``: the names whose keys are divided one by one.
     """
 
-    def __init__(self, estate, master, strategy, unreferred=frozenset(), names=None):
+    def __init__(self, estate, master, strategy, limits=None, names=None):
         self.collections, self.own = {}, {minion: {} for minion in estate.pillars}
         self.gaps, self.unused, self.strategies, self.of_file = {}, {}, {}, {}
         self.master, self.strategy, self.of_master = master, strategy, rules.for_master(master)
-        self._estate, self._unreferred = estate, unreferred
+        self._estate, self._limits = estate, limits or Limits()
+        self.proofs, self.excepted, self.carried, self.listed, self.by_key = {}, set(), set(), set(), set()
         self.left_out, self._names = {}, names or Names()
         self._joined = {minion: [] for minion in estate.pillars}
 
-    def add_layers(self, layers):
+    def add_layers(self, layers, top_needs_real_id=False):
         """Make the collections of the files, and complete each minion's pillar. A file keeps its earlier id."""
         prefix, slugs = f"{self.master}.sls.", {layer: slug(layer.label, ".", 48) for layer in layers}
+        for layer in (layer for layer in layers if layer.rule and layer.has_newer_rule):
+            if (found := self._names.of_file(self.master, layer.label)) and not any(map(self._names.rules.get, found)):
+                layer.rule, layer.why = None, "an earlier export named the members (restructure=True uses a rule)"
         ruled = {layer: slugs[layer] for layer in layers if layer.rule and not layer.is_own}
         earlier_ids = [one for one, rule in self._names.rules.items() if rule]
         earlier = find_numbers(set(ruled.values()), [one.removeprefix(prefix) for one in earlier_ids])
         numbers = dict(zip(ruled, number(list(ruled.values()), earlier), strict=True))
         for layer in layers:
+            if carry_over(self, layer, self._estate, self._names, top_needs_real_id):
+                self.carried.add(layer.file)
+                continue
             self._add_layer(layer, prefix + (f"{numbers[layer]}-" if layer in ruled else "") + slugs[layer])
         self._fold_if_crowded()
         self.sort_memberships()
@@ -74,7 +118,9 @@ class Plan:
         numbers = itertools.count(2)
         while new_id in self.collections:
             new_id = f"{wanted_id}-{next(numbers)}"
-        self.collections[new_id] = one = Collection(new_id, " ".join(name.split())[:60], frozenset(members), rule)
+        self.collections[new_id] = one = Collection(
+            new_id, " ".join(name.split())[:MAX_TITLE], frozenset(members), rule
+        )
         for minion in members:
             self._joined[minion].append(one)
         return one
@@ -95,34 +141,88 @@ class Plan:
 
         def may_refer(path):
             whole = (write_key(name), *path)
-            return not any(whole[: len(one)] == one[: len(whole)] for one in self._unreferred)
+            return not any(whole[: len(one)] == one[: len(whole)] for one in self._limits.unreferred)
 
         return generalise(pairs, self.strategy == "deep_unique", may_refer)
 
-    def shares_of(self, layer, name):
-        """See ``find_shares``."""
-        members = [(minion, self._estate.grains[minion], values.get(name)) for minion, values in layer.members.items()]
-        return find_shares(layer.proof, name, members, functools.partial(self.generalise, name))
+    def shares_of(self, layer, name, proof=None, exceptions=(), by_key=False):
+        """See ``find_shares``. ``exceptions`` are members that will get a value of their own."""
+        proof, members = proof or layer.proof, []
+        for minion, values in layer.members.items():
+            grains, text = self._estate.grains[minion], values.get(name)
+            if text is not None and (templates := proof.get("templates", {}).get(name)):
+                text = with_templates(text, templates, minion, grains)
+            # A whole pillar cannot be removed.
+            if text is None or minion not in exceptions:
+                members.append((minion, grains, text))
+        how = proof, name, members, functools.partial(self.generalise, name)
+        joins_lists = self.strategy == "deep_unique"
+        shares, gaps, is_total = find_shares_by_key(*how, joins_lists) if by_key else find_shares(*how)
+        if layer.rule and not all(rules.fits(self._rule_of(layer, one.conditions)) for one in shares):
+            return [], {()}, False
+        return shares, gaps, is_total
+
+    def _best_shares(self, layer, layer_id, name):
+        """Like ``shares_of``, in the most concise form that is proved and that the estate allows."""
+        listed, proof = self.shares_of(layer, name), layer.proof.get("concise", layer.proof)
+        self.proofs[layer.file, name] = layer.proof
+        if name not in layer.proof["names"] and name in proof["names"]:
+            listed = [], {()}, False
+        exceptions = () if name in self._limits.without_exceptions else layer.members.keys() & proof["named_ids"]
+        has_no_grains = name in self._limits.without_grains or _CONTROLS_SALT.fullmatch(name)
+        if (has_no_grains and name in proof.get("templates", ())) or (proof is layer.proof and not exceptions):
+            return listed
+        try:
+            concise = self.shares_of(layer, name, proof, exceptions)
+            # Combinations that no minion has would be left out, along with all their keys.
+            is_multiplied = () in concise[1] or self._unused(layer, [one for one in concise[0] if one.conditions[1:]])
+            if is_multiplied and self.strategy != "whole" and proof["names"].get(name, {}).get("dimensions"):
+                by_key = self.shares_of(layer, name, proof, exceptions, by_key=True)
+                concise = by_key if any(one.path for one in by_key[0]) else concise
+        except UnknownBoundary:
+            return listed
+        if () in concise[1] - listed[1] and not concise[0]:
+            return listed
+        if self._would_lose(layer_id, name, listed, concise):
+            self.listed.add(name)
+            return listed
+        self.proofs[layer.file, name] = proof
+        self.excepted.update([name] * bool(exceptions))
+        self.by_key.update(name for one in concise[0] if one.path)
+        return concise
+
+    def _would_lose(self, layer_id, name, listed, concise):
+        """Whether the concise shares would replace collections in which an earlier export listed the cases."""
+        before, after = (
+            {self._names.of_variant(layer_id, [label for label, _ in one.conditions]) for one in shares}
+            for shares, *_ in (listed, concise)
+        )
+        holding = self._names.holding(name, layer_id)
+        if holding & (after - before) or any(grains_used(self._names.pillars[one][name].outline) for one in holding):
+            return False
+        is_shared = listed[1] != concise[1] and self._names.holding(name, f"{self.master}.same.")
+        return bool(is_shared or (holding - {layer_id}) & (before - after))
 
     def _add_layer(self, layer, layer_id):
         if not is_proved(layer):
             return
         variants = {}
         for name in names_of(layer):
-            shares, gaps, is_total = self.shares_of(layer, name)
-            if layer.rule and not all(rules.fits(self._rule_of(layer, one.conditions)) for one in shares):
-                shares, gaps = [], {()}
+            shares, gaps, is_total = self._best_shares(layer, layer_id, name)
             if gaps:
                 self.gaps[layer.file, name] = gaps
             shares = with_base(shares, self.strategy) if is_total else shares
             for share in self._worth_keeping(layer, layer_id, name, shares):
-                variants.setdefault(repr(share.conditions), (share.conditions, {}))[1][name] = share.value
+                _, pillars = variants.setdefault(repr(share.conditions), (share.conditions, {}))
+                pillars[name] = merge(pillars.get(name), share.value, "deep")
         for conditions, pillars in sorted(variants.values(), key=lambda one: [label for label, _ in one[0]]):
             labels = [label for label, _ in conditions]
             rule = self._rule_of(layer, conditions)
             members = self._estate.selected(rule, layer.members)
             if not (layer.rule or members):
-                self.unused.setdefault(layer.file, set()).update(pillars)
+                for name, value in pillars.items():
+                    paths = [(key,) for key in value] if is_mapping(value) and self.strategy != "whole" else [()]
+                    self.unused.setdefault(layer.file, {}).setdefault(name, set()).update(paths or [()])
                 continue
             new_id, name = self._names.of_variant(layer_id, labels), ", ".join([layer.label, *labels])
             # A rule cannot ask for a membership by name, so the variants of a named collection name their members too.
@@ -134,23 +234,28 @@ class Plan:
         """A variant without members must follow from the file's own logic, not from a call or a list of cases."""
         unused = [
             share
-            for share in shares
+            for share in self._unused(layer, shares)
             if layer.rule and share.conditions
             if not self._names.must_keep(self._names.of_variant(layer_id, [label for label, _ in share.conditions]))
-            if not self._estate.selected(self._rule_of(layer, share.conditions), layer.members)
         ]
         if not any(name in names for _, names in self._estate.calls.values()):
             unused = [share for share in unused if len(share.conditions) > 1]
-            is_built = (layer.file, name) in self.gaps or len(unused) > _MOST_UNUSED_COMBINATIONS
-            unused = unused if is_built else []
+            counts, gaps = collections.Counter(one.path for one in unused), self.gaps.get((layer.file, name), ())
+            built = {path for path, count in counts.items() if count > _MOST_UNUSED_COMBINATIONS}
+            built.update(path for path in counts for gap in gaps if gap[: len(path)] == path)
+            unused = [share for share in unused if share.path in built]
         has_base = any(not share.conditions for share in shares)
         for share in unused:
-            paths = [(write_key(name), key) for key in share.value] if has_base else [(write_key(name),)]
+            paths = [(key,) for key in share.value] if has_base and not share.path else [share.path]
             self.left_out.setdefault(layer.file, {}).setdefault(name, set()).update(paths)
         return [share for share in shares if share not in unused]
 
+    def _unused(self, layer, shares):
+        selected = self._estate.selected
+        return [one for one in shares if not selected(self._rule_of(layer, one.conditions), layer.members)]
+
     def _fold_if_crowded(self):
-        """A minion can be in only so many collections. Then files with the same rule share one, if no value minds."""
+        """Near the limit of collections for a minion, files with the same rule share one, if no value changes."""
         earlier = []
         for one in sorted((one for one in self.collections.values() if one.rule), key=lambda one: one.id):
             names = one.pillars.keys()
@@ -174,6 +279,9 @@ class Plan:
         for one in self.collections.values():
             for name, value in one.pillars.items():
                 self._merge_deep(name, value)
+            for name in sorted(one.untouched):
+                outline = self._names.pillars[one.id][name].outline
+                self._merge_deep(name, {} if outline is None else outline)
         orders = {}
         for minion, pillar in self._estate.pillars.items():
             for name, text in pillar.items():
@@ -189,17 +297,21 @@ class Plan:
     def _complete(self, minion, name, text, may_order):
         strategy, own = self.strategies.get(name, "whole"), self.own[minion]
         values = [one.pillars[name] for one in self._joined[minion] if name in one.pillars]
-        given = filled(merge_all(values, strategy), minion)
+        grains = self._estate.grains[minion]
+        given = filled(merge_all(values, strategy), minion, grains)
         if values and text_of(given) == text:
             return None
         wanted = json.loads(text)
         rest = difference(given, wanted, strategy)
+        if strategy != "whole" and name not in self._limits.without_exceptions:
+            plain, rest = rest, with_removals(rest, given, wanted)
+            self.excepted.update([name] * (rest != plain))
         added = [] if rest == {} and is_mapping(given) and strategy != "whole" else [rest]
-        result = filled(merge_all(values + added, strategy), minion)
+        result = filled(merge_all(values + added, strategy), minion, grains)
         # A merge cannot move a key, but an earlier collection can hold its place.
         keys = keys_to_order(result, wanted) if may_order and self._has_room([minion]) else None
         if keys:
-            result = filled(merge_all([keys, *values, *added], strategy), minion)
+            result = filled(merge_all([keys, *values, *added], strategy), minion, grains)
         if text_of(result) == text:
             own.update({name: rest} if added else {})
             return keys
@@ -267,22 +379,20 @@ class Plan:
                 del own[MERGE_OPTIONS]
 
     def add_merge_options(self):
-        """The last step."""
+        """Add the collection with the merge strategies. This must be the last step."""
         if self.strategies:
             options = self.add(f"{self.master}.00-merge", "Merge options", self.own, self.of_master)
             options.pillars[MERGE_OPTIONS] = {write_key(name): how for name, how in self.strategies.items()}
         self.collections = dict(sorted(self.collections.items()))
 
     def conflicts(self, first, second):
-        """The names whose values depend on the order of these two files."""
-        pairs = ((one, other) for one in self.of_file.get(first, ()) for other in self.of_file.get(second, ()))
-        return {
-            name
-            for one, other in pairs
-            for name in one.pillars.keys() & other.pillars.keys()
-            if text_of(merge(one.pillars[name], other.pillars[name], self.strategy))
-            != text_of(merge(other.pillars[name], one.pillars[name], self.strategy))
-        }
+        """Yield each name whose value depends on the order of these two files, with the paths that it changes."""
+        for one, other in itertools.product(self.of_file.get(first, ()), self.of_file.get(second, ())):
+            for name in one.pillars.keys() & other.pillars.keys():
+                pair = one.pillars[name], other.pillars[name]
+                forward, backward = merge(*pair, self.strategy), merge(*pair[::-1], self.strategy)
+                if text_of(forward) != text_of(backward):
+                    yield name, list(differing(forward, backward))
 
 
 def is_proved(layer):
@@ -294,6 +404,7 @@ def names_of(layer):
     """The names that the file gives to any minion, real or made up."""
     proof = layer.proof or {}
     sources = [proof.get("values") or (), proof.get("names", ()), *layer.members.values()]
+    sources.append(proof.get("concise", {}).get("names", ()))
     return list(dict.fromkeys(name for names in sources for name in names))
 
 

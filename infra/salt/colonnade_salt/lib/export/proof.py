@@ -6,49 +6,63 @@ A point is one choice for each dimension that the file reads. The work depends o
 A template may ask a secret store for credentials. So a real id is rendered only with that minion's own grains.
 """
 
+import collections
 import hashlib
 import itertools
 import json
 import math
 import re
+from collections.abc import Callable
 
 from ..inventory import as_list
 from .dimensions import MADE_UP, OTHER, Dimension, altered, dimensions_of, named_values, other_values, remote, set_grain
+from .facts import grains_used
 from .rules import grain_at, holds
-from .thresholds import is_numeric, values_around
+from .spy import Spy, Uses
+from .templates import find_templates, with_templates
+from .thresholds import edges_around, has_all_numbers, is_numeric, values_around
 from .values import host_of, text_of
 
 STRANGERS = ("zq7.one.invalid", "xk-made-up-20b.second.example.invalid")
-# Up to so many combinations, all are rendered.
+# All combinations are rendered if there are at most this many.
 MAX_POINTS = 400
 MAX_STARTS = 6
 ID = "id"
 _NAME_GRAINS = ("host", "fqdn", "nodename", "localhost", "fqdns")
 
 
-class _Spy(str):
-    """A grain that notes what it is compared with. That leads to the branches that none of today's minions takes."""
+def prove(render: Callable, task: dict, survey: dict, numbers: dict[str, bool]) -> dict:
+    """
+    Prove a file. See :class:`Prover` for the arguments and the result.
 
-    def __new__(cls, text, compared):
-        spy = super().__new__(cls, text)
-        spy.compared = compared
-        return spy
+    The result lists the values of grains, which every pillar and every earlier estate can use. If references,
+    comparisons or more renderings can do better, its ``concise`` is a second proof, with the ``templates`` it uses.
+    """
+    renderings, uses = {}, collections.defaultdict(Uses)
 
-    def __eq__(self, other):
-        if type(other) is str and other != str(self) and len(self.compared) < 32:
-            self.compared.add(text_of(other))
-        return super().__eq__(other)
+    def render_once(minion: str, grains: dict) -> tuple:
+        key = hashlib.sha256(repr((minion, [(name, grains[name]) for name in sorted(grains)])).encode()).digest()
+        if key not in renderings:
+            renderings[key] = minion, grains, *render(minion, grains)
+        return renderings[key][2:]
 
-    def __ne__(self, other):
-        return not self == other
+    def render_with_templates(minion: str, grains: dict) -> tuple:
+        values, read = render_once(minion, grains)
+        for name in templates.keys() & (values or {}).keys():
+            values = {**values, name: with_templates(values[name], templates[name], minion, grains)}
+        return values, read
 
-    def __deepcopy__(self, memo):
-        return self
-
-    def __repr__(self):
-        return repr(f"{self}~")
-
-    __hash__ = str.__hash__
+    proof = Prover(render_once, task, survey, numbers, uses).prove()
+    if not proof.get("choices") or not task["file"]:
+        return proof
+    concise = Prover(render_once, task, survey, numbers, uses, is_concise=True).prove()
+    made_up = [one for one in renderings.values() if one[0].endswith(".invalid") and one[2] is not None]
+    made_up = [one for one in made_up if one[0] != task["minion"]["id"] and type(one[0]) is str]
+    if templates := find_templates(made_up, render_once, survey, set(survey["sent"]) - {ID, *_NAME_GRAINS}):
+        concise = Prover(render_with_templates, task, survey, numbers, uses, is_concise=True).prove()
+        used = {grain[0] for some in templates.values() for _, template in some for grain in grains_used(template)}
+        concise["idle"] = [grain for grain in concise["idle"] if grain not in used]
+    return {**proof, "concise": {**concise, "templates": templates}}
 
 
 class Prover:
@@ -57,21 +71,27 @@ class Prover:
 
     The task has the ``minion`` to start from, the sent grains of other ``members``, the ``rule`` of the file's
     collection, and ``donors``: other real ids with their grains. See ``survey_grains`` for ``survey``. ``numbers``
-    grows with each rendering: see ``numbers_in``.
+    grows with each rendering: see ``numbers_in``. ``uses`` collects what spies learn, by the path of their grain.
+
+    With ``is_concise``, numeric grains are ordered rather than listed, and a file with too many combinations is
+    rendered for each pair of choices.
     """
 
-    def __init__(self, render, task, survey, numbers):
+    def __init__(self, render, task, survey, numbers, uses, is_concise=False):
+        self._uses, self._is_concise, self._has_all_pairs = uses, is_concise, False
         self._render, self._task, self._survey, self._numbers = render, task, survey, numbers
         self._real_id, self._grains = task["minion"]["id"], task["minion"]["grains"]
         # The made-up id for which the grains are varied.
         self._id = None
         self._names = [name for name in _NAME_GRAINS if self._grains.get(name)]
         self._fields = {name: found for name, found in survey["fields"].items() if name not in (ID, *self._names)}
-        self._read, self._compared, self._choices, self._rendered = set(), {}, {}, {}
+        self._read, self._choices, self._rendered = set(), {}, {}
         self._swaps, self._causes, self._unseen, self._ids = {}, {}, {}, None
         self._lookups, self._only_known = set(), set()
         # For each numeric dimension, the choices that only come from the file's numbers. The last is far above all.
         self._probes = {}
+        # For each ordered dimension, the choices next to the file's numbers.
+        self._ordered = {}
 
     def prove(self):
         """
@@ -80,7 +100,8 @@ class Prover:
         ``causes``: for each name, the grains that change it and that no rule can use. ``unseen``: the same for grains
         that no minion has. ``ids``: the other ids for which the file renders. ``only_known``: the grains that no
         rule can use, and for which the file fails with a made-up value. ``idle``: the grains that the file reads, but
-        of which no tried value changed anything.
+        of which no tried value changed anything. ``compared``: for each grain that the file only compares, the choices
+        that it compares it with. ``named_ids``: the ids that it compares the minion's id with.
         """
         values, read = self._render(self._real_id, self._grains)
         if values is None or self._task["is_own"]:
@@ -100,7 +121,11 @@ class Prover:
             "values": values,
             "names": names,
             "choices": list(self._choices.items()),
+            "ordered": [one for one in self._ordered if OTHER in self._choices[one]],
+            "compared": self._find_compared(),
+            "named_ids": self._find_named_ids(),
             "untried": [] if is_complete else sorted({one.label for one in self._choices}),
+            "has_all_pairs": self._has_all_pairs,
             "causes": {name: sorted(found) for name, found in self._causes.items()},
             "unseen": {name: sorted(found) for name, found in self._unseen.items()},
             "ids": self._ids,
@@ -116,7 +141,9 @@ class Prover:
         samples = {self._real_id: values, **donors}
         pairs = {name: [(one, some.get(name)) for one, some in samples.items()] for v in samples.values() for name in v}
         return {
-            **{field: [] for field in ("choices", "untried", "only_known", "idle")},
+            **{field: [] for field in ("choices", "ordered", "named_ids", "untried", "only_known", "idle")},
+            "needs_real_id": True,
+            "compared": {},
             "values": values,
             "names": {name: {"dimensions": [], "cells": [([], some)]} for name, some in pairs.items()},
             "causes": {},
@@ -125,17 +152,34 @@ class Prover:
             "reads_grains": bool(read),
         }
 
+    def _find_compared(self) -> dict[str, list[str]]:
+        found = {":".join(path): sorted(one.compared) for path, one in self._uses.items() if not one.is_opaque}
+        for dimension, near in self._ordered.items():
+            is_opaque = self._uses[dimension.path].is_opaque or not has_all_numbers(self._numbers)
+            found[dimension.label] = [] if is_opaque else near
+        return {label: choices for label, choices in found.items() if choices}
+
+    def _find_named_ids(self) -> list[str]:
+        uses = self._uses[ID,]
+        if ID in self._rendering_at({})[1]:
+            self._render_as(Spy(self._id, uses), self._grains)
+        return sorted(map(json.loads, uses.compared))
+
     def _find_idle(self, dimensions):
         labels = [one.label for some in dimensions.values() for one in some]
         labels += [one for found in (self._causes, self._unseen) for some in found.values() for one in some]
         # The file's rule leaves such a grain only one value.
         labels += [one.label for one, choices in self._choices.items() if len(choices) == 1]
+        # Every branch of a grain that the file only compares with strings has been tried.
+        labels += [":".join(path) for path, one in self._uses.items() if one.compared and not one.is_opaque]
         return sorted(self._read - {ID, *self._names, *self._only_known, *(one.partition(":")[0] for one in labels)})
 
     def _grains_at(self, point, which_other=0):
         grains = dict(self._grains)
         for dimension, choice in point.items():
-            dimension.choose(grains, choice, choice == OTHER and other_values(self._choices[dimension])[which_other])
+            which = 0 if dimension in self._ordered else which_other
+            other = choice == OTHER and other_values(self._choices[dimension], dimension.label)[which]
+            dimension.choose(grains, choice, other)
         return grains
 
     def _at(self, point):
@@ -158,6 +202,8 @@ class Prover:
             if not is_complete:
                 changes = [(dimension, choice) for dimension, some in choices.items() for choice in some]
                 points = [{**start, dimension: choice} for start in starts for dimension, choice in changes]
+                points += (pairs := self._pairs(starts[0], changes) if self._is_concise else [])
+                self._has_all_pairs = bool(pairs)
             for point in points:
                 self._at(point)
             for grains in map(self._grains_at, starts):
@@ -168,6 +214,11 @@ class Prover:
             if self._choices == choices:
                 return points, is_complete
 
+    def _pairs(self, start: dict, changes: list[tuple]) -> list[dict]:
+        others = [(dimension, choice) for dimension, choice in changes if choice != start[dimension]]
+        pairs = [pair for pair in itertools.combinations(others, 2) if pair[0][0] != pair[1][0]]
+        return [{**start, **dict(pair)} for pair in pairs] if len(pairs) <= MAX_POINTS else []
+
     def _starts(self):
         shapes = [{one: one.choice_of(grains) for one in self._choices} for grains in self._task["members"]]
         own = {one: one.choice_of(self._grains) for one in self._choices}
@@ -177,20 +228,23 @@ class Prover:
         for name in self._read - {ID, *self._names}:
             for field in self._fields.get(name) or [{"path": [name], "is_list": self._is_list(name)}]:
                 value = grain_at(grains, field["path"])
-                compared = self._compared.setdefault(tuple(field["path"]), set())
+                uses = self._uses[tuple(field["path"])]
                 if field["is_list"]:
-                    set_grain(grains, field["path"], [_Spy(MADE_UP, compared), *as_list(value)])
+                    set_grain(grains, field["path"], [Spy(MADE_UP, uses), *as_list(value)])
                 elif isinstance(value, str) or value is None:
-                    set_grain(grains, field["path"], _Spy(value or MADE_UP, compared))
+                    set_grain(grains, field["path"], Spy(value or MADE_UP, uses))
         return grains
 
     def _find_choices(self):
         found = {}
         for field in (field for name in sorted(self._read) for field in self._fields.get(name, ())):
-            found.update(dimensions_of(field, self._compared.get(tuple(field["path"]), ())))
+            found.update(dimensions_of(field, self._uses[tuple(field["path"])].compared))
         for dimension, some in found.items():
             if OTHER in some and is_numeric(values := named_values(some)):
                 around = values_around(self._numbers, values[0])
+                if self._is_concise:
+                    around = list(dict.fromkeys([*around, *edges_around(self._numbers, values[0])]))
+                    self._ordered[dimension] = list(map(text_of, around))
                 tried = [*around, other_values(list(map(text_of, [*values, *around])))[1]]
                 self._probes[dimension] = [text for text in map(text_of, tried) if text not in some]
                 some.extend(self._probes[dimension])
@@ -239,8 +293,8 @@ class Prover:
         return found
 
     def _drop_probes(self, points):
-        """A number from the file stays a choice only if the file treats it otherwise than a low unknown value."""
-        for dimension, probes in self._probes.items():
+        """A number from the file stays a choice only if the file treats it differently from a low unknown value."""
+        for dimension, probes in () if self._is_concise else self._probes.items():
             telling = {
                 point[dimension]
                 for point in points
@@ -334,7 +388,7 @@ class Prover:
 
     def _alternatives(self, name):
         own = self._grains.get(name)
-        compared = [json.loads(text) for text in sorted(self._compared.get((name,), ()))]
+        compared = [json.loads(text) for text in sorted(self._uses[name,].compared)]
         values = [*self._survey["samples"].get(name, ()), altered(own)]
         values += [remote(own, True), remote(own, False)]
         # An absent switch may default to either state.

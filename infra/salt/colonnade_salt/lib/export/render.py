@@ -1,4 +1,4 @@
-"""Finds the minions, and has several processes render their pillars and the proofs."""
+"""Finds the minions, and renders their pillars and the proofs in worker processes."""
 
 import collections
 import concurrent.futures
@@ -7,6 +7,7 @@ import json
 import math
 import pathlib
 import queue
+import re
 import signal
 import subprocess
 import sys
@@ -21,7 +22,7 @@ from .sources import ALL_ENVIRONMENTS
 from .values import matches_any
 from .worker import MINION_LIMIT_S
 
-# Salt's loaders leak, so a process ends after so many tasks.
+# Salt's loaders leak, so a process exits after this many tasks.
 BATCH = 50
 # A new process, since a fork of salt-run can hang in a lock of one of its threads.
 _WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.lib.export.worker import main; main()"
@@ -91,7 +92,8 @@ def render_master(estate, opts, sources, choices):
 
 
 def _order(opts, choices):
-    return {"config": opts["conf_file"], "keep": choices.keep, "secret_files": choices.secret_files}
+    globs = {"keep": choices.keep, "secrets": choices.secrets, "secret_files": choices.secret_files}
+    return {"config": opts["conf_file"], **globs}
 
 
 def run_proofs(estate, opts, tasks, survey, choices):
@@ -138,7 +140,7 @@ def run_worker(order):
     pipes = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.PIPE)
     # Python imports from its working folder, so that must not be the caller's.
     with subprocess.Popen(command, **pipes, text=True, errors="replace", cwd="/") as process:
-        # Salt's log can quote a secret, so it goes into no file.
+        # Salt's log can quote a secret, so it is never written to a file.
         log = threading.Thread(target=last_line.extend, args=[process.stderr])
         log.start()
         _running.add(process)
@@ -153,12 +155,15 @@ def run_worker(order):
         _running.discard(process)
         with contextlib.suppress(BrokenPipeError):
             process.stdin.close()
-    why = f"Salt stopped with code {process.returncode}: {''.join(last_line).strip()}"
+    # The line may quote a secret that no rendering has reported yet, so only the type of an exception is shown.
+    exception = re.match(r"(?:\w+\.)*([A-Z][A-Za-z]*(?:Error|Exception|Exit))(?::|$)", "".join(last_line))
+    cause = f" ({exception[1]})" if exception else ""
+    why = f"Salt stopped with code {process.returncode}{cause}: to see why, run salt-run pillar.show_pillar MINION"
     if process.returncode == -signal.SIGALRM:
         why = f"Salt took more than {MINION_LIMIT_S} s for the first of these minions"
     yield from [{"error": why}] * left
 
 
 def _shared(mapping):
-    """Thousands of minions have the same values, and memory holds each once."""
+    """Thousands of minions have the same values, so each is kept in memory only once."""
     return {key: sys.intern(value) if isinstance(value, str) else value for key, value in mapping.items()}

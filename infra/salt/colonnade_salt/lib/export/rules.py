@@ -1,6 +1,7 @@
 """Targets of the top file as membership rules."""
 
 import fnmatch
+import operator
 import re
 
 from ..inventory import as_list
@@ -9,13 +10,14 @@ from .values import text_of
 GRAINS = "properties.grains."
 # Colonnade's limits of a rule.
 MAX_DEPTH, MAX_CONDITIONS = 4, 64
-# So many ids fit into one rule beside its master.
+# This many ids fit into one rule, alongside the condition on the master.
 MOST_LISTED = (MAX_CONDITIONS - 1) * MAX_CONDITIONS
+_COMPARISONS = {"ge": operator.ge, "lt": operator.lt, "gt": operator.gt, "le": operator.le}
 _MATCHERS = {"G": "grain", "P": "grain_pcre", "E": "pcre", "L": "list", "N": "nodegroup"}
 
 
 class NoRule(Exception):
-    """No rule can say what the target says."""
+    """No rule can express the target."""
 
 
 def rule_of(matcher, text, nodegroups, all_grains):
@@ -61,11 +63,16 @@ def one_of(field, values):
 
 
 def negated(rule):
-    """The opposite. Raises :class:`NoRule` for a glob."""
+    """The opposite of a rule that a target gave. Raises :class:`NoRule`."""
+    if "not" in rule:
+        return rule["not"]
     if "field" not in rule:
         return joined("any" if "all" in rule else "all", map(negated, _parts(rule)))
-    if rule["op"] != "in":
+    # Salt matches a glob against a number too, but a rule does not, so its opposite would select too much.
+    if rule["op"] == "glob" and rule["field"] != "minion_id" and not re.search(r"[^\d.*?]", rule["pattern"]):
         raise NoRule
+    if rule["op"] != "in":
+        return {"not": rule}
     differs = joined("all", [{"field": rule["field"], "op": "ne", "value": value} for value in rule["values"]])
     absent = [] if rule["field"] == "minion_id" else [{"field": rule["field"], "op": "absent"}]
     return joined("any", [*absent, differs])
@@ -73,6 +80,8 @@ def negated(rule):
 
 def holds(rule, minion, grains):
     """Whether Colonnade would make this minion of the rule's master a member."""
+    if "not" in rule:
+        return not holds(rule["not"], minion, grains)
     if "field" not in rule:
         return (all if "all" in rule else any)(holds(part, minion, grains) for part in _parts(rule))
     field, op = rule["field"], rule["op"]
@@ -83,6 +92,10 @@ def holds(rule, minion, grains):
         return any(isinstance(item, str) and fnmatch.fnmatchcase(item, rule["pattern"]) for item in items)
     if op in ("absent", "exists") or not items:
         return op == ("exists" if items else "absent")
+    if op in _COMPARISONS:
+        majors = (re.fullmatch(r"(-?\d+)(\.\d+)*", str(item)) for item in items)
+        # The export only writes `ge` and `lt` with whole numbers, for which the first part of a version decides.
+        return any(_COMPARISONS[op](int(major[1]), rule["value"]) for major in majors if major)
     wanted = rule["values"] if op == "in" else [rule["value"]]
     return any(item == one and type(item) is type(one) for item in items for one in wanted) == (op != "ne")
 
@@ -90,6 +103,11 @@ def holds(rule, minion, grains):
 def fits(rule):
     """Whether the rule is within Colonnade's limits."""
     return len(_conditions(rule)) <= MAX_CONDITIONS and _depth(rule) <= MAX_DEPTH
+
+
+def is_newer(rule: dict) -> bool:
+    """Whether the rule has ``not`` or a comparison, which releases before 0.4.0 cannot read."""
+    return rule["op"] in _COMPARISONS if "field" in rule else "not" in rule or any(map(is_newer, _parts(rule)))
 
 
 def grains_in(rule):
@@ -105,7 +123,7 @@ def grain_at(grains, path):
 
 
 def _parts(rule):
-    return rule.get("all") or rule["any"]
+    return [rule["not"]] if "not" in rule else rule.get("all") or rule["any"]
 
 
 def _conditions(rule):

@@ -42,7 +42,7 @@ class Secrecy:
             if is_whole or why or (keys in sealed and not self.is_plain(path)):
                 is_certain = why in (_ENCRYPTED, _NAMED) or (is_whole and len(keys) == 1)
                 self.known.add(keys[-1], readable(scalar), is_certain)
-        self._secret_paths = {keys_of(path) for path, scalar in fields if self.why(path, scalar)}
+        self._secret_paths = {keys_of(path) for path, one in fields if not is_reference(one) and self.why(path, one)}
 
     def why_whole(self, name: str) -> str | None:
         """The reason to encrypt this pillar as a whole."""
@@ -51,6 +51,10 @@ class Secrecy:
         if name in self._estate.encrypted and not matches_any(name, self._plain):
             return self._estate.encrypted[name]
         return None
+
+    def names_whole(self, name: str) -> bool:
+        """Whether ``secrets=`` names the pillar, which may belong to a file that is not exported."""
+        return matches_any(name, self._secrets)
 
     def why(self, path: tuple, scalar: object) -> str | None:
         """The reason to encrypt this field, worded to follow its path."""
@@ -64,6 +68,13 @@ class Secrecy:
     def is_plain(self, path: tuple) -> bool:
         """Whether ``plain=`` names the field, a mapping above it or its pillar."""
         return matches_any(read_key(path[0]), self._plain) or self._matches_path(path, self._plain)
+
+    def visible_part(self, path: tuple) -> tuple:
+        """The start of a path whose keys a message may show."""
+        if self.why_whole(read_key(path[0])):
+            return path[:1]
+        named = (path[:length] for length in range(2, len(path)) if self._matches_path(path[:length], self._secrets))
+        return next(named, path)
 
     def unused(self) -> list[str]:
         """The globs of ``secrets=`` that have matched nothing."""

@@ -55,7 +55,7 @@ class Pillar:
 
     @property
     def is_one_secret(self):
-        """A pillar that is one secret field has nothing to read beside it."""
+        """Whether the whole pillar is a single secret field, with nothing readable next to it."""
         return self._root in self.fields
 
     def secret_references(self):

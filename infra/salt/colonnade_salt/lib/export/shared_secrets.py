@@ -1,4 +1,4 @@
-"""A secret that stands in several places becomes one hidden pillar, and the places refer to it."""
+"""A secret that appears in several places becomes one hidden pillar, and the places refer to it."""
 
 import dataclasses
 import itertools

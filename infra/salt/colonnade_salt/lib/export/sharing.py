@@ -1,10 +1,13 @@
-"""From the proof of one name to the values that collections can hold."""
+"""Turns the proof of one name into the values that collections can hold."""
 
 import dataclasses
+import functools
 import json
+from collections.abc import Callable, Iterator
 
-from .dimensions import OTHER, Dimension
-from .values import difference, is_mapping, merge, text_of
+from .dimensions import MADE_UP, OTHER, Dimension
+from .ranges import range_conditions
+from .values import difference, host_of, is_mapping, merge, text_of
 
 
 @dataclasses.dataclass
@@ -13,6 +16,8 @@ class Share:
 
     conditions: list
     value: object
+    # The only key that the value sets, if the name is divided key by key.
+    path: tuple = ()
 
 
 def find_shares(proof, name, members, generalise):
@@ -21,6 +26,7 @@ def find_shares(proof, name, members, generalise):
 
     ``members``: triples of an id, grains and a value. ``generalise``: from pairs of an id and a value to what they
     have in common and the paths at which they differ. A value is JSON text, or None if the minion lacks the name.
+    Raises ``UnknownBoundary``.
     """
     found = proof["names"].get(name) or {"dimensions": [], "cells": [([], [(None, None)])]}
     dimensions = [Dimension.of(one) for one in found["dimensions"]]
@@ -35,9 +41,58 @@ def find_shares(proof, name, members, generalise):
         value, paths = generalise(present) if len(present) == len(pairs) else (None, [()] if present else [])
         gaps.update(paths)
         texts[choices] = text_of(value) if present and () not in paths else None
-    leaves = _divide(texts, dimensions, all_choices)
+    leaves = _divide(texts, dimensions, all_choices, set(map(Dimension.of, proof["ordered"])))
     shares = [Share(conditions, json.loads(text)) for conditions, text in leaves if text is not None]
     return shares, gaps, len(shares) == len(leaves)
+
+
+def find_shares_by_key(proof: dict, name: str, members: list, generalise: Callable, joins_lists: bool) -> tuple:
+    """
+    Like ``find_shares``, but each key is divided only by its own grains, so that conditions do not multiply.
+
+    This needs a deep merge, and keys that only some minions get may end up in a different order.
+    """
+    found, parse = proof["names"][name], functools.cache(json.loads)
+    pairs = [*(pair for _, some in found["cells"] for pair in some), *((minion, text) for minion, _, text in members)]
+    samples = [(minion, parse(text)) for minion, text in dict.fromkeys(map(tuple, pairs)) if text is not None]
+    shares, gaps = [], set()
+    for path, values in _keys_in(samples, ()):
+
+        @functools.cache
+        def part(text: str | None, path: tuple = path) -> str | None:
+            value = text and parse(text)
+            for key in path:
+                if value is None or key not in value:
+                    return None
+                value = value[key]
+            return text and text_of(_nested(path, value))
+
+        cells = [(choices, [(minion, part(text)) for minion, text in some]) for choices, some in found["cells"]]
+        narrow = {**proof, "names": {name: {**found, "cells": cells}}}
+        some, missing, is_total = find_shares(narrow, name, [(*one, part(text)) for *one, text in members], generalise)
+        gaps.update(gap or path for gap in missing)
+        kinds = {(is_mapping(value), joins_lists and isinstance(value, list)) for value in values}
+        if path and is_total and len(some) > 1 and kinds in ({(False, False)}, {(False, True)}):
+            # A placeholder keeps the position of the key.
+            shares.append(Share([], _nested(path, [] if kinds == {(False, True)} else None), path))
+        shares += [Share(one.conditions, one.value, path) for one in some]
+    return shares, gaps, False
+
+
+def _keys_in(samples: list[tuple[str, object]], path: tuple) -> Iterator[tuple[tuple, list]]:
+    """Yield the innermost paths with their values. Keys that contain an id or a grain are not told apart."""
+    if not all(
+        is_mapping(value) and value and not any(host_of(minion) in key or MADE_UP in key for key in value)
+        for minion, value in samples
+    ):
+        yield path, [value for _, value in samples]
+        return
+    for key in dict.fromkeys(key for _, value in sorted(samples, key=lambda one: -len(one[1])) for key in value):
+        yield from _keys_in([(minion, value[key]) for minion, value in samples if key in value], (*path, key))
+
+
+def _nested(path: tuple, value: object) -> object:
+    return functools.reduce(lambda inner, key: {key: inner}, reversed(path), value)
 
 
 def choices_of(proof):
@@ -45,20 +100,24 @@ def choices_of(proof):
     return {Dimension.of(dimension): choices for dimension, choices in proof["choices"]}
 
 
-def _divide(texts, dimensions, all_choices):
+def _divide(texts, dimensions, all_choices, ordered):
     """Pairs of conditions and a value. A dimension divides only where it makes a difference."""
     if len(set(texts.values())) == 1:
         return [([], next(iter(texts.values())))]
     dimension, *others = dimensions
     groups = {}
     for choice in dict.fromkeys(choices[0] for choices in texts):
-        leaves = _divide({rest[1:]: text for rest, text in texts.items() if rest[0] == choice}, others, all_choices)
+        inner = {rest[1:]: text for rest, text in texts.items() if rest[0] == choice}
+        leaves = _divide(inner, others, all_choices, ordered)
         groups.setdefault(repr(leaves), (leaves, []))[1].append(choice)
     if len(groups) == 1:
         return leaves
+    chosen = [some for _, some in groups.values()]
+    ranges = dimension in ordered and range_conditions(dimension, chosen)
+    firsts = ranges or [dimension.condition(some, all_choices[dimension]) for some in chosen]
     return [
-        ([dimension.condition(chosen, all_choices[dimension]), *conditions], text)
-        for leaves, chosen in groups.values()
+        ([first, *conditions], text)
+        for first, (leaves, _) in zip(firsts, groups.values(), strict=True)
         for conditions, text in leaves
     ]
 

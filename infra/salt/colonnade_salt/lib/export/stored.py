@@ -1,4 +1,4 @@
-"""What the estate has already in the scopes of an export. A second export must fit it."""
+"""What the estate already has in the scopes of an export. A second export must be compatible with it."""
 
 import dataclasses
 
@@ -12,7 +12,7 @@ _SECRET_TAGS = {"!sealed", "!generate", "!secret-ref", "!secret-text"}
 
 @dataclasses.dataclass
 class Stored:
-    """One pillar of the estate. The default stands for none. Paths begin with the name."""
+    """One pillar of the estate. The default instance means that there is none. Paths begin with the name."""
 
     is_whole_secret: bool = False
     has_outline: bool = False
@@ -21,6 +21,8 @@ class Stored:
     # Path -> any other scalar or marker.
     plain: dict = dataclasses.field(default_factory=dict)
     pid: str = None
+    # The whole outline, or None for a whole secret.
+    outline: object = None
 
 
 def scope_of(record):
@@ -43,11 +45,11 @@ def read_stored(options, token, collections, minions):
 
 
 def stored_of(pillar):
-    """From a pillar as pillar-api shows it."""
+    """Convert a pillar from pillar-api's answer."""
     stored = Stored(has_outline="outline" in pillar, pid=pillar.get("pid"))
     if pillar["is_secret"] and not stored.has_outline:
         return Stored(is_whole_secret=True, pid=stored.pid)
-    outline = pillar["outline"] if stored.has_outline else to_outline(pillar["value"])
+    stored.outline = outline = pillar["outline"] if stored.has_outline else to_outline(pillar["value"])
     for path, leaf in leaves(outline, (write_key(pillar["name"]),)):
         (stored.secret if is_marker(leaf) and leaf.keys() & _SECRET_TAGS else stored.plain)[path] = leaf
     return stored

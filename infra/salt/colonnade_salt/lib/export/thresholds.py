@@ -9,6 +9,7 @@ _COMPARED = re.compile(rf"""(?:[<>]|[<>=!]=)[\s'"(\[]*({_NUMBER})|({_NUMBER})[\s
 _MAY_COMPARE = re.compile(r"[<>]|[=!]=|\b(in|is|set|get)\b|cmp|compare|filter_by")
 _LONGEST_STATEMENT = 300
 _MOST_NUMBERS = 8
+LAST_MINOR = 99
 
 
 def numbers_in(text: str, is_python: bool) -> dict[str, bool]:
@@ -35,6 +36,21 @@ def values_around(numbers: dict[str, bool], like: object) -> list[object]:
         else:
             found += map(type(like), _around(int(number.partition(".")[0])))
     return list(dict.fromkeys(found))
+
+
+def edges_around(numbers: dict[str, bool], like: object) -> list[str]:
+    """For a grain that is a string: values that tell ``| int >= 13`` from a comparison of fractions or of strings."""
+    if not isinstance(like, str) or not numbers:
+        return []
+    if "." not in like:
+        return ["9"]
+    majors = dict.fromkeys(one.partition(".")[0] for one in values_around(numbers, like))
+    return ["9.0", *(f"{major}.{LAST_MINOR}" for major in majors)]
+
+
+def has_all_numbers(numbers: dict[str, bool]) -> bool:
+    """Whether ``values_around`` leaves none of them out."""
+    return len(numbers) <= _MOST_NUMBERS
 
 
 def _versions_around(number: str) -> list[str]:

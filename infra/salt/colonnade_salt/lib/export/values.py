@@ -8,6 +8,7 @@ from collections.abc import Iterator
 
 from ..outline import is_marker, read_key
 
+REMOVE = {"!remove": None}
 ENCRYPTED = re.compile(r"-----BEGIN PGP MESSAGE-----|NACL\[")
 
 
@@ -67,14 +68,15 @@ def keys_of(path):
 
 
 def field_id(path, scalar):
-    """A text by which a scalar is found again after any merge, since only its list positions can change."""
+    """A string that identifies a scalar after any merge, because only its list positions can change."""
     return text_of([keys_of(path), scalar])
 
 
 def merge(below, above, strategy):
-    """As Colonnade merges with ``whole``, ``deep`` and ``deep_unique``."""
+    """Merge as Colonnade does with ``whole``, ``deep`` and ``deep_unique``."""
     if strategy != "whole" and is_mapping(below) and is_mapping(above):
-        return {**below, **{key: merge(below.get(key), value, strategy) for key, value in above.items()}}
+        merged = {**below, **{key: merge(below.get(key), value, strategy) for key, value in above.items()}}
+        return {key: value for key, value in merged.items() if value != REMOVE}
     if strategy == "deep_unique" and isinstance(below, list) and isinstance(above, list):
         unique = {}
         for item in below + above:
@@ -89,7 +91,7 @@ def merge_all(values, strategy):
 
 
 def difference(given, wanted, strategy="deep"):
-    """The part of ``wanted`` that ``given`` lacks or has otherwise. The order of keys does not count."""
+    """The part of ``wanted`` that ``given`` lacks or has with another value. The order of keys does not count."""
     if strategy == "deep_unique" and isinstance(given, list) and isinstance(wanted, list):
         return wanted[len(given) :] if text_of(wanted[: len(given)]) == text_of(given) else wanted
     if strategy == "whole" or not (is_mapping(given) and is_mapping(wanted)):
@@ -97,6 +99,26 @@ def difference(given, wanted, strategy="deep"):
     changed = [key for key in wanted if key not in given or text_of(given[key]) != text_of(wanted[key])]
     parts = {key: difference(given.get(key), wanted[key], strategy) for key in changed}
     return {key: part for key, part in parts.items() if part != {} or not is_mapping(given.get(key))}
+
+
+def with_removals(rest: object, given: object, wanted: object) -> object:
+    """Add ``!remove`` to a ``difference`` for each key that only ``given`` has."""
+    if not (is_mapping(given) and is_mapping(wanted)):
+        return rest
+    inner = (key for key in given if is_mapping(given[key]) and is_mapping(wanted.get(key)))
+    parts = {key: with_removals(rest.get(key, {}), given[key], wanted[key]) for key in inner}
+    removals = {key: REMOVE for key in given if key not in wanted}
+    return {**rest, **{key: part for key, part in parts.items() if part}, **removals}
+
+
+def differing(one: object, other: object, path: tuple = ()) -> Iterator[tuple]:
+    """Yield the paths at which two values differ. The order of keys does not count."""
+    if is_mapping(one) and is_mapping(other):
+        for key in {**one, **other}:
+            inner = (*path, key)
+            yield from differing(one[key], other[key], inner) if key in one and key in other else [inner]
+    elif text_of(one) != text_of(other):
+        yield path
 
 
 def keys_to_order(given, wanted):

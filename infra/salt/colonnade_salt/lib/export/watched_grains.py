@@ -2,14 +2,14 @@
 
 import sys
 
-# The names of the grains that templates have read, since somebody last cleared it.
+# The names of the grains that templates have read since this set was last cleared.
 read_grains = set()
 # Salt 3008 copies all grains into a proxy, and again when a template reads a list or a mapping.
 _COPYING = (("salt.utils.optsdict", "__init__"), ("salt.utils.optsdict", "_ensure_copied"))
 
 
 class WatchedGrains(dict):
-    """Notes which grains a template reads. It stays one object through Salt's copies of its options."""
+    """Notes which grains a template reads. It remains the same object when Salt copies its options."""
 
     def __deepcopy__(self, memo):
         return self

@@ -24,6 +24,9 @@ def withhold_secrets(
     has_changed = False
     for layer in layers:
         holding = [one for one in plan.of_file.get(layer.file, ()) if one.rule and one.id in secrets]
+        # A collection that is carried over gets no new keys.
+        if layer.file in plan.carried:
+            continue
         if all(_has_already(one.id, one.rule, secrets[one.id], plan, earlier) for one in holding):
             continue
         if fails_for_strangers(layer.proof):

@@ -13,7 +13,7 @@ import salt.utils.dictupdate
 
 from ..outline import NoOutline
 from .compiler import Compiler, Given, compile_templates_once, prepare_salt, tagged
-from .proof import Prover
+from .proof import prove
 from .values import text_of
 from .watched_grains import WatchedGrains, read_grains
 
@@ -27,6 +27,8 @@ def work(order):
     # Other external pillars are not exported, but with ext_pillar_first the files may read them.
     others = [entry for entry in opts["ext_pillar"] or [] if "colonnade" not in entry]
     opts["ext_pillar"] = others if opts.get("ext_pillar_first") else []
+    # The full text of a rendering error can quote a secret.
+    opts["pillar_safe_render_error"] = True
     prepare_salt()
     numbers, compilers = itertools.count(), {}
 
@@ -94,7 +96,8 @@ def _prove(task, survey, compiler_of):
 
     def render(minion, grains):
         signal.alarm(MINION_LIMIT_S)
-        values, failed, found = {}, False, compilers(minion, grains)
+        # The id may be a spy, which must not outlive this rendering in a cached compiler.
+        values, failed, found = {}, False, compilers(str(minion), grains)
         read_grains.clear()
         for compiler in found:
             used.add(compiler)
@@ -106,7 +109,7 @@ def _prove(task, survey, compiler_of):
             values, failed = {**values, **some}, failed or errors
         return None if failed else values, {name for name in read_grains if isinstance(name, str)}
 
-    proof = Prover(render, task, survey, numbers).prove()
+    proof = prove(render, task, survey, numbers)
     proof.update(notes=[compiler.notes() for compiler in used], included=sorted(included))
     if not task["file"]:
         proof["files"] = sorted({file for compiler in used for file in compiler.files()})

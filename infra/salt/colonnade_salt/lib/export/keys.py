@@ -1,0 +1,62 @@
+"""Names the keys of a warning as exactly as needed, and no deeper."""
+
+import json
+from collections.abc import Iterable, Iterator
+
+from ..outline import write_key, write_path
+from .dimensions import MADE_UP
+from .layers import Layer
+from .plan import names_of
+from .values import host_of, is_mapping
+
+# A longer list is harder to read than the name of the mapping.
+_MOST_KEYS = 5
+
+
+class Keys:
+    """A file's mapping is named as a whole unless other files add to it. No key inside a whole secret is named."""
+
+    def __init__(self, layers: list[Layer], whole_secrets: set[str]) -> None:
+        self._whole_secrets, self._values, self._files = whole_secrets, {}, {}
+        for layer in layers:
+            for name in names_of(layer):
+                self._files.setdefault(name, []).append(layer)
+
+    def of_file(self, layer: Layer, names: Iterable[str] | None = None) -> list[str]:
+        return [key for name in (names_of(layer) if names is None else names) for key in self.at(layer, name, [()])]
+
+    def at(self, layer: Layer, name: str, paths: Iterable[tuple]) -> list[str]:
+        """The keys that the file gives at or below these paths of a name."""
+        if name in self._whole_secrets:
+            paths = [() for _ in paths]
+        else:
+            paths = [inner for path in set(paths) for inner in self._exact(layer, name, path)]
+        paths = {tuple("*" if MADE_UP in key else key for key in path) for path in paths}
+        return sorted(write_path((write_key(name), *path)) for path in paths)
+
+    def _exact(self, layer: Layer, name: str, path: tuple) -> Iterator[tuple]:
+        found = list(self._found(layer, name, path))
+        keys = {key for _, value in found if is_mapping(value) for key in value}
+        is_fixed = all(is_mapping(value) and not any(host_of(one) in key for key in value) for one, value in found)
+        others = (other for other in self._files.get(name, ()) if other is not layer)
+        if is_fixed and 0 < len(keys) <= _MOST_KEYS and any(any(self._found(one, name, path)) for one in others):
+            yield from (inner for key in keys for inner in self._exact(layer, name, (*path, key)))
+        else:
+            yield path
+
+    def _found(self, layer: Layer, name: str, path: tuple) -> Iterator[tuple[str, object]]:
+        """Yield pairs of an id and what the file gives it at the path."""
+        if (layer, name) not in self._values:
+            proofs = (one.get("names", {}).get(name) for one in (layer.proof, layer.proof.get("concise", {})))
+            pairs = [pair for one in proofs if one for _, some in one["cells"] for pair in some]
+            pairs += [(minion, values.get(name)) for minion, values in layer.members.items()]
+            pairs.append((MADE_UP, (layer.proof.get("values") or {}).get(name)))
+            ids = {text: minion for minion, text in pairs[::-1] if text is not None}
+            self._values[layer, name] = [(minion, json.loads(text)) for text, minion in ids.items()]
+        for minion, value in self._values[layer, name]:
+            for key in path:
+                if not is_mapping(value) or key not in value:
+                    break
+                value = value[key]
+            else:
+                yield minion, value

@@ -1,0 +1,40 @@
+"""Checks that Colonnade can read the syntax of a plan. Releases before 0.4.0 lack some of it."""
+
+from collections.abc import Callable
+
+from ..api import ApiError
+from .facts import grains_used
+from .plan import Plan
+from .rules import is_newer
+from .values import REMOVE, leaves
+
+
+def find_outdated(plan: Plan, preview: Callable[[list[dict]], dict]) -> list[str]:
+    """The problem, if there is one. ``preview`` makes a dry run of some records, and raises ``ApiError``."""
+    scopes = [*(one.pillars for one in plan.collections.values()), *plan.own.values()]
+    values = [value for pillars in scopes for value in pillars.values()]
+    needs = {
+        "rules with not or a comparison": any(one.rule and is_newer(one.rule) for one in plan.collections.values()),
+        "references to grains": any(map(grains_used, values)),
+        "!remove": any(scalar == REMOVE for _, scalar in leaves(values, ())),
+    }
+    if not any(needs.values()):
+        return []
+
+    def refusal(rule: dict) -> str | None:
+        try:
+            problems = preview([{"kind": "collection", "id": f"{plan.master}.00-probe", "name": "Probe", "rule": rule}])
+        except ApiError as error:
+            if error.status not in (400, 409, 422):
+                raise
+            return error.problem.get("detail", "")
+        return next((one["detail"] for one in problems["problems"]), None)
+
+    # Only the difference between two dry runs shows that the syntax is the cause.
+    condition = {"field": "minion_id", "op": "exists"}
+    rule = {"all": [plan.of_master, {"not": condition}]}
+    if (why := refusal(rule)) is None or refusal(plan.of_master) is not None:
+        return []
+    used = " and ".join(syntax for syntax, is_used in needs.items() if is_used)
+    advice = "Upgrade every pillar-api and merger to 0.4.0 or later, then run the export again"
+    return [f"this tree needs {used}, which an older Colonnade service cannot read. {advice}. pillar-api said: {why}"]
