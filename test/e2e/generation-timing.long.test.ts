@@ -75,13 +75,13 @@ describe('the steps of a generation', () => {
     const lines = await waitFor('the log of these generations', async () => {
       const log = await readFile(path.join(world.stack.dir, 'logs', 'hook-runner.log'), 'utf8');
       const found = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
-      const ended = found.filter(({ msg }) => msg === 'Timing summary, in all').length;
+      const ended = found.filter(({ msg }) => msg === 'Timing summary, total').length;
       return ended >= (second.get(STEPS.readyHooks)?.count ?? 0) ? found : undefined;
     });
     const told = lines.filter(
       ({ namespace, msg }) => namespace === 'policy.generation.timing' && msg === 'Timing summary',
     );
-    const { generation } = lines.findLast(({ msg }) => msg === 'Timing summary, in all');
+    const { generation } = lines.findLast(({ msg }) => msg === 'Timing summary, total');
     const own = lines.filter((line) => line.generation === generation);
     assert.partialDeepStrictEqual(own[0], { nodes: 1, rules: 2, directives: 0, techniques: 0 });
     assert.partialDeepStrictEqual(lines, [{ msg: 'Changed nodes will be written', nodesSoFar: 1 }]);

@@ -5,12 +5,12 @@ import type { Runner } from './runner.ts';
 
 type Request = z.output<typeof hooksRun.request>;
 
-/** How many characters of a hook's output the caller gets. */
+/** The most characters of a hook's output that are returned to the caller. */
 const MESSAGE_CHARACTERS = 1024;
 
 /**
- * The endpoint for hooks that may veto. A repeated request shares the answer of the run under way, so an impatient
- * client cannot make hooks run twice at once.
+ * Creates the endpoint for hooks that can veto an action. A repeated request shares the result of the run in progress,
+ * so a client that retries cannot make the hooks run twice at once.
  */
 export function createRunAnswerer(
   runner: Runner,

@@ -21,60 +21,60 @@ import {
 import { isVariableName } from './run/environment.ts';
 import { DEFAULT_IGNORED_SUFFIXES } from './run/list-hooks.ts';
 
-/** EVENTS may deliver an event again for as long as it keeps it, so runs must be remembered that long. */
+/** EVENTS can redeliver an event for as long as it keeps it, so runs must be remembered at least that long. */
 const EVENTS_KEEP_DAYS = 7;
 
 const variableName = withRule(
   plainText,
   isVariableName,
-  'has an entry that is not the name of a variable; set names only',
+  'has an entry that is not a variable name; list names only, without values',
 );
 
 export const hookRunnerSettings = {
   hooksDir: setting('HOOKS_DIR', filePath, {
-    help: 'Folder with a folder of hooks for each event. Missing ones are created, with an example',
+    help: 'Folder that holds one folder of hooks per event. Missing folders are created, with an example',
   }),
   stateDir: setting('HOOKS_STATE_DIR', filePath, {
-    help: 'Folder for the history, and for the policies of minions. Must be on a local disk',
+    help: "Folder for the history and the minions' policies. Must be on a local disk",
   }),
   ignoredSuffixes: setting('HOOKS_IGNORE_SUFFIXES', listOf(plainText), {
-    help: 'Files with these endings are not hooks, in upper or lower case, separated by commas',
+    help: 'Comma-separated suffixes of files that are not hooks (case-insensitive)',
     default: DEFAULT_IGNORED_SUFFIXES.join(','),
   }),
   allowedEnv: setting('HOOKS_ENV', listOf(variableName), {
-    help: 'Variables of the service that hooks get too, separated by commas',
+    help: 'Comma-separated environment variables that the service passes on to hooks',
     default: 'TZ',
   }),
   graceMs: setting('HOOKS_GRACE_MS', milliseconds(), {
-    help: 'Time between TERM and KILL for a hook that takes too long, milliseconds',
+    help: 'Milliseconds between TERM and KILL for a hook that times out',
     default: '5000',
   }),
   outputBytes: setting('HOOKS_OUTPUT_BYTES', byteCount({ max: 1024 * 1024 }), {
-    help: 'Output of a hook that is logged, for each stream, bytes. A longer output keeps its beginning (a quarter) and its end',
+    help: "Bytes of a hook's output that are logged per stream. Longer output keeps its start (a quarter of the limit) and its end",
     default: '65536',
   }),
   concurrency: setting('HOOKS_CONCURRENCY', wholeNumber({ min: 1, max: 64 }), {
-    help: 'Events, and minions of a generation, whose hooks run at once',
+    help: 'How many events, and how many minions in a generation, can run their hooks at once',
     default: '4',
   }),
   generationDebounceMs: setting('GENERATION_DEBOUNCE_MS', milliseconds(), {
-    help: 'Time for which a generation waits for further changes, milliseconds',
+    help: 'Milliseconds that a generation waits for more changes before it starts',
     default: '1000',
   }),
   generationHooksMs: setting('GENERATION_HOOKS_MS', milliseconds(), {
-    help: 'Time for all `policy-generation-node-ready` hooks of one generation, milliseconds',
+    help: 'Total milliseconds allowed for all `policy-generation-node-ready` hooks in one generation',
     default: '600000',
   }),
   refreshKeepMs: setting('REFRESH_KEEP_MS', milliseconds(), {
-    help: 'Time until a refresh is dropped that cannot be delivered, milliseconds',
+    help: 'Milliseconds before an undeliverable refresh is dropped',
     default: '3600000',
   }),
   retryMs: setting('HOOKS_RETRY_MS', milliseconds(), {
-    help: 'Time for which an event of a service is retried while its hooks fail, milliseconds. Then it is a dead letter',
+    help: "Milliseconds to keep retrying a service's event while its hooks fail. After that, it becomes a dead letter",
     default: '86400000',
   }),
   historyDays: setting('HOOKS_HISTORY_DAYS', wholeNumber({ min: EVENTS_KEEP_DAYS + 1, max: 3660 }), {
-    help: 'Days for which the history is kept',
+    help: 'How many days of history to keep',
     default: '30',
   }),
   historyCopy: setting('HOOKS_HISTORY_COPY', trueOrFalse, {
@@ -89,13 +89,13 @@ export const hookRunnerSettings = {
   ...opsSettings(8086),
   ...logSettings,
   generationLogLevel: optionalSetting('GENERATION_LOG_LEVEL', logSettings.logLevel.parse, {
-    help: 'How much is logged about generations. Unset: as `LOG_LEVEL`',
+    help: 'Log level for generations. Defaults to `LOG_LEVEL`',
   }),
 };
 
 export type HookRunnerConfig = ConfigOf<typeof hookRunnerSettings>;
 
-/** @throws ColonnadeError `misconfigured` naming every fault */
+/** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readHookRunnerConfig(env: Readonly<Record<string, string | undefined>>): HookRunnerConfig {
   const config = readConfig(hookRunnerSettings, env);
   if (config.failover === undefined || config.historyCopy) return config;

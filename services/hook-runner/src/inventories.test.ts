@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
 import { inventoryFolder, placeInventory } from './inventories.ts';
 
-test('inventories that failed are bounded: the oldest make room, and that of the run is there', async () => {
+test("limits the number of failed inventories by removing the oldest, and keeps the current run's file", async () => {
   await using dir = await tempDir('inventories');
   const config = { stateDir: dir.path };
   for (let i = 0; i < 30; i += 1) {
@@ -19,7 +19,7 @@ test('inventories that failed are bounded: the oldest make room, and that of the
   }
 });
 
-test('a run of another event has no inventory', async () => {
+test('runs for other events get no inventory file', async () => {
   await using dir = await tempDir('inventories');
   assert.deepEqual(await placeInventory({ stateDir: dir.path }, { id: 'e:1' }), {});
 });

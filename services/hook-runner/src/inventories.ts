@@ -3,7 +3,7 @@ import path from 'node:path';
 import type { HookRunnerConfig } from './config.ts';
 import type { PlannedRun } from './plan-run.ts';
 
-/** Senders of inventories decide how many fail. Beyond this many files, the oldest are removed in batches. */
+/** Clients control how many inventories fail, so the number of files is capped. The oldest are removed in batches. */
 const MOST_FILES = 1000;
 const DROPPED_AT_ONCE = 100;
 
@@ -12,9 +12,9 @@ export function inventoryFolder({ stateDir }: Pick<HookRunnerConfig, 'stateDir'>
 }
 
 /**
- * Writes an inventory that could not be used to a file, for its hooks. The same name at every try: what an earlier one has written
- * is written over.
- * @returns the parameter that says where it is; none for any other run
+ * Writes a rejected inventory to a file for the hooks to read. Every attempt uses the same name and overwrites the
+ * earlier file.
+ * @returns the parameter with the file's path, or no parameters if the run has no inventory
  */
 export async function placeInventory(
   config: Pick<HookRunnerConfig, 'stateDir'>,
@@ -32,7 +32,7 @@ export async function placeInventory(
   return { RUDDER_INVENTORY_PATH: file };
 }
 
-/** The oldest are those whose hooks have ended long since. */
+/** Removes the oldest files, whose hooks finished long ago. */
 async function makeRoom(folder: string, mostFiles: number): Promise<void> {
   const names = await readdir(folder);
   if (names.length < mostFiles) return;

@@ -1,4 +1,4 @@
-// Everything that hook-runner does by itself. packages/service-kit/README.md explains the fields.
+// hook-runner's background jobs. packages/service-kit/README.md explains the fields.
 import type { Bus } from '@colonnade/bus';
 import { hooksConsumer, serviceHooksConsumer } from '@colonnade/contracts';
 import type { Job, JobTable } from '@colonnade/service-kit/jobs';
@@ -19,7 +19,10 @@ import type { Telemetry } from './telemetry.ts';
 
 const LONGEST_SPACING_MS = 200;
 
-/** The job of every process. One round waits for the lead, and keeps it until it is lost. The lease has its jobs in `lead/`. */
+/**
+ * The job that every process runs. Each round waits to become the leader, and lasts until leadership is lost. The jobs
+ * for the lease are in `lead/`.
+ */
 export function leadJob(parts: LeadParts): Job {
   return {
     everyMs: 0,
@@ -36,18 +39,18 @@ export type LeaderParts = {
   runner: Runner;
   scheduler: Scheduler;
   telemetry: Telemetry;
-  /** Stores what a generation has to do, and wakes the job `generate`. */
+  /** Stores work for the next generation, and wakes the `generate` job. */
   noteTouched(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
-  /** Ends the hooks that are running. A job's own signal only keeps it from starting more. */
+  /** Stops the running hooks. A job's own signal only prevents it from starting new ones. */
   stopHooks: AbortSignal;
 };
 
-/** The jobs of the leader. They stop together before its store closes. */
+/** The leader's jobs, which all stop before its store is closed. */
 export function leaderJobs(parts: LeaderParts) {
   const { config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: hooks } = parts;
   const { generations, retries } = store;
   const touchSpacingMs = Math.min(config.generationDebounceMs / 5, LONGEST_SPACING_MS);
-  /** A consumer of NATS is one long round. It retries its batches by itself. */
+  /** A NATS consumer runs as one long round, and handles its own batch retries. */
   const consumerJob = (consume: (signal: AbortSignal) => Promise<void>): Job => ({
     run: ({ signal }) => consume(signal),
     logFailure: telemetry.leadFailed,

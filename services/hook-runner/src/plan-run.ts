@@ -19,29 +19,29 @@ import {
 import type { z } from 'zod';
 import type { HookEventName } from './run/hook-events.ts';
 
-/** The hooks an event asks for. */
+/** The hook run that an event calls for. */
 export type PlannedRun = {
   id: string;
   event: HookEventName;
   subject: string;
-  /** The id that a service gave its event. */
+  /** The ID that an outside service gave the event. */
   eventId?: string;
-  /** The minion it is about: some parameters are for the runner to fill. */
+  /** The minion that the event is about. The runner derives some parameters from it. */
   minion?: { master: string; id: string };
   parameters: Readonly<Record<string, string>>;
-  /** An inventory that could not be used: its hooks get a file with it. */
+  /** A rejected inventory, which the hooks receive as a file. */
   inventory?: string;
-  /** Hooks that failed in an earlier try run again; those that succeeded do not. */
+  /** If set, hooks that failed in an earlier attempt run again. Hooks that succeeded do not. */
   isRetry?: boolean;
 };
 
-/** What hooks get from the events of minions and of inventories. Only the latter always have a state and facts. */
+/** The data that hooks get from minion and inventory events. Only inventory events always include a state and facts. */
 const zMinionData = EVENT_DATA['minion.inventory-received'].partial({ state: true, facts: true });
 type MinionData = z.infer<typeof zMinionData>;
 
 /**
- * Which hooks an event of the stream is for, with their parameters; undefined: none.
- * @throws ZodError when the data of a minion's event is none
+ * Returns the hook run for an event from the stream, or undefined if no hooks apply.
+ * @throws ZodError if a minion event has invalid data
  */
 export function planRun(event: CloudEvent): PlannedRun | undefined {
   const type = /^colonnade\.(.+)\.v\d+$/u.exec(event.type)?.[1] ?? '';
@@ -63,30 +63,36 @@ export function planRun(event: CloudEvent): PlannedRun | undefined {
 
 const PILLAR_SUBJECTS = subjectOf('events', 'pillar.');
 
-/** Most events are about pillars. Their subject alone tells their hooks, and `planRun` has nothing else to do for them. */
+/**
+ * A shortcut for pillar events, which are the most common. The subject alone identifies their hooks, and `planRun` has
+ * no other work to do for them.
+ */
 export function hooksOfSubject(subject: string): HookEventName | undefined {
   return subject.startsWith(PILLAR_SUBJECTS) ? OWN_HOOKS.pillar : undefined;
 }
 
 /**
- * Rights on the bus are rights on subjects. A user that may publish only key events must not be able to delete a
- * minion.
- * @throws ColonnadeError `bad_request` for an event whose type does not match its subject
+ * NATS grants permissions by subject, so a user that can only publish key events must not be able to forge a minion
+ * deletion.
+ * @throws ColonnadeError `bad_request` if the event's type does not match its subject
  */
 export function checkSubject(event: CloudEvent, subject: string): void {
   if (subjectOfEvent(event) === subject) return;
-  throw new ColonnadeError('bad_request', `an event on ${subject} says that it is of another type`);
+  throw new ColonnadeError(
+    'bad_request',
+    `an event on ${subject} has a type that does not match its subject`,
+  );
 }
 
 /**
- * The hooks an event of a service outside asks for: whatever its type says, they are those of all such events.
- * @param payload the event as it is stored, with the numbers that its service sent
+ * Plans the run for an event from an outside service. All such events use the same hooks, whatever their type.
+ * @param payload the stored event, with numbers exactly as the service sent them
  */
 export function planExternalRun(event: CloudEvent, payload: Uint8Array): PlannedRun {
   const { COLONNADE_EVENT_CLOCK: _, ...parameters } = ownParameters(event);
   const whole = orderedText(readStoredEvent(payload) ?? {});
   const parts = partsOfJson(whole);
-  // A service's events with the same subject keep their order. So do all its events without a subject.
+  // A service's events stay in order if they have the same subject, or if they have none.
   const subject = `${event.source}/${event.subject}`;
   return {
     id: `event:${eventMsgId(event)}`,
@@ -103,7 +109,7 @@ export function planExternalRun(event: CloudEvent, payload: Uint8Array): Planned
   };
 }
 
-/** Sorts as `canonicalText` does, but keeps every digit. */
+/** Sorts keys like `canonicalText`, but preserves every digit of each number. */
 function sortKeys(json: string): string {
   if (!/^[[{]/u.test(json)) return json;
   const parts = Array.from(partsOfJson(json), ([name, part]) => [name, sortKeys(part)] as const);
@@ -111,10 +117,10 @@ function sortKeys(json: string): string {
   return jsonOfParts(parts.sort(([a], [b]) => compareCodePoints(a, b)));
 }
 
-/** Colonnade's own events, by the first word of their type. */
+/** The hook folders for Colonnade's own events, keyed by the first word of the event type. */
 const OWN_HOOKS: Readonly<Record<string, HookEventName>> = {
   pillar: 'pillar-changed',
-  // An import's pillars have no events of their own.
+  // An import publishes no events for individual pillars.
   estate: 'pillar-changed',
   proposal: 'review-changed',
   protection: 'review-changed',
@@ -135,7 +141,7 @@ function minionHooks(type: string, data: Value): MinionHooks | undefined {
     minion,
     parameters: { ...nodeParameters(minion), ...more },
   });
-  // To register a minion is to accept it.
+  // Registering a minion counts as accepting it.
   if (type === 'minion.registered') return hooksFor('node-post-acceptance', zMinionData.parse(data));
   if (type === 'minion.deleted') {
     const minion = zMinionData.parse(data);

@@ -3,14 +3,16 @@ import path from 'node:path';
 import { describeEvent } from './run/describe-event.ts';
 import { HOOK_EVENT_NAMES, type HookEventName } from './run/hook-events.ts';
 
-/** The folders this program brings along, each with an example that is off. */
+/** The hook folders that ship with hook-runner. Each has a disabled example. */
 const SHIPPED = path.join(import.meta.dirname, '..', 'hooks.d');
-const SEE_RULES = 'For exit codes and the other rules of hooks, see `docs/optional/hooks.md` of Colonnade.';
+const SEE_RULES =
+  "For exit codes and the other rules that hooks follow, see `docs/optional/hooks.md` in Colonnade's manual.";
 
 /**
- * Makes the folders of events that are not there, as they are shipped and with a README. A folder that is there stays as it is, empty or not.
- * @returns the names of those it made
- * @throws Error of the file system
+ * Creates any missing event folders from the shipped ones, and adds a README. Existing folders are left alone, even if
+ * they are empty.
+ * @returns the names of the folders that were created
+ * @throws file system errors
  */
 export async function prepareFolders(hooksDir: string): Promise<string[]> {
   await mkdir(hooksDir, { recursive: true, mode: 0o755 });
@@ -25,9 +27,9 @@ export async function prepareFolders(hooksDir: string): Promise<string[]> {
 }
 
 /**
- * Copies to a temporary place first. An interrupted copy would otherwise count as an existing folder, and could lack
- * the shipped hook.
- * @returns false: another runner has made it meanwhile
+ * Copies to a temporary folder first. Otherwise an interrupted copy would count as an existing folder, even though it
+ * might lack the shipped hook.
+ * @returns false if another runner created the folder in the meantime
  */
 async function copyWhole(name: HookEventName, to: string): Promise<boolean> {
   const beside = await mkdtemp(`${to}.new-`);

@@ -10,7 +10,7 @@ import type { RunStore } from './store/run-store.ts';
 const forgetful = { forgetBefore() {} };
 const store = { ...forgetful, generations: forgetful, retries: forgetful } as unknown as RunStore;
 
-test('old inventories are removed, and a missing folder or file is no fault', async () => {
+test('removes old inventories, and ignores a missing folder or file', async () => {
   await using dir = await tempDir('prune');
   const config = { stateDir: dir.path, historyDays: 30 };
   await pruneHistory(config, store);
@@ -23,12 +23,12 @@ test('old inventories are removed, and a missing folder or file is no fault', as
   assert.deepEqual((await readdir(folder)).sort(), ['gone.json', 'new.json']);
 });
 
-test('a folder of inventories that cannot be read is a fault', async () => {
+test('fails if the inventory folder cannot be read', async () => {
   await using dir = await tempDir('prune');
   const config = { stateDir: dir.path, historyDays: 30 };
   const folder = inventoryFolder(config);
   await mkdir(path.dirname(folder));
-  // Missing rights would not stop root, but a link to itself does.
+  // Use a symlink loop, because file permissions would not stop root.
   await symlink(folder, folder);
   await assert.rejects(pruneHistory(config, store), { code: 'ELOOP' });
 });

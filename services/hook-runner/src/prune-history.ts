@@ -6,7 +6,7 @@ import type { RunStore } from './store/run-store.ts';
 
 const DAY_MS = 86_400_000;
 
-/** Removes runs and unusable inventories that are older than the history is kept. */
+/** Removes runs and rejected inventories that are older than the history's retention period. */
 export async function pruneHistory(
   config: Pick<HookRunnerConfig, 'historyDays' | 'stateDir'>,
   store: RunStore,
@@ -17,7 +17,7 @@ export async function pruneHistory(
     store.generations.forgetBefore(beforeMs);
     store.retries.forgetBefore(beforeMs);
   } finally {
-    // On a full disk the store refuses, and removing files still makes room.
+    // The store fails on a full disk, but removing files can still free space.
     await removeBefore(inventoryFolder(config), beforeMs);
   }
 }

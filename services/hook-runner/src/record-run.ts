@@ -5,9 +5,9 @@ import type { HookResult, RunResult } from './run/run-hooks.ts';
 const RUNNER = 'system:hook-runner';
 
 /**
- * Records every run in which a hook ran, every hook that warned, failed, was killed or was slow, and every run that
- * could not start. The audit policy can leave out only the runs that plainly succeeded. A hook's output is never
- * recorded, since it may hold anything.
+ * Writes audit records for every run in which a hook ran, every hook that warned, failed, was killed or was slow, and
+ * every run that could not start. The audit policy can omit only fully successful runs. A hook's output is never
+ * recorded, since it can contain anything.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function recordRun(

@@ -10,7 +10,7 @@ import { type LeaderParts, leaderJobs } from './jobs.ts';
 import { parseRefreshList, refreshFolder } from './refresh-queue.ts';
 import { createTelemetry } from './telemetry.ts';
 
-test('a list names minions by their masters, each once; what is no line of it is counted', () => {
+test('parsing a list groups minions by master, removes duplicates and counts invalid lines', () => {
   const text =
     '# east/x\neast/web-1\nwest/web-1\neast/schön 2\neast/web-1\n\neast\n/web\nea st/web\neast/\neast/a/b\n';
   const { byMaster, bad } = parseRefreshList(text);
@@ -25,7 +25,7 @@ test('a list names minions by their masters, each once; what is no line of it is
 });
 
 describe('the queue', () => {
-  /** Runs one round of the job over a queue of these files. */
+  /** Runs one round of the job on a queue that contains these files. */
   const work = async (
     files: Record<string, string>,
     ask: (request: { master: string; minions: string[] }) => void,
@@ -61,7 +61,7 @@ describe('the queue', () => {
     return { left: await readdir(folder), logged: logged.join(''), noted };
   };
 
-  test('each list is told to its masters, in their order, at most 500 minions at once; one being written waits', async () => {
+  test('sends lists to their masters in order, at most 500 minions at a time, and skips a list that is being written', async () => {
     const asked: string[] = [];
     const many = Array.from({ length: 501 }, (_, i) => `east/m-${i}\n`).join('');
     const { left } = await work({ b: many, a: 'west/x\n', 'c.new': 'east/y\n' }, ({ master, minions }) =>
@@ -71,16 +71,16 @@ describe('the queue', () => {
     assert.deepEqual(left, ['c.new']);
   });
 
-  test('what cannot be sent stays, and is not told of as done', async () => {
+  test('keeps a list that cannot be sent, and does not report it as delivered', async () => {
     const { left, logged } = await work({ a: 'east/x\n' }, () => {
       throw new ColonnadeError('redis_unavailable', 'away');
     });
     assert.deepEqual(left, ['a']);
-    assert.match(logged, /cannot be sent/u);
+    assert.match(logged, /cannot send a refresh/u);
     assert.doesNotMatch(logged, /refresh sent/u);
   });
 
-  test('what is no list is left alone, and one that cannot be sent does not hold up those after it', async () => {
+  test('ignores entries that are not files, and a list that cannot be sent does not block later ones', async () => {
     const asked: string[] = [];
     const { left } = await work(
       { 'a/x': 'east/w\n', b: 'west/x\n', c: 'east/y\n' },
@@ -93,7 +93,7 @@ describe('the queue', () => {
     assert.deepEqual(left, ['a', 'b']);
   });
 
-  test('what waited too long is dropped, and the log says so', async () => {
+  test('drops a list that has waited too long, and logs it', async () => {
     const asked: string[] = [];
     const { logged, noted } = await work({ old: 'east/x\neast/y\n', young: 'east/z\n' }, ({ minions }) =>
       asked.push(...minions),

@@ -7,15 +7,17 @@ import type { HookRunnerConfig } from './config.ts';
 import type { GenerationStore } from './store/generation-store.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** Hooks put lists of minions in here; see `policy-generation-finished/50-salt-refresh-pillar`. */
+/**
+ * The folder where hooks queue lists of minions to refresh. See `policy-generation-finished/50-salt-refresh-pillar`.
+ */
 export function refreshFolder(stateDir: string): string {
   return path.join(stateDir, 'refresh');
 }
 
 /**
- * Puts a list into the queue, as the shipped hook does.
- * @param minions `master/id`
- * @throws ColonnadeError `unavailable` when the disk does not take it
+ * Queues a list of minions, just as the shipped hook does.
+ * @param minions names in the form `master/id`
+ * @throws ColonnadeError `unavailable` if the file cannot be written
  */
 export async function queueRefresh(
   stateDir: string,
@@ -28,19 +30,19 @@ export async function queueRefresh(
     const list = minions.map((one) => `${one}\n`).join('');
     await replaceFile(file, list, { mode: 0o666, draft: `${file}${UNFINISHED}` });
   } catch (cause) {
-    throw new ColonnadeError('unavailable', `the list of minions to refresh cannot be written to ${file}`, {
+    throw new ColonnadeError('unavailable', `cannot write the list of minions to refresh to ${file}`, {
       cause,
     });
   }
 }
 
-/** Whether the masters of a generation's minions are still to be told. */
+/** Whether a generation's refresh is still waiting to be sent to the masters. */
 export async function isQueued(stateDir: string, generation: string): Promise<boolean> {
   return (await stat(path.join(refreshFolder(stateDir), generation)).catch(() => undefined)) !== undefined;
 }
 
 const BUDGET_MS = 5000;
-/** A list that is being written. */
+/** The suffix of a list that is still being written. */
 const UNFINISHED = '.new';
 
 type RefreshDeps = {
@@ -51,9 +53,9 @@ type RefreshDeps = {
 };
 
 /**
- * Tells masters which minions to refresh, list after list. A list is removed when all its masters have it, so each master is
- * told at least once. A list that has waited too long is dropped, and the log says so.
- * @throws the first failure. A faulty list holds up no other; an outage ends the round.
+ * Tells the masters which minions to refresh, one list at a time. A list is removed only after all of its masters have
+ * received it, so each master is notified at least once. A list that has waited too long is dropped and logged.
+ * @throws the first failure. A bad list does not block the others, but an outage ends the round.
  */
 export async function sendRefreshes(deps: RefreshDeps, signal: AbortSignal): Promise<void> {
   const folder = refreshFolder(deps.config.stateDir);
@@ -96,7 +98,7 @@ async function sendList(file: string, { config, bus, store, telemetry }: Refresh
   await rm(file);
 }
 
-/** Lines of `master/minion`; what begins with `#` is a comment. Lines that are neither are counted and left out. */
+/** Parses `master/minion` lines, skipping comments that start with `#`. Invalid lines are counted and ignored. */
 export function parseRefreshList(text: string): {
   byMaster: ReadonlyMap<string, readonly string[]>;
   bad: number;

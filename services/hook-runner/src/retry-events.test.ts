@@ -39,7 +39,10 @@ const event = buildServiceEvent(
   },
 );
 
-/** An event whose hooks have failed once: 10 succeeded, 20 did not, 30 has not run. The clock goes when the test says so. */
+/**
+ * Sets up an event whose hooks have failed once: 10 succeeded, 20 failed, and 30 has not run. The test controls the
+ * clock.
+ */
 async function startWorld() {
   const owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('retries')).path;
@@ -75,13 +78,13 @@ async function startWorld() {
   return {
     letters,
     errors,
-    /** Moves the clock on, and lets the job do what is due. */
+    /** Advances the clock and lets the job run any retries that are due. */
     async pass(ms: number) {
       nowMs += ms;
       job.wake();
       await job.idle();
     },
-    /** The store refuses writes from now on, as on a full disk. */
+    /** Makes the store reject all further writes, as it would on a full disk. */
     fillDisk() {
       using database = new DatabaseSync(path.join(dir, 'hooks.sqlite'), { timeout: 30_000 });
       const tables = database.prepare("SELECT name FROM sqlite_schema WHERE type = 'table'").all();
@@ -102,7 +105,7 @@ async function startWorld() {
   };
 }
 
-test('a hook that failed runs again after ever longer pauses; one that succeeded never does', async () => {
+test('retries a failed hook with growing delays, and never reruns one that succeeded', async () => {
   await using world = await startWorld();
   assert.equal(await world.out(), '10 20');
   await world.pass(5000);
@@ -118,7 +121,7 @@ test('a hook that failed runs again after ever longer pauses; one that succeeded
   assert.deepEqual(world.letters, []);
 });
 
-test('an event whose hook fails for a day is a dead letter, without its data', async () => {
+test('an event whose hook keeps failing for a day becomes a dead letter without its data', async () => {
   await using world = await startWorld();
   await world.pass(DAY_MS);
   const [sent] = world.letters;
@@ -134,16 +137,16 @@ test('an event whose hook fails for a day is a dead letter, without its data', a
   assert.equal(world.isWaiting(), false);
 });
 
-test('on a full disk a due retry cannot be postponed, and the job pauses all the same', async () => {
+test('the job still pauses when a full disk prevents it from postponing a retry', async () => {
   await using world = await startWorld();
   world.fillDisk();
   world.errors.length = 0;
   await world.pass(5000);
   assert.equal(world.isWaiting(), true);
-  assert.deepEqual(world.errors, ['an event whose hooks failed cannot be tried again now']);
+  assert.deepEqual(world.errors, ['cannot retry an event whose hooks failed']);
 });
 
-test('an admin can retry a dead letter that the stream no longer has, and a letter says that it succeeded', async () => {
+test('an admin can retry a dead letter that is no longer in the stream, and a new letter reports the success', async () => {
   await using world = await startWorld();
   assert.deepEqual(world.count(), { waiting: 1, given_up: 0 });
   await world.pass(DAY_MS);
@@ -161,7 +164,7 @@ test('an admin can retry a dead letter that the stream no longer has, and a lett
   assert.throws(world.askAgain, { code: 'not_found' });
 });
 
-test('the copy of a dead letter goes with the history, but not an event that still waits', async () => {
+test('pruning the history removes the copy of a dead letter, but keeps an event that is waiting for a retry', async () => {
   await using world = await startWorld();
   await world.pass(1);
   world.forget();
@@ -171,7 +174,7 @@ test('the copy of a dead letter goes with the history, but not an event that sti
   assert.throws(world.askAgain, { code: 'not_found' });
 });
 
-test('a hook gets its service, and the data with sorted keys and every digit', () => {
+test('a hook receives the service name, and the data with sorted keys and exact numbers', () => {
   const stored = { ...event, source: `${event.source}#/eu`, data: 0n };
   const payload = encodeText(zCloudEvent, stored).replace(
     '"data":0',

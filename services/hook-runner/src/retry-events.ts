@@ -34,13 +34,14 @@ type Deps = {
   telemetry: Telemetry;
 };
 
-/** The pause before the next try of an event whose hooks have failed so often, milliseconds. */
+/** Returns the delay before retrying an event whose hooks have failed `tries` times. */
 export function eventRetryInMs(tries: number): number {
   return retryInMs(tries, Math.random());
 }
 
 /**
- * Runs the failed hooks of the services' events that are due. An event whose hooks fail for too long becomes a dead letter.
+ * Reruns the failed hooks of outside services' events whose retry is due. An event whose hooks keep failing for too
+ * long becomes a dead letter.
  */
 export async function retryEvents(
   config: Pick<HookRunnerConfig, 'concurrency' | 'retryMs'>,
@@ -54,7 +55,7 @@ export async function retryEvents(
   return due.length > 0 ? 'more' : undefined;
 }
 
-/** Answers `colonnade events retry-hooks`. */
+/** Handles `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
   return route(hooksRetry, async (asked) => {
     retryAsAsked(retries, asked);
@@ -62,7 +63,10 @@ export function retryRoute(retries: EventRetries): Route {
   });
 }
 
-/** Takes an event back among those that are retried, when an admin asks for it. @throws ColonnadeError `not_found` */
+/**
+ * Puts an event back in the retry queue at an admin's request.
+ * @throws ColonnadeError `not_found`
+ */
 export function retryAsAsked(
   retries: EventRetries,
   { subject: given = '', seq, event }: z.output<typeof hooksRetry.request>,
@@ -98,8 +102,8 @@ async function retryEvent(one: WaitingEvent, forMs: number, deps: Deps, signal: 
 }
 
 /**
- * The letter says which event it was. It leaves out the data, which may hold secrets.
- * @param failure undefined if the hooks have succeeded at last
+ * Publishes a dead letter that identifies the event but omits its data, which may contain secrets.
+ * @param failure undefined if the hooks finally succeeded
  * @throws ColonnadeError `bus_unavailable`
  */
 async function publishLetter(

@@ -21,20 +21,20 @@ export type RunnerDeps = {
 };
 
 /**
- * Runs the hooks of one planned run, writes down what became of each, and puts on record what was not plain success.
- * @param unknownStops whether a hook whose end nobody saw stops those after it
- * @throws ColonnadeError `unavailable`: the runner stops, or the hooks cannot be listed now; `bus_unavailable`: it is not
- *   on record. The same run may then be tried again: what has ended in it does not run again.
+ * Runs the hooks of a planned run, stores each result, and audits the outcome.
+ * @param unknownStops whether a hook with an unknown outcome stops the remaining hooks
+ * @throws ColonnadeError `unavailable` if the runner is stopping or the hooks cannot be listed, `bus_unavailable` if
+ * the audit record was not stored. The run can then be retried without repeating the hooks that finished.
  */
 export type Run = (planned: PlannedRun, unknownStops: boolean, signal: AbortSignal) => Promise<RunResult>;
 
 export type Runner = {
   run: Run;
-  /** Whether an event has any hook now; one whose folder cannot be listed counts as having one. */
+  /** Whether an event currently has any hooks. Also true if its folder cannot be listed. */
   hasHooks(event: HookEventName): Promise<boolean>;
-  /** A run that has ended, however long ago. */
+  /** Looks up a finished run, however old it is. */
   ended(id: string): RunRecord | undefined;
-  /** Resolves when another host could know of every run so far. */
+  /** Resolves once every run so far is available to other hosts. */
   copied(): Promise<void>;
 };
 
@@ -83,7 +83,7 @@ export function createRunner(config: HookRunnerConfig, deps: RunnerDeps): Runner
   };
 }
 
-/** The hooks of a deletion get the folders of the minion's policies. */
+/** Deletion hooks receive the paths of the minion's policy folders. */
 function folderParameters(config: HookRunnerConfig, { event, minion }: PlannedRun): Record<string, string> {
   if (minion === undefined || !('RUDDER_POLICIES_DIRECTORY_ARCHIVE' in HOOK_EVENTS[event].parameters))
     return {};

@@ -29,12 +29,12 @@ import { createRunnerVitals, type ReadVitals } from './vitals.ts';
 
 export type HookRunner = Running & { url: string };
 
-/** Hooks under way at the end may take this long; then they are ended, and count as unknown. */
+/** At shutdown, running hooks get this long to finish. After that they are terminated and count as unknown. */
 const LAST_HOOKS_MS = 3000;
 
 /**
- * Starts the runner. One process leads and runs hooks, and the others stand by.
- * @param deps.env the environment of the process, of which hooks get a part
+ * Starts the runner. One process is the leader and runs hooks, while the others stand by.
+ * @param deps.env the process environment, part of which is passed to hooks
  * @throws ColonnadeError `misconfigured`, `bus_unavailable`
  */
 export async function createHookRunner(
@@ -84,12 +84,12 @@ export async function createHookRunner(
 type LeaderDeps = RunnerDeps & Pick<Lead, 'isHeld'> & { readVitals: ReadVitals };
 type Stop = { taking: AbortSignal; hooks: AbortSignal };
 
-/** A process that has lost the lead ends its hooks at once, because the next leader may run others. */
+/** A process that loses leadership stops its hooks immediately, because the next leader may start its own. */
 function stopWith({ taking, hooks }: Stop, lost: AbortSignal): Stop {
   return { taking: AbortSignal.any([taking, lost]), hooks: AbortSignal.any([hooks, lost]) };
 }
 
-/** What the leader does, until it is told to stop or has lost the lead. */
+/** Does the leader's work until the process is told to stop or loses leadership. */
 async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, stop: Stop): Promise<void> {
   const { store, telemetry } = deps;
   const { generations, retries } = store;
@@ -104,7 +104,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
   await using jobs = startJobs(
     leaderJobs({ config, bus, store, runner, scheduler, telemetry, noteTouched, stopHooks: stop.hooks }),
   );
-  // `serve` below may wait for NATS, and no job may take more work meanwhile.
+  // `serve` below can block on NATS, and the jobs must still stop taking work if that happens.
   using _stopping = addAbortListener(stop.taking, () => void jobs[Symbol.asyncDispose]());
   const routes = [
     route(hooksRun, createRunAnswerer(runner, stop.hooks, randomUUID)),
@@ -119,7 +119,7 @@ async function runHooksOf(config: HookRunnerConfig, bus: Bus, deps: LeaderDeps, 
   ];
   await using _served = await serve(bus, routes, deps);
   await untilAborted(stop.taking);
-  // Requests are answered until the last hook has ended.
+  // Keep serving requests until the last hook has finished.
   await jobs[Symbol.asyncDispose]();
 }
 
@@ -139,7 +139,7 @@ function serve(
   );
 }
 
-/** A leader that was frozen or cut off has requests waiting, and only old answers to them. */
+/** A leader that was frozen or disconnected may have queued requests, and its answers to them would be stale. */
 function onlyWhileLeading({ endpoint, handle }: Route, isHeld: Lead['isHeld']): Route {
   return {
     endpoint,

@@ -16,7 +16,7 @@ import type { MinionName } from './store/touches.ts';
 import { takeEvents, takeTouches } from './take-events.ts';
 import { createTelemetry } from './telemetry.ts';
 
-/** A message that tells of what has happened. */
+/** Builds the stream message for an event. */
 function deliveryOf([type, data]: Sent, i: number): Delivery {
   const about = { id: `i.${i}.0`, source: 'urn:colonnade:estate', subject: `/${i}`, clock: '1' };
   const event = {
@@ -31,7 +31,7 @@ function deliveryOf([type, data]: Sent, i: number): Delivery {
 }
 type Sent = readonly [EventType, object];
 
-/** A bus that hands over one batch, and what became of it. */
+/** A fake bus that delivers one batch and records the verdicts. */
 function busWith(sent: readonly Sent[]) {
   let answer: Promise<readonly Verdict[]> | undefined;
   const bus: Pick<Bus, 'consume'> = {
@@ -46,7 +46,7 @@ const silent = createLogger({ service: 'hook-runner', level: 'fatal', destinatio
 const telemetry = createTelemetry(silent, createMetrics('hook-runner'));
 const never = new AbortController().signal;
 
-/** One batch in hands whose hooks end when the test says so. */
+/** Starts a batch whose hooks keep running until the test releases them. */
 function takeBatch(sent: readonly Sent[], noteGone: (minion: MinionName) => void) {
   const release = Promise.withResolvers<void>();
   const { bus, kinds } = busWith(sent);
@@ -81,7 +81,7 @@ async function touchesOf(sent: readonly Sent[], check?: () => void) {
   return { noted, kinds: await kinds() };
 }
 
-test('a minion is gone when the hooks of its deletion have ended, or when it has moved', async () => {
+test('a minion is marked as gone once its deletion hooks finish, or when it moves', async () => {
   const gone: MinionName[] = [];
   const web = { tgt_type: 'collection', tgt_id: 'web', pillarenv: 'collection:web;user:ann' };
   const moved = { master: 'west', id: 'web-1', from_master: 'east' };
@@ -99,8 +99,8 @@ test('a minion is gone when the hooks of its deletion have ended, or when it has
   assert.deepEqual(gone, [east('gone'), east('web-1')]);
 });
 
-test('events without hooks list their folder once and run nothing, and a deleted minion is still gone', async () => {
-  // It has no data, so it would be poison if it were read.
+test('events without hooks list their folder once and run nothing, but still mark a deleted minion as gone', async () => {
+  // This event has no data, so it would be a poison message if it were parsed.
   const pillar: Sent = ['pillar.updated', undefined as never];
   const { bus, kinds } = busWith([pillar, ['minion.deleted', east('gone')], pillar]);
   const [listed, gone]: [string[], MinionName[]] = [[], []];
@@ -117,17 +117,17 @@ test('events without hooks list their folder once and run nothing, and a deleted
   assert.deepEqual([listed, gone], [['pillar-changed', 'node-post-deletion'], [east('gone')]]);
 });
 
-test('of a deletion that no hooks can be run for nobody is gone', async () => {
+test('an invalid deletion event marks no minion as gone', async () => {
   const end = takeBatch([['minion.deleted', { id: 7 }]], () => assert.fail());
   assert.deepEqual(await end(), ['poison']);
 });
 
-test('who is gone and could not be noted comes again', async () => {
+test('retries a deletion if the minion cannot be marked as gone', async () => {
   const end = takeBatch([['minion.deleted', east('gone')]], broken);
   assert.deepEqual(await end(), ['retry']);
 });
 
-test('whom events touch is noted whatever their hooks do, all of a batch at once; what cannot be read may concern everybody', async () => {
+test('records the touches of a whole batch at once, regardless of hooks, and an unreadable event touches all minions', async () => {
   const found = await touchesOf([
     ['minion.deleted', east('gone')],
     ['pillar.updated', { tgt_type: 'collection', tgt_id: 'web', pillarenv: 'collection:web;user:ann' }],
@@ -143,7 +143,7 @@ test('whom events touch is noted whatever their hooks do, all of a batch at once
   assert.deepEqual(found, { noted: [wanted], kinds: ['done', 'done', 'done', 'done'] });
 });
 
-test('an event that its publisher may not tell touches nobody', async () => {
+test('an event that its publisher is not allowed to send touches no minions', async () => {
   const refuse = () => {
     throw new Error('not told on its own subject');
   };
@@ -153,7 +153,7 @@ test('an event that its publisher may not tell touches nobody', async () => {
   });
 });
 
-test('whom an event touches and could not be noted comes again', async () => {
+test('retries an event if its touches cannot be recorded', async () => {
   const { bus, kinds } = busWith([['minion.registered', east('new')]]);
   await takeTouches(bus, undefined, broken, telemetry, never);
   assert.deepEqual(await kinds(), ['retry']);

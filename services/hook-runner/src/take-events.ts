@@ -16,20 +16,23 @@ import type { Runner } from './runner.ts';
 import type { MinionName, Touch } from './store/touches.ts';
 import type { Telemetry } from './telemetry.ts';
 
-/** A stream of events, and how its events become runs of hooks. */
+/** A stream of events, and how to turn them into hook runs. */
 export type EventSource = {
   consumer: ConsumerDefinition;
-  /** As `planRun`. */
+  /** See `planRun`. */
   plan: (event: CloudEvent, payload: Uint8Array) => PlannedRun | undefined;
-  /** @throws ColonnadeError when a publisher on this subject may not publish such an event */
+  /** @throws ColonnadeError if this kind of event is not allowed on the subject */
   check?: (event: CloudEvent, subject: string) => void;
-  /** While this is false, events are acknowledged unread, in large batches. */
+  /** While this returns false, events are acknowledged in large batches without being parsed. */
   hasHooks?: () => Promise<boolean>;
-  /** The only thing that a message on this subject can ask for. While that has no hooks, it is acknowledged unread. */
+  /**
+   * Returns the hook folder for a subject, if the subject alone determines it. If that folder has no hooks, the message
+   * is acknowledged without being parsed.
+   */
   hooksOf?: (subject: string) => HookEventName | undefined;
-  /** Called for a deleted minion when the hooks of its deletion have ended. */
+  /** Called once the hooks for a minion's deletion have finished. */
   noteGone?: (minion: MinionName) => void;
-  /** Called at each delivery of an event whose hooks failed. The event is then acknowledged. */
+  /** Called on every delivery of an event whose hooks failed. The event is then acknowledged. */
   noteFailed?: (planned: PlannedRun, delivery: Delivery) => void;
 };
 
@@ -38,23 +41,23 @@ type Task = { index: number; planned: PlannedRun; delivery: Delivery };
 /** A message, parsed once. */
 type Taken = {
   delivery: Delivery;
-  /** Undefined: it cannot be read. */
+  /** Undefined if the message cannot be parsed. */
   event: CloudEvent | undefined;
-  /** Why it is refused: it cannot be read, or its publisher may not publish it. */
+  /** Why the message is rejected: it is unreadable, or its publisher is not allowed to send it. */
   fault: unknown;
 };
 
 const LATER: Verdict = { kind: 'later', delayMs: 500 };
 const WAIT_MS = 5000;
 const IDLE_SPACING_MS = 50;
-/** After a batch of at least `FLOOD` events without hooks. */
+/** The delay after a batch of at least `FLOOD` events without hooks. */
 const FLOOD_SPACING_MS = 200;
 const FLOOD = 8;
 
 /**
- * Takes events from the stream and runs their hooks, until the signal. Events about one subject keep their order, and
- * up to `concurrency` others run at once. An event is acknowledged when the end of its run is stored and copied. Events
- * that closely follow a batch without hooks are collected briefly.
+ * Consumes events and runs their hooks until `stop.taking` is aborted. Events with the same subject run in order, and
+ * up to `concurrency` subjects run at once. An event is acknowledged once its run's result has been stored and copied.
+ * After a batch without hooks, the next pull waits briefly so that events can accumulate.
  */
 export function takeEvents(
   bus: Pick<Bus, 'consume'>,
@@ -101,7 +104,7 @@ export function takeEvents(
   );
 }
 
-/** Reads a message; never throws. */
+/** Parses and checks a message without throwing. */
 function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
   let event: CloudEvent | undefined;
   try {
@@ -114,8 +117,8 @@ function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
 }
 
 /**
- * Each folder of hooks is listed once.
- * @returns the messages that had to be read, and those that have something to run, in a queue for each subject
+ * Plans the runs for a batch, listing each hook folder only once.
+ * @returns the messages that had to be parsed, and one queue per subject of those with hooks to run
  */
 async function planBatch(
   batch: readonly Delivery[],
@@ -143,7 +146,7 @@ async function planBatch(
       verdicts[index] = verdict;
     });
     if (planned === undefined) continue;
-    // An unusable inventory is written to a file even without hooks.
+    // A rejected inventory is written to a file even if there are no hooks.
     if (planned.inventory === undefined && (await passesWithoutHooks(planned.event))) continue;
     const queue = bySubject.get(planned.subject) ?? [];
     bySubject.set(planned.subject, [...queue, { index, planned, delivery }]);
@@ -152,8 +155,9 @@ async function planBatch(
 }
 
 /**
- * The hooks of a deletion need the minion's folder, which the next generation removes. So they run before this note.
- * @returns undefined: it is noted, or there is nothing to note
+ * Marks a minion as gone, so that the next generation removes its folder. Deletion hooks need that folder, so they must
+ * run first.
+ * @returns a retry verdict if this could not be recorded
  */
 function noteGone(event: CloudEvent | undefined, { noteGone: note }: EventSource): Verdict | undefined {
   const gone = event === undefined ? undefined : goneBy(event);
@@ -166,7 +170,7 @@ function noteGone(event: CloudEvent | undefined, { noteGone: note }: EventSource
   }
 }
 
-/** An unreadable event never becomes readable, so it is skipped, with an error in the log. */
+/** Retrying cannot fix an unreadable event, so it is skipped and an error is logged. */
 function plan(
   { delivery, event, fault }: Taken,
   from: EventSource,
@@ -182,7 +186,7 @@ function plan(
   }
 }
 
-/** An event that must come again holds up the events of its batch with the same subject. */
+/** Runs one subject's events in order. If one has to be retried, the rest are postponed too. */
 async function runQueue(
   queue: readonly Task[],
   verdicts: Verdict[],
@@ -215,10 +219,10 @@ async function runQueue(
 }
 
 /**
- * Notes the minions that events touch, until the signal. It does not wait for the events' hooks, which may be slow.
- * Noting twice does no harm, so an event is acknowledged once it is noted. A batch is noted at once, because an import
- * touches thousands.
- * @param spacingMs the least time between two batches that are not full, since each one costs a sync
+ * Records which minions each event touches, until `signal` is aborted. This does not wait for the events' hooks, which
+ * can be slow. Recording is idempotent, so an event is acknowledged right afterward. Each batch is recorded in one
+ * write, because an import touches thousands of minions.
+ * @param spacingMs the minimum time between batches that are not full, since each batch costs an fsync
  */
 export function takeTouches(
   bus: Pick<Bus, 'consume'>,
@@ -261,7 +265,7 @@ export function takeTouches(
   );
 }
 
-/** An event that its publisher may not publish touches no minion. An unreadable one may concern any minion. */
+/** An event that its publisher is not allowed to send touches no minions. An unreadable event touches all of them. */
 function touchedOf({ event, fault }: Taken): readonly Touch[] {
   if (event === undefined) return EVERYBODY;
   return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];

@@ -7,10 +7,10 @@ import type { HookEventName } from './run/hook-events.ts';
 import type { HookResult, RunResult, RunWatch } from './run/run-hooks.ts';
 import type { Again, GenerationRecord } from './store/generation-store.ts';
 
-/** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
+/** One function for each thing that an operator may want to see. Each writes its log line and updates its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
-/** A line of the log names this many items of a list, and their number. The history has all of them. */
+/** A log line shows at most this many items of a list, plus the total. The history has the full list. */
 const NAMED_MOST = 20;
 const HOOK_SECONDS = [0.005, 0.025, 0.1, 0.5, 1, 2, 5, 20, 30, 60, 120, 300];
 
@@ -26,25 +26,30 @@ export function createTelemetry(logger: Logger, metrics: Metrics, generationLeve
 }
 
 function hookEvents(logger: Logger, metrics: Metrics) {
-  const runs = metrics.counter('hook_runs_total', 'Runs of the hooks of an event.', ['event', 'status']);
+  const runs = metrics.counter('hook_runs_total', 'Hook runs, by event and status.', ['event', 'status']);
   const hooks = metrics.counter('hooks_total', 'Hooks, by outcome.', ['event', 'status']);
-  const seconds = metrics.histogram('hook_seconds', 'Time a hook took.', ['event'], HOOK_SECONDS);
-  const slow = metrics.counter('hooks_slow_total', 'Hooks over their warn timeout.', ['event']);
-  const dropped = metrics.counter('hook_output_dropped_bytes_total', 'Output over the limit.', ['event']);
+  const seconds = metrics.histogram('hook_seconds', 'Duration of each hook.', ['event'], HOOK_SECONDS);
+  const slow = metrics.counter('hooks_slow_total', 'Hooks that exceeded their warning timeout.', ['event']);
+  const dropped = metrics.counter(
+    'hook_output_dropped_bytes_total',
+    'Bytes of hook output dropped for exceeding the limit.',
+    ['event'],
+  );
   return {
-    /** What happens during one run. */
+    /** Returns the callbacks that log and measure one run. */
     watchOf(event: HookEventName, run: string): RunWatch {
       const about = (hook: string) => ({ event, hook, run });
       return {
         onIgnored(ignored) {
-          for (const { name, why } of ignored) logger.debug({ ...about(name), why }, 'no hook');
+          for (const { name, why } of ignored)
+            logger.debug({ ...about(name), why }, 'ignoring a file that is not a hook');
         },
         onHeadFault: (hook, fault) => logger.warn({ ...about(hook), fault }, 'hook has an invalid timeout'),
         onUnsafe: (hook, why) => logger.warn({ ...about(hook), why }, 'hook is unsafe'),
-        onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook says'),
+        onLine: (hook, stream, line) => logger.info({ ...about(hook), stream, line }, 'hook output'),
         onSlow(hook, warnMs) {
           slow.inc({ event });
-          logger.warn({ ...about(hook), warnMs }, 'hook runs longer than its warn timeout');
+          logger.warn({ ...about(hook), warnMs }, 'hook has exceeded its warning timeout');
         },
         onEnd(result) {
           hooks.inc({ event, status: result.status });
@@ -73,7 +78,6 @@ function hookEvents(logger: Logger, metrics: Metrics) {
   };
 }
 
-/** A debug line for success, a warning for a warning, an error for everything else. */
 function levelOf({ status }: HookResult): 'debug' | 'warn' | 'error' {
   if (status === 'ok') return 'debug';
   return status === 'warning' ? 'warn' : 'error';
@@ -83,16 +87,20 @@ function factsOf({ status, reason, durationMs, slow, droppedBytes }: HookResult)
   return { status, reason, durationMs: Math.round(durationMs), slow, droppedBytes };
 }
 
-/** As Rudder logs them: namespaces `policy.generation` and `policy.generation.timing`. */
+/** Uses the same log namespaces as Rudder: `policy.generation` and `policy.generation.timing`. */
 function generationEvents(logger: Logger, metrics: Metrics) {
-  const generations = metrics.counter('generations_total', 'Generations, by how they ended.', ['status']);
+  const generations = metrics.counter('generations_total', 'Generations, by outcome.', ['status']);
   const steps = metrics.histogram(
     'generation_step_seconds',
     'Duration of each step of a generation.',
     ['step'],
     HOOK_SECONDS,
   );
-  const minions = metrics.counter('generation_minions_total', 'Minions of generations.', ['outcome']);
+  const minions = metrics.counter(
+    'generation_minions_total',
+    'Minions that generations updated or failed to update.',
+    ['outcome'],
+  );
   const general = logger.child({ namespace: 'policy.generation' });
   const timing = logger.child({ namespace: 'policy.generation.timing' });
   return {
@@ -104,11 +112,11 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     ) => general.info({ generation, ...totals, touched, causes }, 'Start policy generation'),
     generationPlanned: (generation: string, nodes: number) =>
       general.info({ generation, nodes }, 'Touched nodes will be compiled'),
-    /** `nodesSoFar` is the total of the generation when `uncompared` is 0. */
+    /** When `uncompared` is 0, `nodesSoFar` is the total for the generation. */
     generationWrites: (generation: string, nodes: number, nodesSoFar: number, uncompared: number) =>
       general.info({ generation, nodes, nodesSoFar, uncompared }, 'Changed nodes will be written'),
     generationUnpublished: (err: unknown) =>
-      general.warn({ err }, 'The event of a generation waits for NATS'),
+      general.warn({ err }, 'Cannot publish the generation event; waiting for NATS'),
     generationEnded(record: GenerationRecord, times: ReturnType<Stopwatch['steps']>) {
       const { id: generation, status, updated, failed, endedAt, reason } = record;
       generations.inc({ status });
@@ -120,7 +128,7 @@ function generationEvents(logger: Logger, metrics: Metrics) {
       }
       timing.info(
         { generation, updated: updated.length, ms: Math.round(times.totalMs) },
-        'Timing summary, in all',
+        'Timing summary, total',
       );
       const some = { failed: failed.slice(0, NAMED_MOST), failedCount: failed.length };
       const facts = { generation, endedAt, updated: updated.length, ...some, reason };
@@ -130,28 +138,28 @@ function generationEvents(logger: Logger, metrics: Metrics) {
     policiesChecked: (checked: number, of: number, ms: number) =>
       general.info({ checked, of, ms: Math.round(ms) }, 'policies on disk compared with the database'),
     policiesUnusable: (minion: string, error: unknown) =>
-      general.error({ minion, err: error }, 'folder of policies cannot be repaired'),
+      general.error({ minion, err: error }, 'cannot repair the policy folder'),
     policiesDiffer: (minions: readonly string[]) =>
       general.warn(
         { minions: minions.slice(0, NAMED_MOST), count: minions.length },
-        'policies on disk differ from the database, and are generated again',
+        'policies on disk differ from the database; regenerating them',
       ),
     generationWaits: (generation: string, { atMostMs, failures }: Pause) =>
       general.warn(
         { generation, failures, ms: Math.round(atMostMs) },
-        'Policy generation is tried again after a pause',
+        'Policy generation will be retried after a delay',
       ),
     minionsWait: (generation: string, again: readonly Again[]) =>
       general.info(
         { generation, minions: again.length, ms: Math.round(Math.min(...again.map(({ inMs }) => inMs))) },
-        'minions are tried again after a pause',
+        'failed minions will be retried after a delay',
       ),
     generationBroken(generation: string, error: unknown) {
       generations.inc({ status: 'broken' });
-      general.error({ generation, err: error }, 'Policy generation broken off, and tried again');
+      general.error({ generation, err: error }, 'Policy generation was interrupted and will be retried');
     },
     generationsFailed: (error: unknown) =>
-      general.error({ err: error }, 'Generations cannot go on; trying again'),
+      general.error({ err: error }, 'Cannot run generations; trying again'),
   };
 }
 
@@ -160,17 +168,20 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
   const taken = metrics.counter('hook_events_total', 'Events taken from the stream.', ['outcome']);
   const failures = metrics.counter('hook_failures_total', 'Events that failed and are retried.', ['code']);
   const refreshes = metrics.counter('refresh_minions_total', 'Minions to be refreshed.', ['outcome']);
-  const requests = metrics.counter('hook_requests_total', 'Requests on the bus.', ['endpoint', 'code']);
+  const requests = metrics.counter('hook_requests_total', 'Bus requests, by endpoint and result code.', [
+    'endpoint',
+    'code',
+  ]);
   const shortenedLines = createRateLimiter({ burst: 1, perMinute: 1 });
   return {
     leads(file: string) {
       leads.set(1);
-      logger.info({ file }, 'this runner leads');
+      logger.info({ file }, 'this runner is the leader');
     },
     leadEnded: () => leads.set(0),
     standsBy(file: string) {
       leads.set(0);
-      logger.info({ file }, 'another runner leads');
+      logger.info({ file }, 'another runner is the leader');
     },
     follows(host: string) {
       leads.set(0);
@@ -191,27 +202,27 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     policiesNotShared: (minions: number) =>
       logger.error(
         { minions },
-        'no standby can take over, because the accepted policies do not fit into their copy: raise streams.hook_history_mib, and restart hook-runner',
+        'no standby can take over, because the accepted policies do not fit in the history stream: raise streams.hook_history_mib and restart hook-runner',
       ),
     leadFailed: (error: unknown) => logger.error({ err: error }, 'cannot become the leader; trying again'),
     historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
-    copyFailed: (error: unknown) => logger.warn({ err: error }, 'the history cannot be copied; trying again'),
-    orphanEnded: (pid: number) => logger.warn({ pid }, 'hook of an earlier runner ended'),
-    foldersMade: (made: readonly string[]) => logger.info({ made }, 'folders of hooks made'),
-    foldersFailed: (error: unknown) => logger.warn({ err: error }, 'folders of hooks cannot be made'),
+    copyFailed: (error: unknown) => logger.warn({ err: error }, 'cannot copy the history; trying again'),
+    orphanEnded: (pid: number) => logger.warn({ pid }, 'terminated a hook left behind by an earlier runner'),
+    foldersMade: (made: readonly string[]) => logger.info({ made }, 'created hook folders'),
+    foldersFailed: (error: unknown) => logger.warn({ err: error }, 'cannot create the hook folders'),
     taken: (outcome: 'run' | 'known' | 'no hooks', count = 1) => taken.inc({ outcome }, count),
     unreadable(seq: number, error: unknown) {
       taken.inc({ outcome: 'unreadable' });
-      logger.error({ seq, err: error }, 'event cannot be read, and is left out');
+      logger.error({ seq, err: error }, 'skipping an unreadable event');
     },
     failed(error: ColonnadeError, attempt: number) {
       failures.inc({ code: error.code });
-      logger.error({ code: error.code, attempt, err: error }, 'event failed and is retried');
+      logger.error({ code: error.code, attempt, err: error }, 'event failed and will be retried');
     },
     eventDeadLettered: (run: string, tries: number) =>
-      logger.error({ run, tries }, 'hooks of an event failed for too long: it is a dead letter'),
+      logger.error({ run, tries }, "an event's hooks kept failing, so it is now a dead letter"),
     retriesFailed: (error: unknown) =>
-      logger.error({ err: error }, 'an event whose hooks failed cannot be tried again now'),
+      logger.error({ err: error }, 'cannot retry an event whose hooks failed'),
     refreshTold(generation: string, masters: number, minions: number) {
       refreshes.inc({ outcome: 'told' }, minions);
       logger.info({ generation, masters, minions }, 'refresh sent to the masters');
@@ -221,9 +232,9 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
       logger.error({ generation, minions }, 'refresh dropped: it could not be sent to the masters in time');
     },
     refreshUnreadable: (generation: string, lines: number) =>
-      logger.error({ generation, lines }, 'lines of a list of refreshes cannot be read, and are left out'),
-    refreshFailed: (error: unknown) => logger.warn({ err: error }, 'a refresh cannot be sent to the masters'),
-    pruneFailed: (error: unknown) => logger.warn({ err: error }, 'old history cannot be removed'),
+      logger.error({ generation, lines }, 'skipping invalid lines in a refresh list'),
+    refreshFailed: (error: unknown) => logger.warn({ err: error }, 'cannot send a refresh to the masters'),
+    pruneFailed: (error: unknown) => logger.warn({ err: error }, 'cannot remove old history'),
     handled: ({ endpoint, code }: { endpoint: string; code: string }) => requests.inc({ endpoint, code }),
   };
 }

@@ -12,7 +12,7 @@ export type ReadVitals = (role: 'leader' | 'standby', canLead: boolean) => Promi
 
 type Config = Pick<HookRunnerConfig, 'stateDir' | 'hooksDir' | 'ignoredSuffixes'>;
 
-/** What `colonnade health` learns of every runner. */
+/** Creates the reader for the vitals that each runner reports to `colonnade health`. */
 export function createRunnerVitals(config: Config): ReadVitals {
   const readOfHost = createVitalsReader({ folders: [config.stateDir] });
   const digestHooks = createHooksDigest(config);
@@ -22,9 +22,9 @@ export function createRunnerVitals(config: Config): ReadVitals {
   };
 }
 
-/** The same on two hosts if their enabled hooks have the same names and contents. */
+/** The digest matches on two hosts if their enabled hooks have the same names and contents. */
 function createHooksDigest({ hooksDir, ignoredSuffixes }: Config): () => Promise<string> {
-  // A hook may be a large program, so it is read again only when it has changed.
+  // A hook can be a large binary, so reread it only when it changes.
   const known = new Map<string, { version: string; digest: Promise<string> }>();
   const digestOf = async (file: string): Promise<string> => {
     const { ino, size, ctimeMs } = await stat(file);

@@ -4,7 +4,7 @@ import { readHookRunnerConfig } from '../src/index.ts';
 
 const good = { HOOKS_DIR: '/hooks.d', HOOKS_STATE_DIR: '/state', NATS_NKEY_SEED: 'x' };
 
-test('lists are separated by commas', () => {
+test('parses comma-separated lists', () => {
   const config = readHookRunnerConfig({
     ...good,
     HOOKS_IGNORE_SUFFIXES: '.off, ~',
@@ -23,7 +23,7 @@ for (const [name, changes, message] of [
   ['output without bound', { HOOKS_OUTPUT_BYTES: '1048577' }, /HOOKS_OUTPUT_BYTES/u],
   ['a standby without the copy', { HOOKS_FAILOVER: 'standby' }, /needs HOOKS_HISTORY_COPY=true/u],
 ] as const) {
-  test(`${name} is refused`, () => {
+  test(`rejects ${name}`, () => {
     assert.throws(
       () => readHookRunnerConfig({ ...good, ...changes }),
       (error: Error & { code?: string }) => {

@@ -24,7 +24,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   await hosts.hook('policy-generation-node-ready', '10', `echo "ready $RUDDER_NODE_ID" >> $OUT; ${refuse}`);
   salt.isAway = true;
   await hosts.change({ 'served-0': 'refused', 'served-1': 'second' });
-  // It ignores TERM, and ends when the test says so or its folder is gone.
+  // This hook ignores TERM, and exits when the test removes its pid file or its folder.
   const hang = `trap '' TERM; echo $$ > ${dir}/pid; while [ -e ${dir}/pid ]; do sleep 0.2; done`;
   await hosts.hook('key-changed', '10', `echo "hang $COLONNADE_EVENT_SUBJECT" >> $OUT; ${hang}`);
   const isAlive = `grep -qs '^State:.[^Z]' /proc/$(cat ${dir}/pid || echo none)/status`;
@@ -51,7 +51,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
   );
 
   await t.test(
-    'the new leader serves the accepted policies, and refreshes only what is owed or has changed',
+    'the new leader serves the accepted policies, and refreshes only minions that changed or were waiting for a refresh',
     async () => {
       await hosts.untilRoles({ b: 'leader' });
       assert.deepEqual([await hosts.served('served-0'), await hosts.served('served-1')], ['first', 'second']);
@@ -74,7 +74,7 @@ test('a standby takes over from a leader that is cut off, and from one that is f
     await hosts.publish('key.activated', '/keys/2', { kid: '2' });
     await waitFor('the hook', async () => (await linesOf('hang')).length > 0, PATIENT);
     process.kill(b.pid, 'SIGSTOP');
-    // Only the frozen process has this request.
+    // Only the frozen process receives this request.
     const waiting = hosts.served('served-3', PATIENT.limitMs).catch((error: Error) => error.message);
     {
       using _thaw = { [Symbol.dispose]: () => void process.kill(b.pid, 'SIGCONT') };

@@ -41,7 +41,7 @@ function allAcknowledged(prepared: PreparedRunner) {
 }
 
 describe('a runner that is killed', () => {
-  test('runs no finished hook again, ends the one it left behind, says that nobody knows, and goes on', async () => {
+  test('repeats no finished hook, terminates the orphaned one, marks it as unknown, and continues', async () => {
     await using prepared = await prepareRunner();
     await prepared.hook('pillar-changed', '10', 'echo ten >> $OUT');
     await prepared.hook('pillar-changed', '20', 'echo "twenty $$" >> $OUT; sleep 600');
@@ -52,7 +52,7 @@ describe('a runner that is killed', () => {
       (await prepared.out()).find((one) => one.startsWith('twenty')),
     );
     const pid = Number(line.split(' ')[1]);
-    // The runner starts a hook and stores its pid in one turn, so it answers only after both.
+    // The runner starts a hook and stores its pid in the same event loop turn, so a response means that both are done.
     await fetch(`${service.url}/healthz`);
     await service.kill('SIGKILL');
     assert.ok(await isRunning(pid), 'the hook has outlived its runner');
@@ -76,7 +76,7 @@ describe('a runner that is killed', () => {
   });
 
   soakTest(
-    'at any moment, again and again: no hook runs twice for an event, none is left out in silence',
+    'repeatedly, at random moments, never runs a hook twice for an event or skips one silently',
     async () => {
       await using prepared = await prepareRunner();
       for (const hook of ['10', '20', '30']) {
@@ -128,7 +128,7 @@ describe('a runner that is killed', () => {
         .flatMap(({ results }) => results)
         .filter(({ status }) => status === 'unknown').length;
       assert.ok(ran.size >= 3 * clocks.length - unknown, `${ran.size} ran, ${unknown} unknown`);
-      // Each kill leaves at most as many behind as run at once.
+      // Each kill interrupts at most as many hooks as can run at once.
       assert.ok(unknown <= 3 * 4, `${unknown} unknown`);
     },
   );
@@ -162,7 +162,7 @@ describe('two runners on one folder', () => {
     await one[Symbol.asyncDispose]();
   });
 
-  /** What somebody does to the state folder of a leader that lives. */
+  /** Ways to tamper with the state folder of a running leader. */
   const spoilt: readonly (readonly [string, (state: string) => Promise<void>])[] = [
     ['whose lock was removed', (state) => rm(path.join(state, 'leader.lock'))],
     [
@@ -172,7 +172,7 @@ describe('two runners on one folder', () => {
     ['whose whole folder was moved away', (state) => rename(state, `${state}.old`)],
   ];
   for (const [what, spoil] of spoilt) {
-    // The same check notices all three.
+    // The same check detects all three cases.
     const add = what.includes('lock') ? test : soakTest;
     void add(`a leader ${what} steps down, and one of the two goes on`, async () => {
       await using prepared = await prepareRunner();
@@ -187,7 +187,7 @@ describe('two runners on one folder', () => {
       const name = (await leads(one)) ? 'one' : 'two';
       await prepared.publish('pillar.updated', '/pillars/before', { pid: 'p' });
       await waitFor('its hook', async () => (await prepared.out()).includes('/pillars/before'));
-      // With the store goes the memory of what has run: an event that is not acknowledged would run its hooks again.
+      // Losing the store also loses the record of what has run, so an unacknowledged event would run its hooks again.
       await allAcknowledged(prepared);
       await spoil(path.join(prepared.dir, 'state'));
       await waitFor('it to step down', () => lost(name));
@@ -201,7 +201,7 @@ describe('two runners on one folder', () => {
     });
   }
 
-  test('whoever has led before can write nothing any more', async () => {
+  test('a former leader can no longer write', async () => {
     await using prepared = await prepareRunner();
     const file = path.join(prepared.dir, 'hooks.sqlite');
     using old = openRunStore(file);

@@ -11,11 +11,11 @@ import { DEFAULT_IGNORED_SUFFIXES, listHooks } from '../src/run/list-hooks.ts';
 const root = path.join(import.meta.dirname, '..', 'hooks.d');
 const read = (...names: string[]) => readFileSync(path.join(root, ...names), 'utf8');
 
-test('there is a folder for every event, and no other', () => {
+test('there is exactly one folder per event', () => {
   assert.deepEqual(readdirSync(root).sort(), [...HOOK_EVENT_NAMES].sort());
 });
 
-test('runners that start together make each folder once, whole, and leave nothing beside', async () => {
+test('runners that start together create each folder once, completely, with no leftovers', async () => {
   await using dir = await tempDir('hooks');
   const hooksDir = path.join(dir.path, 'hooks.d');
   const made = await Promise.all([1, 2, 3].map(() => prepareFolders(hooksDir)));
@@ -28,7 +28,7 @@ test('runners that start together make each folder once, whole, and leave nothin
 });
 
 /** The variables that Rudder documents. */
-test('the parameters of node-pre-deletion are those of Rudder', () => {
+test("the parameters of node-pre-deletion match Rudder's", () => {
   assert.deepEqual(Object.keys(HOOK_EVENTS['node-pre-deletion'].parameters), [
     'RUDDER_NODE_ID',
     'RUDDER_NODE_HOSTNAME',
@@ -41,8 +41,7 @@ test('the parameters of node-pre-deletion are those of Rudder', () => {
   ]);
 });
 
-/** 2 s and 20 s for what runs for each node of a generation, 30 s and 5 min for all others. */
-test('how long hooks may take that state nothing', () => {
+test('default timeouts are 2 s and 20 s for per-minion hooks, and 30 s and 5 min for the rest', () => {
   const quick = HOOK_EVENT_NAMES.filter((name) => HOOK_EVENTS[name].timeouts.killMs !== 300_000);
   assert.deepEqual(quick, ['policy-generation-node-ready', 'policy-generation-node-finished']);
   for (const name of HOOK_EVENT_NAMES) {
@@ -53,7 +52,7 @@ test('how long hooks may take that state nothing', () => {
   }
 });
 
-test('hooks can stop what the description of their event says they can', () => {
+test('an event allows a veto exactly when its description says so', () => {
   for (const name of HOOK_EVENT_NAMES) {
     const { when, veto } = HOOK_EVENTS[name];
     assert.equal(veto, /an error (?:stops|keeps|prevents)/u.test(when), name);
@@ -64,7 +63,7 @@ for (const name of HOOK_EVENT_NAMES) {
   describe(name, () => {
     const { parameters, timeouts } = HOOK_EVENTS[name];
 
-    test('its README has its parameters and no others, and its timeouts', async () => {
+    test('its README lists exactly its parameters, and its timeouts', async () => {
       await using dir = await tempDir('hooks');
       await prepareFolders(dir.path);
       const readme = readFileSync(path.join(dir.path, name, 'README.md'), 'utf8');
@@ -76,7 +75,7 @@ for (const name of HOOK_EVENT_NAMES) {
       assert.match(readme, wanted);
     });
 
-    test('its example is off, is a script, and uses only what its event gives', async () => {
+    test("its example is a disabled, valid script that uses only the event's variables", async () => {
       const { hooks, ignored } = await listHooks(path.join(root, name), DEFAULT_IGNORED_SUFFIXES);
       assert.deepEqual(
         hooks.filter((hook) => hook.name.includes('example')),

@@ -13,7 +13,10 @@ import {
 
 export type HookFolder = AsyncDisposable & {
   path: string;
-  /** A shell script, executable unless said otherwise. @returns its path */
+  /**
+   * Adds a shell script, executable by default.
+   * @returns its path
+   */
   add(name: string, script: string, mode?: number): Promise<string>;
   run(changes?: Partial<RunOptions>, more?: { ledger?: RunLedger; signal?: AbortSignal }): Promise<Watched>;
 };
@@ -28,7 +31,6 @@ export type Watched = RunResult & {
 
 const QUICK = { warnMs: 20_000, killMs: 40_000 };
 
-/** A folder of hooks. */
 export async function hookFolder(): Promise<HookFolder> {
   const dir = await tempDir('hooks');
   const folder = path.join(dir.path, 'hooks.d');
@@ -37,7 +39,7 @@ export async function hookFolder(): Promise<HookFolder> {
     path: folder,
     async add(name, script, mode = 0o755) {
       const file = path.join(folder, name);
-      // A process that is forked while the file is open would make it fail with ETXTBSY.
+      // Write synchronously, because a process forked while the file is open would make the hook fail with ETXTBSY.
       writeFileSync(file, `#!/bin/sh\n${script}\n`);
       await chmod(file, mode);
       return file;
@@ -62,7 +64,7 @@ function optionsFor(folder: string): RunOptions {
   };
 }
 
-/** A run that forgets. */
+/** A ledger that records nothing. */
 const noLedger: RunLedger = { known: () => undefined, begun() {}, started() {}, ended() {} };
 
 async function runWatched(
@@ -92,14 +94,14 @@ async function runWatched(
   return { ...result, lines, slow, headFaults, unsafe, ignored };
 }
 
-/** The one result of a run with one hook. */
+/** Returns the result of a run that has exactly one hook. */
 export function only(result: RunResult): HookResult {
   const [first] = result.results;
   if (first === undefined || result.results.length !== 1) throw new Error('not exactly one hook was run');
   return first;
 }
 
-/** Whether a process is there and no zombie. */
+/** Whether a process exists and is not a zombie. */
 export async function isRunning(pid: number): Promise<boolean> {
   const state = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => undefined);
   return state !== undefined && !/\) [ZX] /u.test(state);

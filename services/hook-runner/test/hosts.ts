@@ -23,12 +23,13 @@ import { policyFolders, readPolicy } from '../src/generation/policy-folders.ts';
 import { prepareFolders } from '../src/prepare-folders.ts';
 import { prepareRunner } from './support.ts';
 
-/** Ample for a takeover on a busy machine. */
+/** Long enough for a takeover on a busy machine. */
 export const PATIENT = { limitMs: 120_000, everyMs: 200 };
 
 /**
- * A real bus for runners with state folders of their own. The test plays the estate and the merger: each minion of `pillars`
- * has the one pillar `v`, and those whose id begins with `served` are served generations.
+ * Sets up a real bus for runners that each have their own state folder. The test acts as the estate and the merger:
+ * each minion in `pillars` has a single pillar `v`, and minions whose ID starts with `served` are served from
+ * generations.
  */
 export async function prepareHosts(
   pillars: Map<string, string>,
@@ -78,7 +79,7 @@ export async function prepareHosts(
     ...prepared,
     salt,
     envOf,
-    /** @param main the program of another release */
+    /** @param main the entry point of a different release */
     async startProcess(host: string, more: Record<string, string> = {}, main?: string) {
       const logFile = path.join(dir, `${host}.log`);
       const program = main === undefined ? {} : { main };
@@ -86,7 +87,7 @@ export async function prepareHosts(
       return owned.use(await startService({ ...options, env: envOf(host, more) }));
     },
     logOf: (host: string) => readFile(path.join(dir, `${host}.log`), 'utf8'),
-    /** Waits until the vitals say exactly this of the hosts. */
+    /** Waits until the vitals report exactly these roles for the hosts. */
     async untilRoles(wanted: Record<string, 'leader' | 'standby' | 'unfit' | 'released'>) {
       const read = async () => {
         const answers = await operator.requestMany(VITALS_SUBJECT, '', { strategy: 'timer', maxWait: 500 });
@@ -107,14 +108,14 @@ export async function prepareHosts(
         PATIENT,
       );
     },
-    /** Changes pillars, and waits for the end of a generation. */
+    /** Changes pillars and waits for a generation to finish. */
     async change(values: Record<string, string> = {}) {
       const before = await waitFor('a leader', newestGeneration, PATIENT);
       for (const [id, value] of Object.entries(values)) pillars.set(id, value);
       await api.request(hooksGenerate, { all: false }, startCall(30_000));
       await waitFor('a generation', async () => (await newestGeneration()) !== before, PATIENT);
     },
-    /** What a master that serves generations gets. */
+    /** Returns the value that a master with `serve: generation` would get. */
     async served(id: string, budgetMs = 30_000) {
       const { pillar } = await merger.request(
         hooksAccepted,
@@ -125,7 +126,7 @@ export async function prepareHosts(
     },
     onDisk: async (host: string, id: string) =>
       (await readPolicy(policyFolders(path.join(dir, host), 'east', id).current))?.v,
-    /** The hooks of `key-changed` that have ended, oldest first. */
+    /** Returns the finished `key-changed` hooks, oldest first. */
     async history() {
       const { runs } = await api.request(hooksHistory, { limit: 50, event: 'key-changed' }, startCall(5000));
       return runs

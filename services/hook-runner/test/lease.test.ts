@@ -17,7 +17,7 @@ import { readRows } from '../src/lead/copy.ts';
 import { claimLease, readLease } from '../src/lead/lease.ts';
 import { PATIENT, prepareHosts } from './hosts.ts';
 
-test('NATS refuses the rows of a leader whose lease was claimed, singly and in a batch', async () => {
+test('NATS rejects single and batched rows from a leader whose lease was taken over', async () => {
   await using hosts = await prepareHosts(new Map());
   const bus = await hosts.bus.as('hook-runner');
   const claim = async (term: string, afterSeq: number) => {
@@ -43,7 +43,7 @@ test('NATS refuses the rows of a leader whose lease was claimed, singly and in a
   }
 });
 
-test('runners started from a copied configuration or state folder do not lead, and a restart keeps the lead', async () => {
+test('runners with a copied configuration or state folder do not take over, and a restarted leader stays the leader', async () => {
   await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
   const first = await hosts.start(hosts.envOf('a'));
   await hosts.change();

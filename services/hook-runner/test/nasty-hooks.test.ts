@@ -16,7 +16,7 @@ async function pidIn(hooks: HookFolder, name: string): Promise<number> {
   return await waitFor(name, async () => Number(await readFile(path.join(hooks.path, name), 'utf8')));
 }
 
-/** Holds the runner until the hook has written these files. The runner's timeouts begin only after that. */
+/** Blocks the runner until the hook has written these files, so that its timeouts start only afterward. */
 function whenWritten({ path: cwd }: HookFolder, ...names: readonly string[]): { ledger: RunLedger } {
   const script = 'for name; do until [ -s "$name" ]; do sleep 0.01; done; done';
   const started = () => void execFileSync('sh', ['-c', script, 'sh', ...names], { cwd, timeout: 30_000 });
@@ -24,7 +24,7 @@ function whenWritten({ path: cwd }: HookFolder, ...names: readonly string[]): { 
 }
 
 describe('a hook that', { concurrency: 4 }, () => {
-  test('hangs is warned of, then killed, and stops the run', async () => {
+  test('hangs triggers a warning, is killed, and stops the run', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'echo begun; echo > ready; sleep 600');
     await hooks.add('20', 'exit 0');
@@ -37,7 +37,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.equal(stdout, 'begun\n');
   });
 
-  test('ignores TERM is ended by KILL, and so are its children', async () => {
+  test('ignores TERM gets KILL, and so do its children', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', `trap '' TERM; sleep 600 & echo $! > child; while :; do sleep 600; done`);
     const { status, signal } = only(await hooks.run({ timeouts: short }, whenWritten(hooks, 'child')));
@@ -46,7 +46,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
   });
 
-  test('cannot be noted as running is ended, and what it has started', async () => {
+  test('cannot be recorded as running is terminated, along with its children', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'sleep 600');
     let pid = 0;
@@ -64,7 +64,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.ok(pid > 0 && !(await isRunning(pid)));
   });
 
-  test('ends at TERM, but not its child: the group is ended by KILL after the grace', async () => {
+  test('exits on TERM while its child does not has its group killed after the grace period', async () => {
     await using hooks = await hookFolder();
     await hooks.add(
       '10',
@@ -76,7 +76,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await waitFor('the child to be gone', async () => !(await isRunning(child)));
   });
 
-  test('cleans up at TERM gets the time for it', async () => {
+  test('cleans up on TERM gets time to finish', async () => {
     await using hooks = await hookFolder();
     await hooks.add(
       '10',
@@ -88,7 +88,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.deepEqual([status, code, stdout], ['killed', 7, 'cleaned\n']);
   });
 
-  test('forks and exits holds nobody up, although its child keeps the pipes', async () => {
+  test('forks and exits does not block the run, even though its child keeps the pipes open', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'echo before; sleep 600 & echo $! > child; exit 33');
     await hooks.add('20', 'echo after');
@@ -100,13 +100,13 @@ describe('a hook that', { concurrency: 4 }, () => {
         ['ok', 'after\n'],
       ],
     );
-    // What a hook leaves behind on purpose stays.
+    // A process that a hook deliberately leaves behind keeps running.
     const child = await pidIn(hooks, 'child');
     assert.ok(await isRunning(child));
     process.kill(child, 'SIGKILL');
   });
 
-  test('leaves a child that floods the pipes holds nobody up', async () => {
+  test('leaves a child that floods the pipes does not block the run', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'yes & echo $! > child; exit 0');
     assert.equal(only(await hooks.run({ captureBytes: 1024 })).status, 'ok');
@@ -114,7 +114,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     await waitFor('the child to be gone, as nobody reads', async () => !(await isRunning(child)));
   });
 
-  test('floods both streams is read to its end; what is kept has a limit', async () => {
+  test('floods both streams is read to the end, but only part of its output is kept', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'head -c 3000000 /dev/zero | tr "\\0" x; head -c 2000000 /dev/zero >&2; exit 5');
     const run = await hooks.run({ captureBytes: 10_000 });
@@ -125,30 +125,33 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.ok(run.lines.every((line) => line.length <= 8192 + '10 stdout: '.length));
   });
 
-  test('writes its last words and exits at once is heard', async () => {
+  test('exits right after writing has all of its output captured', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'head -c 60000 /dev/zero | tr "\\0" x');
     assert.equal(only(await hooks.run()).stdout.length, 60_000);
   });
 
-  test('reads stdin finds its end', async () => {
+  test('reads stdin gets EOF', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'if read line; then exit 1; fi; exit 0');
     assert.equal(only(await hooks.run()).status, 'ok');
   });
 
-  test('deletes itself has run all the same', async () => {
+  test('deletes itself still counts as having run', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'rm -- "$0"; exit 34');
     assert.deepEqual([only(await hooks.run()).code, (await hooks.run()).results.length], [34, 0]);
   });
 
-  test('deletes, disables or replaces the next one decides what that one is', async () => {
+  test('deletes, disables or replaces the next hook affects the current run', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'rm 20; exit 0');
     await hooks.add('20', 'exit 0');
     const gone = await hooks.run();
-    assert.match(gone.results[1]?.reason ?? '', /^could not be started: the file.*not there \(ENOENT\)$/u);
+    assert.match(
+      gone.results[1]?.reason ?? '',
+      /^could not be started: the file.*does not exist \(ENOENT\)$/u,
+    );
     await hooks.add('10', 'chmod 644 20; exit 0');
     await hooks.add('20', 'exit 0');
     const disabled = await hooks.run();
@@ -156,7 +159,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.match(disabled.results[1]?.reason ?? '', /^could not be started: .*\(EACCES\)$/u);
   });
 
-  test('has an interpreter that is not there or not one is an error', async () => {
+  test('has a missing or invalid interpreter is an error', async () => {
     await using hooks = await hookFolder();
     const bad = async (text: string) => {
       writeFileSync(await hooks.add('10', ''), text);
@@ -177,7 +180,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.equal(only(await hooks.run()).code, 0);
   });
 
-  test('is being written could not be started', async () => {
+  test('is still being written fails to start', async () => {
     await using hooks = await hookFolder();
     const file = path.join(hooks.path, '10');
     await copyFile('/bin/true', file);
@@ -194,7 +197,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     }
   });
 
-  test('is a link in a circle, a folder, a pipe or a socket is no hook', async () => {
+  test('is a symlink loop, a folder, a pipe or a socket is ignored', async () => {
     await using hooks = await hookFolder();
     await symlink('20', path.join(hooks.path, '10'));
     await symlink('10', path.join(hooks.path, '20'));
@@ -227,7 +230,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     });
   }
 
-  test('has a name that is no UTF-8 is an error, not left out', async () => {
+  test('has a non-UTF-8 name is an error, rather than being skipped', async () => {
     await using hooks = await hookFolder();
     const file = Buffer.concat([Buffer.from(`${hooks.path}/`), Buffer.from([0xff, 0x31])]);
     await writeFile(file, '#!/bin/sh\nexit 0\n');
@@ -236,13 +239,13 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.deepEqual([status, reason], ['error', 'could not be started: its name is not UTF-8']);
   });
 
-  test('kills its own group ends by that signal', async () => {
+  test('kills its own group is reported as ended by that signal', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'kill -TERM 0; sleep 600');
     assert.equal(only(await hooks.run()).reason, 'ended by SIGTERM');
   });
 
-  test('gets more than an environment takes could not be started', async () => {
+  test('gets an oversized environment fails to start', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'exit 0');
     const parameters = Object.fromEntries(
@@ -251,7 +254,7 @@ describe('a hook that', { concurrency: 4 }, () => {
     assert.match(only(await hooks.run({ parameters })).reason, /environment is too large \(E2BIG\)$/u);
   });
 
-  test('runs when the runner is stopped is ended, and nobody says what it has done', async () => {
+  test('is running when the runner stops is terminated and marked as unknown', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'echo $$ > pid; sleep 600');
     await hooks.add('20', 'exit 0');
@@ -265,7 +268,7 @@ describe('a hook that', { concurrency: 4 }, () => {
   });
 });
 
-describe('as somebody who is not root', {
+describe('as a non-root user', {
   skip: process.getuid?.() !== 0 && 'needs root, to be another',
 }, () => {
   const run = async (hooks: HookFolder) => {
@@ -278,7 +281,7 @@ describe('as somebody who is not root', {
     };
   };
 
-  test('a program that may be run and not read is run; a script is an error', async () => {
+  test('an executable but unreadable binary runs, while such a script is an error', async () => {
     await using hooks = await hookFolder();
     await copyFile('/bin/true', path.join(hooks.path, '10'));
     await chmod(path.join(hooks.path, '10'), 0o711);
@@ -288,19 +291,19 @@ describe('as somebody who is not root', {
     assert.notEqual(results[1]?.code, 0);
   });
 
-  test('what only others may run is left out', async () => {
+  test('a file that only other users can execute is ignored', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'exit 1', 0o700);
     assert.deepEqual(await run(hooks), { status: 'ok', results: [], notRun: [] });
   });
 
-  test('a folder that may not be read is an error, not an empty one', async () => {
+  test('an unreadable folder is an error, rather than being treated as empty', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'exit 0');
     await chmod(hooks.path, 0o711);
     assert.equal((await stat(hooks.path)).mode & 0o777, 0o711);
     const { status, fault } = await run(hooks);
     assert.equal(status, 'error');
-    assert.match(fault ?? '', /cannot be listed/u);
+    assert.match(fault ?? '', /cannot list the hooks/u);
   });
 });

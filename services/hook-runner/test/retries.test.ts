@@ -5,7 +5,7 @@ import { EVENTS_DEAD_STREAM } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { prepareRunner } from './support.ts';
 
-test('an event of a service whose hook fails comes again, and is a dead letter in the end', async () => {
+test("retries a service's event when its hook fails, and eventually makes it a dead letter", async () => {
   await using prepared = await prepareRunner();
   await prepared.hook('external-event', '10', 'echo "$COLONNADE_EVENT_ID" >> $OUT; exit 1');
   await prepared.start({ HOOKS_RETRY_MS: '0' });
@@ -20,7 +20,7 @@ test('an event of a service whose hook fails comes again, and is a dead letter i
   assert.deepEqual(await prepared.out(), [id, id]);
 });
 
-test('a new state folder gets the history and the waiting events from their copy', async () => {
+test('a new state folder restores the history and queued retries from the copy', async () => {
   await using prepared = await prepareRunner();
   const provisioner = await prepared.bus.as('provisioner');
   await (await provisioner.planStreams({ maxHookHistoryBytes: 2 ** 20 })).apply();
@@ -40,7 +40,7 @@ test('a new state folder gets the history and the waiting events from their copy
   await until('old', "runs WHERE status = 'ok'", 1);
   await withoutCopy[Symbol.asyncDispose]();
   const old = await start('old');
-  // One after the other: in one batch they would run at once, and either could come first in the history.
+  // Publish one at a time. In a single batch they would run concurrently, and their order in the history would vary.
   for (const total of [2, 3]) {
     await prepared.publishOfService('shop', 'order.placed', { total });
     await until('old', 'retries', total - 1);
@@ -48,7 +48,7 @@ test('a new state folder gets the history and the waiting events from their copy
   await until('old', 'uncopied', 0);
   await passes('o-2');
   await until('old', 'retries', 1);
-  // The other event's retry has ended too, and its next one is ten seconds away.
+  // Wait for the other event's retry to finish too. Its next retry is then ten seconds away.
   await until('old', 'retries WHERE tries >= 2', 1);
   const history = (name: string) =>
     ["runs WHERE status = 'ok'", "results WHERE result ->> 'status' = 'ok'"].map((from) => rows(name, from));

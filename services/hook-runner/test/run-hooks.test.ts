@@ -4,8 +4,8 @@ import path from 'node:path';
 import { describe, test } from 'node:test';
 import { hookFolder, only } from './hooks-support.ts';
 
-describe('a run of hooks', { concurrency: 4 }, () => {
-  test('goes in the order of the bytes of their names, one after the other', async () => {
+describe('running hooks', { concurrency: 4 }, () => {
+  test('runs them one at a time, in byte order of their names', async () => {
     await using hooks = await hookFolder();
     const names = ['a', 'B', '10', '9', 'é', 'Z', '_', '~x', '𝄞', '～'];
     for (const name of names) await hooks.add(name, `echo begin; sleep 0.01; echo end`);
@@ -22,12 +22,12 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     );
   });
 
-  test('warns of a hook that every user can change', async () => {
+  test('warns about a world-writable hook', async () => {
     await using hooks = await hookFolder();
     await hooks.add('closed', 'true');
     await hooks.add('open', 'true', 0o777);
     const { status, unsafe } = await hooks.run();
-    assert.deepEqual([status, unsafe], ['ok', ['open: every user can change the file: run chmod o-w']]);
+    assert.deepEqual([status, unsafe], ['ok', ['open: any user can modify the file: run chmod o-w']]);
   });
 
   for (const [code, status, ran] of [
@@ -39,7 +39,7 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     [64, 'error', 1],
     [255, 'error', 1],
   ] as const) {
-    test(`exit code ${code}: ${status}, ${ran} of two run`, async () => {
+    test(`exit code ${code} gives ${status}, and ${ran} of two hooks run`, async () => {
       await using hooks = await hookFolder();
       await hooks.add('10', `exit ${code}`);
       await hooks.add('20', 'exit 0');
@@ -59,7 +59,7 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     assert.equal(results[0]?.reason, 'ended by SIGSEGV');
   });
 
-  test('takes executables only, through links too, and says what it left out', async () => {
+  test('runs only executables, follows symlinks, and reports what it ignored', async () => {
     await using hooks = await hookFolder();
     const file = await hooks.add('10-run', 'echo $0');
     await hooks.add('20-not-executable', 'echo no', 0o644);
@@ -80,16 +80,16 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     ]);
   });
 
-  test('a folder that is not there has no hooks; one that is none cannot be listed', async () => {
+  test('a missing folder has no hooks, but a file in its place is an error', async () => {
     await using hooks = await hookFolder();
     assert.equal((await hooks.run({ folder: path.join(hooks.path, 'absent') })).status, 'ok');
     const file = await hooks.add('10', 'exit 0');
     const run = await hooks.run({ folder: file });
     assert.equal(run.status, 'error');
-    assert.match(run.fault?.message ?? '', /cannot be listed/u);
+    assert.match(run.fault?.message ?? '', /cannot list the hooks/u);
   });
 
-  test('hooks get their folder, an empty stdin, no arguments and a clean environment', async () => {
+  test('hooks run in their folder with empty stdin, no arguments and a clean environment', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'pwd; cat; echo "$#"; env | grep -v ^_= | LC_ALL=C sort');
     const { lines } = await hooks.run({
@@ -113,15 +113,15 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     );
   });
 
-  test('a parameter no environment can carry stops the run before the first hook', async () => {
+  test('a parameter that cannot be an environment variable stops the run before the first hook', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'exit 0');
     const run = await hooks.run({ parameters: { RUDDER_X: 'a\0b' } });
     assert.deepEqual([run.status, run.results.length], ['error', 0]);
-    assert.match(run.fault?.message ?? '', /RUDDER_X holds a NUL/u);
+    assert.match(run.fault?.message ?? '', /RUDDER_X contains a NUL/u);
   });
 
-  test('both streams come line by line, also without an end, with CR, and with bytes that are no text', async () => {
+  test('splits both streams into lines, handling CRLF, a missing final newline and invalid UTF-8', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', String.raw`printf 'one\r\n\ntwo'; printf 'bad \377 byte\n' >&2`);
     const { lines, results } = await hooks.run();
@@ -136,17 +136,17 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     assert.equal(results[0]?.stdout, 'one\r\n\ntwo');
   });
 
-  test('timeouts stated in the head take the place of the defaults, and bad ones are told of', async () => {
+  test('timeouts in the header override the defaults, and invalid ones are reported', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', '# HOOK_WARN_TIMEOUT = 1 ms\n# HOOK_KILL_TIMEOUT = soon\nsleep 2');
     const { status, slow, headFaults, results } = await hooks.run();
     assert.equal(status, 'ok');
     assert.deepEqual(slow, ['10']);
     assert.equal(results[0]?.slow, true);
-    assert.deepEqual(headFaults, ['10: HOOK_KILL_TIMEOUT is not a length and a unit']);
+    assert.deepEqual(headFaults, ['10: HOOK_KILL_TIMEOUT must be a whole number and a unit, such as 30 s']);
   });
 
-  test('what a hook leaves, the next one finds', async () => {
+  test('a hook can read files written by an earlier one', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'echo 42 > answer');
     await hooks.add('20', 'cat answer');
@@ -154,13 +154,13 @@ describe('a run of hooks', { concurrency: 4 }, () => {
     assert.equal(await readFile(path.join(hooks.path, 'answer'), 'utf8'), '42\n');
   });
 
-  test('a hundred hooks', async () => {
+  test('runs a hundred hooks', async () => {
     await using hooks = await hookFolder();
     for (let i = 0; i < 100; i++) await hooks.add(String(i).padStart(3, '0'), 'exit 0');
     assert.equal((await hooks.run()).results.length, 100);
   });
 
-  test('one hook: its result', async () => {
+  test('returns the full result of a hook', async () => {
     await using hooks = await hookFolder();
     await hooks.add('10', 'exit 0');
     const { durationMs, ...rest } = only(await hooks.run());

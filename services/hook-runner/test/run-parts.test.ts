@@ -15,9 +15,9 @@ const skip =
   findOnPath('run-parts', process.env).length === 0 && 'no run-parts on the PATH (Debian: debianutils)';
 
 /**
- * Where the rules of both agree: which files are hooks and in which order they run, what an exit code of 0 means, that an
- * error stops the run. Theirs differ on names (run-parts takes what a pattern matches), on warnings, which it does not
- * know, and on dangling links, at which it gives up.
+ * Compares hook-runner with run-parts where their rules agree: which files are hooks, their order, that exit code 0 is
+ * success, and that an error stops the run. They differ on names (run-parts requires a pattern match), on warnings (it
+ * has none), and on dangling links (it gives up).
  */
 type Entry = { name: string; kind: 'hook' | 'not executable' | 'folder' | 'link to a hook'; code: number };
 
@@ -49,7 +49,7 @@ async function make(hooks: HookFolder, { name, kind, code }: Entry): Promise<voi
   if (kind === 'link to a hook') await symlink(outside, file);
 }
 
-/** Which hooks run-parts runs, and whether it was content. */
+/** Returns the hooks that run-parts ran, and whether it succeeded. */
 async function runParts(folder: string): Promise<{ ran: string[]; ok: boolean }> {
   const options = { env: { PATH: process.env.PATH, LC_ALL: 'C' } };
   const lines = (text: string) => text.split('\n').filter((line) => line !== '');
@@ -65,7 +65,7 @@ async function runParts(folder: string): Promise<{ ran: string[]; ok: boolean }>
   }
 }
 
-test('any folder: the same hooks run in the same order, and stop at the same one, as with run-parts', {
+test('for any folder, runs the same hooks in the same order as run-parts, and stops at the same one', {
   skip,
 }, async () => {
   const seen = { stopped: 0, ran: 0 };
@@ -84,6 +84,6 @@ test('any folder: the same hooks run in the same order, and stop at the same one
     }),
     { numRuns: FOLDERS },
   );
-  // A comparison of empty folders would always succeed.
+  // Check that the cases were not trivial, since empty folders would always match.
   assert.ok(seen.ran > FOLDERS * 0.66 && seen.stopped > FOLDERS / 15, JSON.stringify(seen));
 });

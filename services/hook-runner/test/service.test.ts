@@ -44,7 +44,7 @@ describe('a runner', () => {
   const outHas = (line: string) =>
     waitFor(`the line ${line}`, async () => (await prepared.out()).includes(line));
 
-  test('makes the folders that are missing, with README and example, and touches no other', async () => {
+  test('creates missing folders with a README and an example, and leaves existing ones alone', async () => {
     assert.deepEqual((await readdir(prepared.hooksDir)).sort(), [...HOOK_EVENT_NAMES].sort());
     const folder = path.join(prepared.hooksDir, 'node-pre-deletion');
     assert.deepEqual(await readdir(folder), ['10-example.disabled', 'README.md']);
@@ -85,7 +85,7 @@ describe('a runner', () => {
       const found = (await prepared.audited()).filter((record) => record.startsWith('node-'));
       return found.length >= 4 ? found : undefined;
     });
-    // One for each run, though there is nothing to be said of its hooks.
+    // There is one record per run, even though no hook has its own record.
     assert.deepEqual(records, [
       'node-inventory-received-pending undefined ok',
       'node-post-acceptance undefined ok',
@@ -94,7 +94,7 @@ describe('a runner', () => {
     ]);
   });
 
-  test('hands over an inventory that could not be used as a file only it can read', async () => {
+  test('passes a rejected inventory to hooks in a private file', async () => {
     await prepared.hook(
       'node-inventory-received-failed',
       '10',
@@ -105,7 +105,7 @@ describe('a runner', () => {
     await outHas('failed 600 {"not": "one no JSON');
   });
 
-  test("gives hooks of Colonnade's own events what happened, and no value", async () => {
+  test("gives hooks the details of Colonnade's own events, but no pillar values", async () => {
     await prepared.hook(
       'pillar-changed',
       '10',
@@ -117,7 +117,7 @@ describe('a runner', () => {
     await outHas('colonnade.estate.imported.v1 /import {"scopes":["base"]}');
   });
 
-  test('gives hooks of services outside what those have published, whatever type it says it is of', async () => {
+  test('gives external-event hooks the events of outside services, whatever type they claim', async () => {
     await prepared.hook(
       'external-event',
       '10',
@@ -132,7 +132,7 @@ describe('a runner', () => {
     assert.equal((await prepared.out()).length, before.length + 1);
   });
 
-  test('events of one subject keep their order, and an error does not hold up what comes after', async () => {
+  test('runs events with the same subject in order, and an error does not block later ones', async () => {
     await prepared.hook('pillar-changed', '10', 'echo "order $COLONNADE_EVENT_CLOCK" >> $OUT; exit 9');
     const clocks: string[] = [];
     for (let i = 0; i < 20; i++) {
@@ -145,7 +145,7 @@ describe('a runner', () => {
     assert.deepEqual(ran, clocks);
   });
 
-  test('what warned, failed, was killed or slow is in the log, a metric and the audit', async () => {
+  test('reports hooks that warned, failed, were killed or were slow in the log, the metrics and the audit log', async () => {
     await prepared.hook('key-changed', '10', 'echo careful; exit 40');
     const warned = path.join(prepared.dir, 'warned');
     const untilWarned = `until [ -e ${warned} ]; do sleep 0.01; done`;
@@ -154,7 +154,7 @@ describe('a runner', () => {
     await prepared.hook('key-changed', '40', '# HOOK_KILL_TIMEOUT = 50 ms\nsleep 600');
     await prepared.hook('key-changed', '50', 'exit 0');
     await prepared.publish('key.activated', '/keys/k2', { kid: 'k2' });
-    await waitFor('the warning', () => prepared.logged('hook runs longer than its warn timeout').length > 0);
+    await waitFor('the warning', () => prepared.logged('hook has exceeded its warning timeout').length > 0);
     await writeFile(warned, '');
     const records = await waitFor('the records', async () => {
       const found = (await prepared.audited()).filter((record) => record.startsWith('key-changed'));
@@ -166,7 +166,7 @@ describe('a runner', () => {
       'key-changed 40 killed',
       'key-changed undefined error',
     ]);
-    const says = prepared.logged('hook says').find(({ event }) => event === 'key-changed');
+    const says = prepared.logged('hook output').find(({ event }) => event === 'key-changed');
     assert.deepEqual([says?.hook, says?.stream, says?.line], ['10', 'stdout', 'careful']);
     const ended = prepared.logged('hook ended').filter(({ event }) => event === 'key-changed');
     assert.deepEqual(
@@ -174,7 +174,7 @@ describe('a runner', () => {
       ['10 warn', '20 debug', '30 debug', '40 error'],
     );
     assert.deepEqual(
-      prepared.logged('hook runs longer than its warn timeout').map(({ hook }) => hook),
+      prepared.logged('hook has exceeded its warning timeout').map(({ hook }) => hook),
       ['20'],
     );
     const metrics = await (await fetch(`${url}/metrics`)).text();
@@ -189,18 +189,18 @@ describe('a runner', () => {
     );
   });
 
-  test('an event that cannot be read is left out, with an error in the log', async () => {
+  test('skips an unreadable event and logs an error', async () => {
     const message = { subject: 'colonnade.events.v1.pillar.updated', msgId: 'x', payload: Buffer.from('{') };
     await prepared.api.publishDurable(message, startCall(5000));
-    await waitFor('the line', () => prepared.logged('event cannot be read, and is left out').length === 1);
+    await waitFor('the line', () => prepared.logged('skipping an unreadable event').length === 1);
     const { clock } = await prepared.publish('pillar.updated', '/pillars/p3', { pid: 'p3' });
     await outHas(`order ${clock}`);
   });
 
-  test('an event that says it is another than its subject says is left out: rights are rights on subjects', async () => {
+  test('skips an event whose type does not match its subject, because permissions are granted by subject', async () => {
     await prepared.hook('key-changed', '05', 'echo "key $COLONNADE_EVENT_ID" >> $OUT');
     await prepared.hook('node-post-deletion', '05', 'echo deleted >> $OUT');
-    const left = () => prepared.logged('event cannot be read, and is left out').length;
+    const left = () => prepared.logged('skipping an unreadable event').length;
     const before = left();
     const kms = await prepared.bus.as('crypto-kms');
     const tell = async (type: 'minion.deleted' | 'key.rotated', id: string) => {
@@ -230,7 +230,7 @@ describe('a runner', () => {
       startCall(budgetMs),
     );
 
-  test('a veto is answered with what the hook wrote; without hooks nothing is in the way', async () => {
+  test("returns the hook's output with a veto, and allows the action if there are no hooks", async () => {
     assert.deepEqual(await ask('a'), { status: 'ok', results: [], not_run: [] });
     await prepared.hook('node-pre-deletion', '10', 'echo asked; echo "in use" >&2; exit 3');
     await prepared.hook('node-pre-deletion', '20', 'exit 0');
@@ -243,7 +243,7 @@ describe('a runner', () => {
     assert.equal((await ask('b')).status, 'ok');
   });
 
-  test('who asks again while the hooks run gets the same answer', async () => {
+  test('a repeated request shares the result of the run in progress', async () => {
     await prepared.hook(
       'node-pre-deletion',
       '10',
@@ -251,7 +251,7 @@ describe('a runner', () => {
     );
     await assert.rejects(ask('c', 300), { code: 'unavailable' });
     const again = ask('c');
-    // The runner takes requests in order, so it now has the second one.
+    // The runner handles requests in order, so once this returns it has received the second one.
     await prepared.api.request(hooksProgress, {}, startCall(30_000));
     await writeFile(path.join(prepared.dir, 'go'), '');
     assert.equal((await again).status, 'ok');
@@ -261,7 +261,7 @@ describe('a runner', () => {
     );
   });
 
-  test('nobody else may ask', async () => {
+  test('rejects requests from other services', async () => {
     const thief = await prepared.bus.as('pillar-merger');
     const request = { event: 'node-pre-deletion', run: 'x', subject: 'x', by: 'x', parameters: {} } as const;
     await assert.rejects(thief.request(hooksRun, request, startCall(1000)));

@@ -13,7 +13,7 @@ test('reads of the store that throw fail one job, while the leader and its consu
     return Reflect.apply(all, this, values);
   });
   await prepared.start();
-  const failures = () => prepared.logged('an event whose hooks failed cannot be tried again now');
+  const failures = () => prepared.logged('cannot retry an event whose hooks failed');
   await waitFor('a second failure', () => failures().length >= 2);
   assert.deepEqual(prepared.logged('cannot become the leader; trying again'), []);
   await prepared.publish('pillar.updated', '/pillars/1', { pid: 'p' });

@@ -24,7 +24,7 @@ import type { HookEventName } from '../src/run/hook-events.ts';
 
 export type PreparedRunner = Awaited<ReturnType<typeof prepareRunner>>;
 
-/** A real bus and folders; `start` runs a hook-runner on them, in this process. */
+/** Sets up a real bus and folders. `start` runs an in-process hook-runner on them. */
 export async function prepareRunner(busOptions: RealBusOptions = {}) {
   const stack = new AsyncDisposableStack();
   const dir = stack.use(await tempDir('runner')).path;
@@ -60,15 +60,15 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       const all = { ...env, ...changes };
       return stack.use(await createHookRunner(readHookRunnerConfig(all), { logger, env: all }));
     },
-    /** A shell script for an event; `$OUT` is a file to write to. */
+    /** Adds a shell script for an event. The script can write to the file `$OUT`. */
     async hook(event: HookEventName, name: string, script: string) {
       const file = path.join(hooksDir, event, name);
       await mkdir(path.dirname(file), { recursive: true });
-      // A process that is forked while the file is open would make it fail with ETXTBSY.
+      // Write synchronously, because a process forked while the file is open would make the hook fail with ETXTBSY.
       writeFileSync(file, `#!/bin/sh\nOUT=${dir}/out\n${script}\n`);
       await chmod(file, 0o755);
     },
-    /** What the hooks wrote to `$OUT`, line by line. */
+    /** Returns the lines that hooks wrote to `$OUT`. */
     out: async () => (await readFile(path.join(dir, 'out'), 'utf8').catch(() => '')).split('\n').slice(0, -1),
     async publish(type: EventType | string, subject: string, data: object): Promise<CloudEvent> {
       tick += 1;
@@ -90,7 +90,7 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       await publisher.publishDurable(message, startCall(5000));
       return event;
     },
-    /** As pillar-api does for a service outside. */
+    /** Publishes an event the way pillar-api does for an outside service. */
     async publishOfService(service: string, type: string, data: object): Promise<CloudEvent> {
       tick += 1;
       const about = { id: `o-${tick}`, type, subject: `/orders/${tick}`, time: '2026-01-31T12:00:00.000Z' };
@@ -100,7 +100,7 @@ export async function prepareRunner(busOptions: RealBusOptions = {}) {
       await api.publishDurable(message, startCall(5000));
       return event;
     },
-    /** The records of hook-runner in AUDIT, as `hook status`. */
+    /** Returns hook-runner's records in AUDIT, each formatted as `hook status`. */
     async audited(): Promise<string[]> {
       const witness = await bus.witness();
       const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);

@@ -16,7 +16,7 @@ export const HOOK_STEPS: readonly Step[] = [
   {
     command: 'hooks list',
     args: () => ['node-post-acceptance'],
-    shows: /hook 20-say +warning after 30000 ms, killed after 9000 ms[\s\S]*RUDDER_NODE_ID +id of the minion/,
+    shows: /hook 20-say +warning after 30000 ms, killed after 9000 ms[\s\S]*RUDDER_NODE_ID +the minion's ID/,
     reads: true,
   },
   {

@@ -11,7 +11,7 @@ import { checkFolders } from './check-folders.ts';
 import { policyFolders, readDigest, swapFolders, writeNext } from './policy-folders.ts';
 import { policyOf } from './policy-text.ts';
 
-test('whose folder does not hold what is noted is generated anew, whatever happened to it; of the others nothing', async () => {
+test('regenerates only the minions whose folder does not match the recorded digest', async () => {
   await using dir = await tempDir('check');
   using runs = openRunStore(path.join(dir.path, 'hooks.sqlite'));
   const store = runs.generations;
@@ -38,7 +38,7 @@ test('whose folder does not hold what is noted is generated anew, whatever happe
   );
   await writeFile(path.join(foldersOf('changed').current, 'pillar.json'), '');
   await rm(path.dirname(foldersOf('gone').current), { recursive: true });
-  // Between two renames, and as if the disk had neither of them.
+  // Simulate a crash between the two renames, and a crash before either rename reached the disk.
   await rename(foldersOf('cut').current, foldersOf('cut').next);
   await rm(foldersOf('back').current, { recursive: true });
   const silent = createLogger({ service: 'hook-runner', level: 'fatal', destination: { write() {} } });

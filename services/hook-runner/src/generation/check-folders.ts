@@ -5,14 +5,14 @@ import type { Telemetry } from '../telemetry.ts';
 import { forEachAtOnce } from './for-each.ts';
 import { listFolders, policyFolders, readDigest, repairFolders } from './policy-folders.ts';
 
-/** How many folders are checked at once, and after how many the log shows progress. */
+/** How many folders are checked at once, and how many are checked between progress lines in the log. */
 const AT_ONCE = 8;
 const TOLD_EVERY = 2000;
 
 /**
- * Runs before the first generation. It completes interrupted swaps, and touches each minion whose folder differs from
- * the store. The power may have failed before the folder reached the disk, or a person may have removed it.
- * @throws ColonnadeError `conflict`: another runner leads now
+ * Runs before the first generation. Completes interrupted swaps, and touches each minion whose folder differs from the
+ * store, which happens if the power failed before the folder reached the disk or if someone removed it.
+ * @throws ColonnadeError `conflict` if another runner is now the leader
  */
 export async function checkFolders(
   { stateDir }: Pick<HookRunnerConfig, 'stateDir'>,
@@ -29,7 +29,7 @@ export async function checkFolders(
     if (signal.aborted) return;
     const { master, id } = minionNamed(name);
     const folders = policyFolders(stateDir, master, id);
-    // A folder that cannot be repaired fails only its minion, in its next generation.
+    // A folder that cannot be repaired only affects its own minion, which fails in its next generation.
     await repairFolders(folders).catch((error) => telemetry.policiesUnusable(name, error));
     const digest = noted.get(name);
     if (digest !== undefined && digest !== (await readDigest(folders.current))) differ.push(name);

@@ -27,8 +27,8 @@ async function compileAll(
   return taken;
 }
 
-describe('asking the mergers', () => {
-  test('of an answer that holds the first ones only, the rest is asked for, until all are there', async () => {
+describe('requests to the mergers', () => {
+  test('requests the remaining minions after a partial response, until it has them all', async () => {
     const asked: string[][] = [];
     const bus = busOf(({ minions }) => {
       asked.push(minions.map(({ minion_id }) => minion_id));
@@ -53,7 +53,7 @@ describe('asking the mergers', () => {
     );
   });
 
-  test('many are asked for in parts, each once', async () => {
+  test('splits many minions into batches and requests each minion once', async () => {
     const sizes: number[] = [];
     const bus = busOf(({ minions }) => {
       sizes.push(minions.length);
@@ -65,7 +65,7 @@ describe('asking the mergers', () => {
     assert.deepEqual(sizes.sort(), [1, LIMITS.compileMinions, LIMITS.compileMinions]);
   });
 
-  test('an error of one minion is its own; one of the request, or an empty answer, that of all who were left', async () => {
+  test("a minion's error fails only that minion; a failed request or an empty response fails all remaining minions", async () => {
     let round = 0;
     const bus = busOf(({ minions }) => {
       round += 1;
@@ -83,7 +83,7 @@ describe('asking the mergers', () => {
     assert.deepEqual(await codes(3), ['internal', 'internal', 'internal']);
   });
 
-  test('when taking fails, nothing more is asked for, and what was under way has ended before it is told', async () => {
+  test('stops requesting when the callback fails, and waits for requests in flight before it throws', async () => {
     let asked = 0;
     let open = 0;
     const bus = busOf(({ minions }) => {
@@ -103,7 +103,7 @@ describe('asking the mergers', () => {
     assert.ok(asked <= 8, `${asked} requests`);
   });
 
-  test('from the store, when it is told so, in every request', async () => {
+  test('asks to bypass the cache in every request when `fresh` is set', async () => {
     const asked: unknown[] = [];
     const bus = busOf((request) => {
       asked.push((request as { fresh?: boolean }).fresh);
@@ -115,7 +115,7 @@ describe('asking the mergers', () => {
     assert.deepEqual(asked, [true, true, undefined]);
   });
 
-  test('a runner that stops asks for nothing more', async () => {
+  test('sends no more requests once the runner is stopping', async () => {
     const stop = new AbortController();
     const bus = busOf(({ minions }) => {
       stop.abort();
@@ -125,7 +125,7 @@ describe('asking the mergers', () => {
   });
 });
 
-test('those a change touches are read page by page, each once; with everybody touched, only everybody is asked for', async () => {
+test('reads touched minions page by page without duplicates, and makes a single query when all are touched', async () => {
   const asked: string[] = [];
   const bus = busOf((request) => {
     const { touched, after } = request as unknown as { touched: { kind: string }; after?: string };

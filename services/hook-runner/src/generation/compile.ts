@@ -19,22 +19,25 @@ type Asker = Pick<Bus, 'request'>;
 export type Compiled = { minion: TouchedMinion; result: CompiledPillar | ColonnadeError };
 
 const BUDGET_MS = 10_000;
-/** Nobody waits for these, and a merger lets its masters go first. */
+/** A long timeout, because no client is waiting for these requests and a merger serves its masters first. */
 const COMPILE_BUDGET_MS = 20_000;
-/** Requests on their way at once; the queue group spreads them over the mergers. */
+/** Maximum requests in flight. The queue group spreads them across the mergers. */
 const AT_ONCE = 4;
 const TOTALS_BUDGET_MS = 2000;
 
-/** How large the estate is. Only the log needs it, so a failure gives undefined. */
+/** Returns the size of the estate, or undefined on failure, since only the log needs it. */
 export function findTotals(bus: Asker) {
   return bus.request(estateTotals, {}, startCall(TOTALS_BUDGET_MS)).catch(() => undefined);
 }
 
-/** The minions of all of these, each once. @throws ColonnadeError `unavailable` */
+/**
+ * Resolves `touched` to a list of distinct minions.
+ * @throws ColonnadeError `unavailable`
+ */
 export async function findTouched(bus: Asker, touched: readonly Touched[]): Promise<TouchedMinion[]> {
   const found = new Map<string, TouchedMinion>();
   const wanted = touched.some(({ kind }) => kind === 'all') ? [{ kind: 'all' } as const] : touched;
-  // An import may touch thousands of minions, one by one.
+  // An import can touch thousands of minions individually.
   await forEachAtOnce(wanted, AT_ONCE, async (one) => {
     let after: string | undefined;
     do {
@@ -49,9 +52,9 @@ export async function findTouched(bus: Asker, touched: readonly Touched[]): Prom
 }
 
 /**
- * Compiles minions, spread over the mergers, and hands over what comes together. Never throws for one of them; what `take`
- * throws ends it, after what is under way.
- * @param fresh from the store, whatever the mergers have cached
+ * Compiles minions across the mergers and passes each batch of results to `take`. A minion's error is a result, and is
+ * never thrown. If `take` throws, the error is rethrown once the requests in flight have finished.
+ * @param fresh read from the store, ignoring the mergers' caches
  */
 export async function compileMinions(
   bus: Asker,
@@ -67,7 +70,10 @@ export async function compileMinions(
   await forEachAtOnce(batches, AT_ONCE, (batch) => compileBatch(bus, batch, take, signal, fresh));
 }
 
-/** A merger answers for as many minions as fit a message, in order. The rest is then asked of any merger. */
+/**
+ * A merger returns results in order, for as many minions as fit in one message. The next request, to any merger, asks
+ * for the rest.
+ */
 async function compileBatch(
   bus: Asker,
   minions: readonly TouchedMinion[],
@@ -82,13 +88,13 @@ async function compileBatch(
   }
 }
 
-/** @returns the results for the first minions, at least for one; a failed request fails all of them */
+/** @returns results for a prefix of `minions`, at least one. If the request fails, every minion gets its error. */
 async function askMerger(bus: Asker, minions: readonly TouchedMinion[], fresh: boolean): Promise<Compiled[]> {
   const asked = minions.map(({ master, id }) => ({ master, minion_id: id }));
   const request = fresh ? { minions: asked, fresh } : { minions: asked };
   try {
     const { items } = await bus.request(mergerCompile, request, startCall(COMPILE_BUDGET_MS));
-    if (items.length === 0) throw new ColonnadeError('internal', 'pillar-merger has answered for no minion');
+    if (items.length === 0) throw new ColonnadeError('internal', 'pillar-merger returned no results');
     return minions.slice(0, items.length).map((minion, i) => ({ minion, result: resultOf(items[i]) }));
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError)) throw thrown;
@@ -100,6 +106,7 @@ type Item = z.output<typeof mergerCompile.response>['items'][number];
 
 function resultOf(item: Item | undefined): Compiled['result'] {
   if (item?.ok) return item.result;
-  const { code = 'internal', message = 'the merger left it out' } = item?.error ?? {};
+  const { code = 'internal', message = 'pillar-merger returned no result for this minion' } =
+    item?.error ?? {};
   return new ColonnadeError(code as ErrorCode, message);
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createForEach, forEachAtOnce } from './for-each.ts';
 
-test('of all calls together never more are at work than told, and each has its turn', async () => {
+test('limits concurrency across all calls, and runs every item', async () => {
   const forEach = createForEach(3);
   let running = 0;
   let most = 0;
@@ -20,7 +20,7 @@ test('of all calls together never more are at work than told, and each has its t
   assert.deepEqual(done, [1, 2, 3, 4, 5, 6, 7, 8, 9]);
 });
 
-test('after a fault no further one of its call is begun; those under way end first, and other calls go on', async () => {
+test('after a failure, a call starts no more items and waits for running ones, while other calls continue', async () => {
   const forEach = createForEach(2);
   const done: string[] = [];
   const faulty = forEach(['a', 'b', 'c'], async (name) => {

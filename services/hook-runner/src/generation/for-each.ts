@@ -1,10 +1,9 @@
-/** Does a piece of work for each. */
 type ForEach = <T>(items: readonly T[], work: (item: T) => Promise<void>) => Promise<void>;
 
 /**
- * Limits the pieces of work under way across all calls, and starts them in their order. A call ends only when all
- * pieces that it began have ended.
- * @throws the error of a call's first failed piece; that call then begins no further piece
+ * Creates a `forEach` whose concurrency limit is shared by all of its calls. Items start in order, and a call settles
+ * only after every item that it started has finished.
+ * @throws the first error of a call, after which that call starts no more items
  */
 export function createForEach(atOnce: number): ForEach {
   let free = atOnce;
@@ -32,7 +31,7 @@ export function createForEach(atOnce: number): ForEach {
   };
 }
 
-/** Does a piece of work for each, at most so many at once; see `createForEach`. */
+/** Runs `work` on each item, at most `atOnce` at a time. See `createForEach`. */
 export function forEachAtOnce<T>(
   items: readonly T[],
   atOnce: number,

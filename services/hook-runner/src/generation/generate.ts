@@ -21,19 +21,19 @@ export type GenerationDeps = {
   store: GenerationStore;
   runner: Pick<Runner, 'run' | 'hasHooks'>;
   telemetry: Telemetry;
-  /** Holds the generation under way, for those who ask. */
+  /** Holds the running generation, so that its progress can be queried. */
   running?: Set<Progress>;
-  /** `taking` starts no further minion. `hooks` ends the hooks under way. */
+  /** Aborting `taking` prevents more minions from starting. Aborting `hooks` stops the running hooks. */
   stop: { taking: AbortSignal; hooks: AbortSignal };
 };
 
 /**
- * One generation: run the first hooks, find the touched minions, compile their policies, run each one's hooks, swap,
- * and run the last hooks. A minion that fails keeps its old policies and fails the generation at its end, while the
- * others go on.
- * @param counting the totals for the first line of its log
- * @throws ColonnadeError `conflict` (another runner leads), `unavailable` (stopped, or a service is away). Its changes
- * then stay pending, and the policies that it has put into force are whole
+ * Runs one generation: runs the start hooks, finds the touched minions, compiles their policies, runs each minion's
+ * hooks, swaps the folders, and runs the end hooks. A minion that fails keeps its old policies while the others
+ * continue, and the generation is marked as failed at the end.
+ * @param counting the estate totals for the first log line
+ * @throws ColonnadeError `conflict` (another runner is the leader), `unavailable` (the runner is stopping, or a service
+ * is down). The changes then stay pending, and any policies already activated are complete.
  */
 export async function generate(
   pending: Pending,
@@ -92,7 +92,10 @@ export async function generate(
   return await finish(id, { failed, reason, causes }, work, { config, deps, hooks, watch });
 }
 
-/** A minion that was deleted and registered again keeps its folder. The hooks of the deletion may have changed it, so it is written again. */
+/**
+ * A minion that was deleted and registered again keeps its folder, but the deletion hooks may have changed that folder,
+ * so rewrite it.
+ */
 function rewriteRecreatedMinions(
   { gone }: Pending,
   found: readonly MinionName[],
@@ -103,7 +106,7 @@ function rewriteRecreatedMinions(
   if (returned.length > 0) store.beginSwap(returned);
 }
 
-/** Each failed minion has its own pause, so that it delays no change of another minion. */
+/** Each failed minion has its own retry delay, so that it does not hold up changes to other minions. */
 function triedAgain(failed: readonly Failure[], triesOf: Pending['tries']): Again[] {
   const chance = Math.random();
   return failed
@@ -114,10 +117,10 @@ function triedAgain(failed: readonly Failure[], triesOf: Pending['tries']): Agai
     });
 }
 
-/** The changes that a generation took, and what is left of them. */
+/** The changes that a generation handled, and the minions that it must retry. */
 type Work = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly Again[] };
 
-/** Wraps the bus, so that the time of requests to mergers counts towards their step. */
+/** Wraps the bus so that time spent on merger requests counts toward the compile step. */
 function timed(bus: GenerationDeps['bus'], watch: Stopwatch): GenerationDeps['bus'] {
   return { request: (...asked) => watch.time(STEPS.compile, () => bus.request(...asked)) };
 }
@@ -130,8 +133,8 @@ type Ending = {
 };
 
 /**
- * Reports the outcome. Without `work`, the changes stay pending. `updated` includes the minions that an earlier,
- * interrupted generation has updated.
+ * Reports the outcome. Without `work`, the changes stay pending. `updated` includes minions that were updated by an
+ * earlier, interrupted generation.
  */
 async function finish(
   id: string,
@@ -171,7 +174,7 @@ async function writeUpdated(
   if (record.status === 'failed') await writeFailure(files, record.id, messageOf(record));
 }
 
-/** Salt is told of new policies also when the hook for it fails: the list is then put into the queue here. */
+/** If the refresh hook fails, this queues the refresh itself, so that Salt still learns about the new policies. */
 async function runEndHooks(
   { id, endedAt, status, updated: names }: GenerationRecord,
   updated: readonly TouchedMinion[],
@@ -202,7 +205,7 @@ async function runEndHooks(
   return (await isQueued(stateDir, id)) ? 'waiting' : undefined;
 }
 
-/** A master's own minion says so in its inventory. */
+/** A minion that runs on a master reports one of these roles in its inventory. */
 function isPolicyServer({ roles }: TouchedMinion): boolean {
   return roles.includes('root') || roles.includes('policy-server');
 }

@@ -5,14 +5,14 @@ import { explainFailure, type RunResult } from '../run/run-hooks.ts';
 import type { Runner } from '../runner.ts';
 import { nameOf } from '../store/touches.ts';
 
-/** Why hooks stopped the action, or undefined if they did not. */
+/** The reason why hooks vetoed the action, or undefined if they did not. */
 type Refusal = string | undefined;
 
-/** What became of the hook that has Salt refresh pillars; `off`: there is none. */
+/** The outcome of the hook that tells Salt to refresh pillars. `off` means that the hook is disabled or missing. */
 type RefreshHook = 'ran' | 'failed' | 'off';
 
 export type GenerationHooks = {
-  /** Runs hooks that are not about one minion. */
+  /** Runs hooks that apply to the whole generation rather than to one minion. */
   run(
     event: HookEventName,
     generation: string,
@@ -24,19 +24,19 @@ export type GenerationHooks = {
     generation: string,
     parameters: Readonly<Record<string, string>>,
   ): Promise<RefreshHook>;
-  /** @param folder of the minion's next policies, or of those in force */
+  /** @param folder the minion's new policies for `ready`, or its active policies for `finished` */
   ready(generation: string, minion: TouchedMinion, folder: string): Promise<Refusal>;
   finished(generation: string, minion: TouchedMinion, folder: string): Promise<Refusal>;
-  /** Whether an event has any hook now. */
+  /** Whether the event currently has any hooks. */
   any(event: HookEventName): Promise<boolean>;
 };
 
-/** The name in the history of a generation's run of hooks. */
+/** The history ID of a generation's hook run for this event. */
 export function runIdOf(generation: string, event: HookEventName): string {
   return `generation:${generation}:${event}`;
 }
 
-/** The hooks of generations. Each run has its own name, so that a hook which has ended in it never runs again. */
+/** Runs the hooks for generations. Each run has its own ID, so a hook that has completed in a run is never repeated. */
 export function createGenerationHooks(
   runner: Pick<Runner, 'run' | 'hasHooks'>,
   signal: AbortSignal,

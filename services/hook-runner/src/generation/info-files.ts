@@ -2,7 +2,9 @@ import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
-/** policy-generation-info, as Rudder has it: what the last generations did, for people and for hooks. */
+/**
+ * The files in Rudder's `policy-generation-info` folder, which tell people and hooks what the latest generations did.
+ */
 export type InfoFiles = { nodeIds: string; minions: string; failure: string };
 
 export function infoFiles(stateDir: string): InfoFiles {
@@ -14,7 +16,7 @@ export function infoFiles(stateDir: string): InfoFiles {
   };
 }
 
-/** Replaces a file, and keeps the one before it under `.old`. Every generation does this, so nothing is synced. */
+/** Replaces a file and keeps the previous version as `.old`. Skips fsync, because this runs in every generation. */
 async function replaceKeepingOld(file: string, text: string): Promise<void> {
   const options = { mode: 0o644, draft: `${file}.new`, sync: false };
   await mkdir(path.dirname(file), { recursive: true, mode: 0o755 });
@@ -25,12 +27,12 @@ async function replaceKeepingOld(file: string, text: string): Promise<void> {
   await replaceFile(file, text, options);
 }
 
-/** One word of bash, whatever the text holds. */
+/** Quotes any string as a single bash word. */
 function quoteForBash(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Three bash arrays, sourceable; policy servers come first. */
+/** Returns a script that defines three bash arrays when sourced. Policy servers come first. */
 export function nodeIdsText(
   generation: string,
   servers: readonly string[],
@@ -49,7 +51,7 @@ export async function writeNodeIds(files: InfoFiles, text: string): Promise<void
   await replaceKeepingOld(files.nodeIds, text);
 }
 
-/** A line `master/minion` for each; neither can hold a line's end or begin with `#`. */
+/** Writes one `master/minion` line per minion. Neither ID can contain a newline or start with `#`. */
 export async function writeMinions(
   files: InfoFiles,
   generation: string,

@@ -16,7 +16,9 @@ import {
 } from './put-policies.ts';
 import { STEPS } from './step-times.ts';
 
-/** Characters of changed policies that wait in memory until all minions are compared. More are written in parts. */
+/**
+ * Changed policies are buffered until all minions have been compared, or until the buffer holds this many characters.
+ */
 const WAITING_CHARS = 8 * 2 ** 20;
 const BATCHES_AT_ONCE = 4;
 
@@ -24,11 +26,13 @@ type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'con
 type StepDeps = Omit<Putting, 'stateDir' | 'hooksTime'> & {
   progress: { minions: number; done: number };
   telemetry: Pick<Telemetry, 'generationWrites'>;
-  /** No further minion is begun after it. */
+  /** Once this is aborted, no more minions are started. */
   signal: AbortSignal;
 };
 
-/** What a generation does for its compiled minions: it compares them, logs how many have changed, and writes those. */
+/**
+ * Creates the step that compares compiled minions with their active policies, logs how many changed, and writes those.
+ */
 export function createMinionStep(rewrite: boolean, config: StepConfig, deps: StepDeps) {
   const { store, watch, progress } = deps;
   const failed: Failure[] = [];
@@ -38,7 +42,7 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
   const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
     failed,
-    /** Runs the hooks that an interrupted generation has not run. */
+    /** Runs the hooks that an interrupted generation did not get to. */
     async runOwed(): Promise<void> {
       for (const { minion, generation } of store.owed()) await runFinished(generation, minion, putting);
     },
@@ -60,8 +64,8 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
 }
 
 /**
- * If minions have hooks, each minion comes into force on its own, `concurrency` at once in the whole generation.
- * Without such hooks, they come into force in batches.
+ * If there are per-minion hooks, minions are activated individually, at most `concurrency` at a time across the
+ * generation. Otherwise they are activated in batches.
  */
 function createWriter(concurrency: number, putting: Putting & StepDeps, failed: Failure[]) {
   const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCHES_AT_ONCE)];
@@ -79,14 +83,14 @@ function createWriter(concurrency: number, putting: Putting & StepDeps, failed: 
 }
 
 function failureOf({ minion, result }: Compiled): Failure[] {
-  // A minion that was deleted meanwhile has an event of its own.
+  // If the minion was deleted in the meantime, its deletion event handles it.
   if (!(result instanceof ColonnadeError) || isGone(result)) return [];
-  // A fault of a merger is not the minion's, and another merger may not have it.
+  // An internal error is the merger's problem rather than the minion's, so another merger may succeed.
   const retryable = result.retryable || result.code === 'internal';
   return [{ minion, reason: `${result.code}: ${result.message}`, retryable }];
 }
 
-/** The minions whose policies differ from those in force, or whose policies in force are unknown. */
+/** Returns the minions whose compiled policies differ from the active ones, or whose active policies are unknown. */
 function findChanged(
   compiled: readonly Compiled[],
   rewrite: boolean,

@@ -13,9 +13,9 @@ import {
 } from './policy-folders.ts';
 
 /**
- * A folder of policies as the stream keeps it for standbys: deflated, `generation.json` on the first line and `pillar.json`
- * after it.
- * @returns undefined unless the minion's master serves generations. Other policies can be compiled again.
+ * Packs a policy folder for the stream that standbys read. The result is deflated, with `generation.json` on the first
+ * line and `pillar.json` after it.
+ * @returns undefined unless the minion's master serves generations, because other policies can be recompiled
  */
 export async function packPolicy(folder: string): Promise<Uint8Array | undefined> {
   const origin = await readOrigin(folder);
@@ -25,7 +25,7 @@ export async function packPolicy(folder: string): Promise<Uint8Array | undefined
   );
 }
 
-/** Puts packed policies into force. */
+/** Unpacks policies and activates them. */
 export async function unpackPolicy(packed: Uint8Array, folders: PolicyFolders): Promise<void> {
   const both = inflateRawSync(packed).toString();
   const end = both.indexOf('\n');

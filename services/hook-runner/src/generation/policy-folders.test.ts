@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError } from '@colonnade/contracts';
 import { folderFaultOf } from './policy-folders.ts';
 
-test('what is wrong with one folder is told; what is wrong with the whole disk, or no fault of files, is thrown', async () => {
+test('returns errors that affect one folder, and throws disk-wide errors and non-file errors', async () => {
   const faultOf = (thrown: Error) => folderFaultOf(() => Promise.reject(thrown));
   const ofFiles = (code: string) => Object.assign(new Error('no'), { code, syscall: 'open' });
   assert.equal(await faultOf(ofFiles('ENOTDIR')), 'its folder cannot be used: ENOTDIR');

@@ -4,12 +4,12 @@ import { type Accepted, decode, encodeOrdered, hooksAccepted } from '@colonnade/
 import { parseValue, type Value, type ValueObject } from '@colonnade/value';
 import { policyOf, sealedNames, wasSealed } from './policy-text.ts';
 
-/** The folders of one minion's policies: those in force, the next ones during a generation, and the previous ones. */
+/** A minion's policy folders: the active policies, the new ones during a generation, and the previous ones. */
 export type PolicyFolders = { current: string; next: string; archive: string };
 
 /**
- * Rudder's layout below `share`, with the master above the minion, since two masters may have minions of one
- * name. Neither id can hold a slash or be `..`.
+ * Follows Rudder's layout under `share`, but adds a level for the master, since two masters can have minions with the
+ * same name. Neither ID can contain a slash or be `..`.
  */
 export function policyFolders(stateDir: string, master: string, minion: string): PolicyFolders {
   const base = path.join(stateDir, 'share', master, minion);
@@ -22,25 +22,28 @@ export function policyFolders(stateDir: string, master: string, minion: string):
 
 export const POLICY_FILE = 'pillar.json';
 
-/** The pillar in a folder of policies; undefined: there is none. */
+/** Returns the pillar in a policy folder, or undefined if there is none. */
 export async function readPolicy(folder: string): Promise<{ readonly [name: string]: Value } | undefined> {
   const text = await readFile(path.join(folder, POLICY_FILE)).catch(() => undefined);
   return text === undefined ? undefined : (parseValue(text) as { readonly [name: string]: Value });
 }
 
-/** Beside the pillar of a minion that has rules, or whose master serves generations. */
+/** Stored next to the pillar if the minion has rules or its master serves generations. */
 const ORIGIN_FILE = 'generation.json';
 export const zOrigin = hooksAccepted.response.omit({ pillar: true });
 export type Origin = Omit<Accepted, 'pillar'>;
 
-/** Which generation wrote a folder of policies, and where its secrets come from; empty if the folder does not say. */
+/**
+ * Returns the generation that wrote a policy folder and the sources of its secrets, or an empty object if they are not
+ * recorded.
+ */
 export async function readOrigin(folder: string): Promise<Origin> {
   return await readFile(path.join(folder, ORIGIN_FILE))
     .then((text) => decode(zOrigin, text))
     .catch(() => ({}));
 }
 
-/** The digest of the policies in a folder, as `policyOf` has it; undefined: there are none, or none that can be read. */
+/** Returns the `policyOf` digest of the policies in a folder, or undefined if they are missing or unreadable. */
 export async function readDigest(folder: string): Promise<string | undefined> {
   const pillar = await readPolicy(folder).catch(() => undefined);
   if (pillar === undefined) return undefined;
@@ -48,7 +51,7 @@ export async function readDigest(folder: string): Promise<string | undefined> {
   return policyOf({ pillar, secrets: sealedNames(pillar), sources }).digest;
 }
 
-/** Writes a minion's next policies beside those in force. It removes what an interrupted generation has left there. */
+/** Writes a minion's new policies next to the active ones, replacing anything left by an interrupted generation. */
 export async function writeNext({ next }: PolicyFolders, text: string, origin?: Origin): Promise<void> {
   // The usual case: the folder is missing, and its parent exists.
   const isMade = await mkdir(next, { mode: 0o700 }).then(
@@ -66,12 +69,12 @@ export async function writeNext({ next }: PolicyFolders, text: string, origin?: 
 }
 
 /**
- * Puts the next policies into force: those in force become the archive, and the next ones take their place. A reader
- * sees the old ones, none for a moment, or the new ones, but never a part. After a crash between the two renames,
- * `repairFolders` completes the swap. After an error there, the old ones are put back.
+ * Activates the new policies: the active folder becomes the archive, and the new folder takes its place. A reader sees
+ * the old policies, briefly none, or the new ones, but never a partial set. If the process crashes between the two
+ * renames, `repairFolders` completes the swap. If the second rename fails, the old policies are restored.
  */
 export async function swapFolders({ current, next, archive }: PolicyFolders): Promise<void> {
-  // Without any in force, those in the archive may be the only ones there are.
+  // If there are no active policies, the archive may hold the only copy, so keep it.
   if (await isThere(current)) {
     await removePolicies(archive);
     await rename(current, archive);
@@ -84,7 +87,7 @@ export async function swapFolders({ current, next, archive }: PolicyFolders): Pr
   }
 }
 
-/** A folder of policies holds one file, as a rule; whatever else is in it goes too. */
+/** A policy folder usually holds just one file. If it holds more, fall back to a recursive removal. */
 async function removePolicies(folder: string): Promise<void> {
   try {
     await unlink(path.join(folder, POLICY_FILE));
@@ -95,8 +98,8 @@ async function removePolicies(folder: string): Promise<void> {
 }
 
 /**
- * To seal a pillar or a field purges what it was before; so nothing plain of it may stay in the archive.
- * @param text the pillar that is in force now
+ * Encrypting a pillar or field purges its earlier values, so this removes an archive that may still hold the plaintext.
+ * @param text the active pillar
  */
 export async function dropUnsealed({ archive }: PolicyFolders, text: string): Promise<void> {
   if (!text.includes('"$enc":')) return;
@@ -107,15 +110,15 @@ export async function dropUnsealed({ archive }: PolicyFolders, text: string): Pr
     await rm(archive, { recursive: true, force: true });
 }
 
-/** Ends a swap that was cut short, and drops next policies nobody approved. */
+/** Completes an interrupted swap, and discards new policies that were never approved. */
 export async function repairFolders({ current, next, archive }: PolicyFolders): Promise<void> {
   const [hasCurrent, hasNext, hasArchive] = await Promise.all([current, next, archive].map(isThere));
-  // An archive without policies in force exists only in the middle of a swap, so the next policies were approved.
+  // An archive without active policies only occurs in the middle of a swap, so the new policies were approved.
   if (!hasCurrent && hasArchive) return await rename(hasNext ? next : archive, current);
   if (hasNext) await rm(next, { recursive: true, force: true });
 }
 
-/** Every minion that has a folder. */
+/** Lists every minion that has a folder. */
 export async function listFolders(stateDir: string): Promise<{ master: string; id: string }[]> {
   const share = path.join(stateDir, 'share');
   const found: { master: string; id: string }[] = [];
@@ -136,7 +139,7 @@ async function isThere(file: string): Promise<boolean> {
   );
 }
 
-/** These errors of one folder hit all folders. */
+/** These errors affect every folder, not just the one where they occurred. */
 const OF_ALL: ReadonlySet<string> = new Set([
   'ENOSPC',
   'EDQUOT',
@@ -148,9 +151,9 @@ const OF_ALL: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * Works on the folders of one minion.
- * @returns the fault, if it concerns only these folders, such as a file in their place or missing rights
- * @throws any other error of the work
+ * Runs `work` on one minion's folders.
+ * @returns the problem if it affects only these folders, such as a file in their place or missing permissions
+ * @throws any other error from `work`
  */
 export async function folderFaultOf(work: () => Promise<unknown>): Promise<string | undefined> {
   try {

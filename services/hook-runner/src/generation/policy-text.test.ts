@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Value } from '@colonnade/value';
 import { policyOf } from './policy-text.ts';
 
-test('a merged secret changes with each of its parts, but not with a rewrap', () => {
+test('the digest of a merged secret changes with any of its parts, but not with a rewrap', () => {
   const digest = (plain: Value, kid: string, ct_b64: string) => {
     const parts = [plain, { $enc: { kid, ct_b64 } }];
     return policyOf({ pillar: { s: { $enc: { merge: 'deep', parts } } }, secrets: ['s'] }).digest;

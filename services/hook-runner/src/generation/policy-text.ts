@@ -9,7 +9,10 @@ export type CompiledPillar = {
 };
 type Pillar = { readonly [name: string]: Value };
 
-/** The file of a minion's policies, and what makes two of them the same: a digest of `contentOf`. Each value is written once for both. */
+/**
+ * Returns the text of a minion's policy file, and the digest of `contentOf` that is used to compare policies. Each
+ * value is serialized once for both.
+ */
 export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: string; digest: string } {
   const sealed = new Set(secrets);
   let text = '';
@@ -27,8 +30,8 @@ export function policyOf({ pillar, secrets, sources }: CompiledPillar): { text: 
 }
 
 /**
- * Names and values, and of a secret its ciphertext alone. Key id, wrapped key and nonces are left out: they change when a
- * key is rotated, and the secret does not.
+ * Returns the names and values to compare, with each secret reduced to its ciphertext. The key ID, wrapped key and
+ * nonces are left out because key rotation changes them without changing the secret.
  */
 export function contentOf(pillar: Pillar, secrets: readonly string[] = sealedNames(pillar)) {
   const sealed = new Set(secrets);
@@ -39,12 +42,14 @@ export function contentOf(pillar: Pillar, secrets: readonly string[] = sealedNam
   return content;
 }
 
-/** The secrets of a pillar as a file has it: nothing else can be an object with this key. */
+/** Finds the secrets in a pillar that was read from a file. Only a secret can be an object with a `$enc` key. */
 export function sealedNames(pillar: Pillar): string[] {
   return Object.keys(pillar).filter((name) => isSealed(pillar[name]));
 }
 
-/** Whether a value may have held in the clear what is secret now. A field may have moved while it was sealed. */
+/**
+ * Whether `before` may contain plaintext that is encrypted in `now`. A field may have been moved as well as encrypted.
+ */
 export function wasSealed(before: Value | undefined, now: Value): boolean {
   if (before === undefined || isSealed(before)) return false;
   return countSealed(now) > countSealed(before) || coversPlain(before, now);
@@ -69,7 +74,7 @@ function ciphertextOf(value: Value): Value {
   const sealed = isObject(value) ? value.$enc : undefined;
   if (isObject(sealed) && Array.isArray(sealed.parts))
     return orderedText([sealed.merge ?? null, ...sealed.parts.map(ciphertextOf)]);
-  // What is not sealed as it should be is compared as it is.
+  // Anything that is not a well-formed secret is compared unchanged.
   return isObject(sealed) && typeof sealed.ct_b64 === 'string' ? sealed.ct_b64 : value;
 }
 

@@ -4,7 +4,7 @@ import type { GenerationStore } from '../store/generation-store.ts';
 import type { Pending } from '../store/touches.ts';
 import type { Stopwatch } from './step-times.ts';
 
-/** A generation under way. It counts its own minions here. */
+/** The state of a running generation, which updates the minion counts as it goes. */
 export type Progress = {
   id: string;
   pending: Pending;
@@ -14,7 +14,10 @@ export type Progress = {
   done: number;
 };
 
-/** What runs now, whether more is due, and what ran last. @throws ColonnadeError `unavailable` */
+/**
+ * Reports the running generation, whether another is due, and the last one that ran.
+ * @throws ColonnadeError `unavailable`
+ */
 export function viewProgress(
   progress: Progress | undefined,
   store: Pick<GenerationStore, 'pending' | 'history'>,

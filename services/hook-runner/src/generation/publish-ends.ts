@@ -12,7 +12,10 @@ import type { GenerationRecord, GenerationStore } from '../store/generation-stor
 
 const BUDGET_MS = 2000;
 
-/** Publishes `generation.finished` or `generation.failed` for the next generation that lacks it. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Publishes `generation.finished` or `generation.failed` for the next generation whose event is still unpublished.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function publishGenerationEnd(
   bus: Pick<Bus, 'publishDurable'>,
   store: GenerationStore,
@@ -25,7 +28,7 @@ export async function publishGenerationEnd(
   return 'more';
 }
 
-/** The event has no reason, because a hook may have written anything into it. */
+/** The event omits the failure reason, because that can contain arbitrary hook output. */
 function messageOf({ id, endedAt, status, updated, failed }: GenerationRecord) {
   const type = `generation.${status}` as const;
   const event = buildOwnEvent({

@@ -25,7 +25,7 @@ const minionOf = (id: string): TouchedMinion => ({
 });
 const SEALED = { $enc: { v: 1, alg: 'A', kid: 'k', nonce_b64: 'n', ct_b64: 'c', dek_wrapped_b64: 'w' } };
 
-/** A state folder with its file, and generations on them, each of which has the hooks it is given. */
+/** Sets up a state folder and database for running generations, each with its own hooks. */
 async function startWorld() {
   const owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('put')).path;
@@ -72,7 +72,7 @@ async function startWorld() {
     foldersOf,
     read,
     readAll: () => Promise.all(IDS.map((id) => read(id))),
-    /** What the next leader does before anything else. */
+    /** Repairs the folders, as a new leader does on startup. */
     repair: async () => {
       for (const id of IDS) await repairFolders(foldersOf(id));
     },
@@ -87,8 +87,8 @@ const broken = () => {
   throw new ColonnadeError('unavailable', 'cut');
 };
 
-describe('policies that come into force together', () => {
-  test('all are written, noted and told of; the same ones again change nothing', async () => {
+describe('activating policies in a batch', () => {
+  test('writes, records and reports every minion, and does nothing for unchanged policies', async () => {
     await using world = await startWorld();
     const store = world.open();
     await world.stepOf(store).take(compiled(1));
@@ -100,7 +100,7 @@ describe('policies that come into force together', () => {
     assert.deepEqual(world.ran, []);
   });
 
-  test('the log says once how many will be written, before the first one; only large policies go in parts', async () => {
+  test('logs the number of minions once before writing, and writes in parts only when policies are large', async () => {
     await using world = await startWorld();
     const store = world.open();
     const generate = async (first: unknown, second: unknown) => {
@@ -116,7 +116,7 @@ describe('policies that come into force together', () => {
     assert.deepEqual([isEarly, ...lines], [true, [1, 1, 2], [2, 3, 0]]);
   });
 
-  test('who does not lead any more swaps nothing, and notes nothing', async () => {
+  test('a former leader swaps and records nothing', async () => {
     await using world = await startWorld();
     const old = world.open();
     await world.stepOf(old).take(compiled(1));
@@ -129,14 +129,14 @@ describe('policies that come into force together', () => {
     assert.deepEqual(await world.readAll(), [2, 2, 2]);
   });
 
-  /** Where it is cut, and what is in force before anything is repaired. */
+  /** Where the generation is interrupted, and which policies are active before the repair. */
   const cuts: readonly [string, (store: GenerationStore) => GenerationStore, number][] = [
     ['before the fence', (store) => ({ ...store, beginSwap: broken }), 1],
     ['after the swaps, before their note', (store) => ({ ...store, noteSwapped: broken }), 2],
   ];
   for (const [when, cut, inForce] of cuts) {
     for (const wanted of [2, 1]) {
-      test(`cut ${when}, and ${wanted} is wanted after it: everybody has it, and the one before is kept`, async () => {
+      test(`interrupted ${when}, then asked for ${wanted}: every minion gets it, and the previous version is archived`, async () => {
         await using world = await startWorld();
         const store = world.open();
         await world.stepOf(store).take(compiled(0));
@@ -161,7 +161,7 @@ describe('policies that come into force together', () => {
     }
   }
 
-  test('a swap that fails for one leaves the others whole, and the next generation ends it', async () => {
+  test("one minion's failed swap leaves the others intact, and the next generation completes it", async () => {
     await using world = await startWorld();
     const store = world.open();
     await world.stepOf(store).take(compiled(1));
@@ -181,7 +181,7 @@ describe('policies that come into force together', () => {
     assert.equal(await world.read('b', 'archive'), 1);
   });
 
-  test('a file in the place of a folder is the trouble of one minion, until it is gone', async () => {
+  test('a file in place of a folder fails only that minion, until the file is removed', async () => {
     await using world = await startWorld();
     const store = world.open();
     const place = path.dirname(world.foldersOf('b').current);
@@ -200,7 +200,7 @@ describe('policies that come into force together', () => {
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
   });
 
-  test('policies in force that cannot be read are written anew', async () => {
+  test('rewrites active policies that are unreadable', async () => {
     await using world = await startWorld();
     const store = world.open();
     await mkdir(world.foldersOf('a').current, { recursive: true });
@@ -209,12 +209,12 @@ describe('policies that come into force together', () => {
     assert.deepEqual(await world.readAll(), [1, 1, 1]);
   });
 
-  test('cut before the archive is cleaned: nothing plain of a secret stays after the next generation', async () => {
+  test("if interrupted before the archive is cleaned, the next generation removes the secret's plaintext", async () => {
     await using world = await startWorld();
     const store = world.open();
     await world.stepOf(store).take(compiled('plain'));
     const sealed = compiled(SEALED, ['v']);
-    // The swaps are done by hand: cut between them and what follows.
+    // Swap by hand, to simulate a crash right after the swaps.
     const { swapFolders, writeNext } = await import('./policy-folders.ts');
     const { policyOf } = await import('./policy-text.ts');
     store.beginSwap(IDS.map(minionOf));
@@ -228,10 +228,10 @@ describe('policies that come into force together', () => {
   });
 });
 
-describe('policies with hooks for each minion', () => {
+describe('activating policies with per-minion hooks', () => {
   const any = async () => true;
 
-  test('one minion after the other, and a refusal is its own', async () => {
+  test('handles minions one at a time, and a veto affects only its own minion', async () => {
     await using world = await startWorld();
     const store = world.open();
     const ready: GenerationHooks['ready'] = async (_, { id }) => {
@@ -250,7 +250,7 @@ describe('policies with hooks for each minion', () => {
     assert.deepEqual(store.owed(), []);
   });
 
-  test('several at once, but never more than told, of all answers together', async () => {
+  test('runs minions concurrently, within one limit for all merger responses', async () => {
     await using world = await startWorld();
     let running = 0;
     let most = 0;
@@ -272,7 +272,7 @@ describe('policies with hooks for each minion', () => {
     );
   });
 
-  test('only the time of the hooks counts; whose turn comes after it keeps its policies, and is tried again', async (t) => {
+  test('only hook time counts toward the limit, and minions past it keep their policies and are retried', async (t) => {
     let nowMs = 0;
     t.mock.method(performance, 'now', () => nowMs);
     await using world = await startWorld();
@@ -290,12 +290,12 @@ describe('policies with hooks for each minion', () => {
     await step.take(compiled(1));
     assert.deepEqual(
       step.failed.map(({ minion, reason, retryable }) => [minion.id, reason, retryable]),
-      [['c', 'the time for hooks is used up', true]],
+      [['c', "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)", true]],
     );
     assert.deepEqual(await world.readAll(), [1, 1, undefined]);
   });
 
-  test('no minion is begun after the runner was told to stop', async () => {
+  test('starts no more minions after the runner is told to stop', async () => {
     await using world = await startWorld();
     const stop = new AbortController();
     await world
@@ -304,7 +304,7 @@ describe('policies with hooks for each minion', () => {
     assert.deepEqual(await world.readAll(), [1, undefined, undefined]);
   });
 
-  test('a fault of a merger is tried again', async () => {
+  test("retries after a merger's internal error", async () => {
     await using world = await startWorld();
     const step = world.stepOf(world.open());
     const codes = ['internal', 'unavailable', 'too_large'] as const;
@@ -317,7 +317,7 @@ describe('policies with hooks for each minion', () => {
     );
   });
 
-  test('finished hooks that a generation was cut before run with the next one, under its name', async () => {
+  test('the next generation runs the node-finished hooks that an interrupted one missed, under the original ID', async () => {
     await using world = await startWorld();
     const step = world.stepOf(world.open(), { any, finished: broken });
     await assert.rejects(step.take(compiled(1)), { code: 'unavailable' });

@@ -21,35 +21,40 @@ import { STEPS, type Stopwatch } from './step-times.ts';
 export type Next = Swapped & {
   text: string;
   origin?: Origin | undefined;
-  /** The policies in force are unknown. An interrupted generation may already have put these into force. */
+  /** True if the active policies are unknown. An interrupted generation may already have activated the new ones. */
   unknown: boolean;
 };
 export type Putting = {
   generation: string;
   stateDir: string;
-  /** What is left of the time for node-ready hooks, of all minions together. */
+  /** The remaining time for node-ready hooks, shared by all minions. */
   hooksTime: { leftMs: number };
   store: GenerationStore;
   hooks: GenerationHooks;
   watch: Stopwatch;
 };
-/** A minion whose policies were not put into force, or not removed, and whether to retry it without a change. */
+/** A minion whose policies could not be activated or removed, and whether to retry without waiting for a change. */
 export type Failure = { minion: MinionName; reason: string; retryable: boolean; gone?: true };
-/** Whether the folders of the hooks of minions hold any. */
+/** Whether each of the per-minion events has any hooks. */
 export type NodeHooks = { ready: boolean; finished: boolean };
 
-/** An unusable folder fails only its own minion. @returns the minions for which `work` returns true */
+/**
+ * An unusable folder fails only its own minion.
+ * @returns the minions for which `work` returns true
+ */
 type Choose = (some: readonly Next[], work: (next: Next) => Promise<boolean>) => Promise<Next[]>;
 
 const NO_ROOM = 'the copy for standbys has no room for its policies: raise streams.hook_history_mib';
 
-/** Minions whose files are written or renamed at once: Node.js has four threads for that, and batches overlap. */
+/**
+ * How many minions have their files written or renamed at once. Node.js has four file I/O threads, and batches overlap.
+ */
 const FILES_AT_ONCE = 8;
 
 /**
- * Puts a group of policies into force, with one check of the fence and one transaction for all. A crash in between
- * leaves whole policies without a digest, so the next generation compares the files themselves.
- * @returns the minions that hooks refused, and those whose folder cannot be used
+ * Activates a group of policies with a single fence check and a single transaction. A crash partway through leaves
+ * complete policies with no recorded digest, so the next generation compares the files themselves.
+ * @returns the minions that hooks vetoed or whose folder is unusable
  * @throws ColonnadeError `conflict`, `unavailable`
  */
 export async function putPolicies(
@@ -108,8 +113,8 @@ function writeNextOf({ minion, text, origin }: Next, putting: Putting): Promise<
 }
 
 /**
- * After a takeover, writes the policies that the last leader has reported already. They need no hooks and no refresh.
- * @returns the other minions, including those whose folder has different policies
+ * After a takeover, writes the policies that the previous leader already reported. These need no hooks and no refresh.
+ * @returns the remaining minions, including those whose folder holds different policies
  */
 async function rebuildReported(
   all: readonly Next[],
@@ -126,7 +131,7 @@ async function rebuildReported(
     const folders = foldersOf(putting, next.minion);
     const found = await readDigest(folders.current);
     if (found === next.digest) return true;
-    // A served minion without a folder has to be shared again.
+    // If a minion is served from its generation and has no folder, its policies must be shared with the standbys again.
     if (found !== undefined || next.origin?.sources !== undefined) return !handled.delete(next);
     await writeNextOf(next, putting);
     await swapFolders(folders);
@@ -137,8 +142,9 @@ async function rebuildReported(
 }
 
 /**
- * Waits until standbys can serve these policies. After a later refusal, nothing could compute them again.
- * @returns the minions that may come into force. The others are added to `refused`.
+ * Waits until the standbys can serve these policies, because they could not be recomputed if a later change were
+ * vetoed.
+ * @returns the minions that can be activated. The others are added to `refused`.
  */
 async function shareWithStandbys(
   some: readonly Next[],
@@ -168,13 +174,14 @@ async function shareWithStandbys(
   return readable.filter(({ minion }) => !tooLarge.includes(minion));
 }
 
-/** Whether a generation that was cut short has put these policies into force already. */
+/** Whether an interrupted generation has already activated these policies. */
 async function isInForce(next: Next, putting: Putting): Promise<boolean> {
   return next.unknown && (await readDigest(foldersOf(putting, next.minion).current)) === next.digest;
 }
 
 /**
- * Why a minion's new policies may not be put into force. As in Rudder, a hook's refusal holds until something changes.
+ * Returns the reason, if any, why a minion's new policies cannot be activated. As in Rudder, a hook's veto is not
+ * retried until something changes.
  */
 async function refusalOf(
   minion: TouchedMinion,
@@ -185,7 +192,7 @@ async function refusalOf(
   const isLate = hooksTime.leftMs <= 0;
   const beganMs = performance.now();
   const reason = isLate
-    ? 'the time for hooks is used up'
+    ? "the generation's time limit for hooks was reached (GENERATION_HOOKS_MS)"
     : await watch.time(STEPS.readyHooks, () => hooks.ready(generation, minion, next));
   hooksTime.leftMs -= performance.now() - beganMs;
   if (reason === undefined) return undefined;
@@ -193,7 +200,7 @@ async function refusalOf(
   return { reason, retryable: isLate };
 }
 
-/** The policies are in force: what these hooks say is on record, and changes nothing. */
+/** The policies are already active, so the results of these hooks are recorded but have no effect. */
 export async function runFinished(
   generation: string,
   minion: TouchedMinion,

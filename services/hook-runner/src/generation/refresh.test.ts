@@ -20,7 +20,9 @@ import { infoFiles } from './info-files.ts';
 const ID = '2026-01-31T12:00:00.000Z';
 const FOLDER = 'policy-generation-finished';
 
-/** One generation that updates the minion east/a, with the shipped hooks and those of a user; then the masters are told. */
+/**
+ * Runs one generation that updates east/a, with the shipped hooks plus the given ones, and then notifies the masters.
+ */
 async function generateWith(hooks: Readonly<Record<string, string | undefined>>) {
   await using owned = new AsyncDisposableStack();
   const dir = owned.use(await tempDir('refresh')).path;
@@ -73,7 +75,7 @@ async function generateWith(hooks: Readonly<Record<string, string | undefined>>)
   return { log, before, told, ran, notRun: run?.not_run, said, failed, message, atEnd: store.history(1)[0] };
 }
 
-test('a failing hook of a user does not keep Salt from being told; the history names the hooks that did not run', async () => {
+test("Salt is notified even if a user's hook fails, and the history lists the hooks that did not run", async () => {
   const { before, told, ran, notRun, said } = await generateWith({
     '10-notify': 'echo "no relay" >&2; exit 1',
     '60-after': 'exit 0',
@@ -85,19 +87,19 @@ test('a failing hook of a user does not keep Salt from being told; the history n
   assert.deepEqual(said, ['no relay']);
 });
 
-test('when the hook that tells Salt fails itself, Salt is told all the same, and the other hooks run', async () => {
+test('if the refresh hook itself fails, Salt is still notified and the other hooks run', async () => {
   const { told, ran } = await generateWith({ '50-salt-refresh-pillar': 'exit 1', '60-after': 'exit 0' });
   assert.deepEqual(told, [['a']]);
   assert.deepEqual(ran, ['50-salt-refresh-pillar error', '60-after ok']);
 });
 
-test('who switches that hook off has Salt told of nothing', async () => {
+test('Salt is not notified if the refresh hook is disabled', async () => {
   const { before, told } = await generateWith({ '50-salt-refresh-pillar': undefined });
   assert.equal(before, 'off');
   assert.deepEqual(told, []);
 });
 
-test('what a hook says that refuses new policies reaches the generation and the message of the failure', async () => {
+test("the output of a hook that vetoes new policies appears in the generation's record and failure message", async () => {
   const check = `echo "line 12: syntax error near 'banner'" >&2; exit 1`;
   const { failed, message, atEnd } = await generateWith({
     '../policy-generation-node-ready/20-check': check,
@@ -109,7 +111,7 @@ test('what a hook says that refuses new policies reaches the generation and the 
   assert.ok(message.endsWith(`east/a: ${reason}\n`), message);
 });
 
-test('the log of generations has a level of its own', async () => {
+test('generations have their own log level', async () => {
   const { log } = await generateWith({});
   assert.deepEqual(
     [...new Set(log.map(({ namespace }) => namespace))],

@@ -12,7 +12,7 @@ const DAY_MS = 86_400_000;
 const ALL: Touched = { kind: 'all' };
 const east = (id: string) => ({ master: 'east', id });
 
-/** Folders of three minions, of which only `here` is in the estate. */
+/** Creates folders for three minions, of which only `here` is in the estate. */
 async function startWorld() {
   const owned = new AsyncDisposableStack();
   const { path: stateDir } = owned.use(await tempDir('gone'));
@@ -38,7 +38,7 @@ async function startWorld() {
   };
 }
 
-test('who is not in the estate keeps its folder until it is told to be gone, whatever is generated', async () => {
+test('a minion missing from the estate keeps its folder until its deletion is reported', async () => {
   await using world = await startWorld();
   world.store.touch([ALL]);
   world.store.touch([{ kind: 'minion', ...east('deleted') }]);
@@ -50,7 +50,7 @@ test('who is not in the estate keeps its folder until it is told to be gone, wha
   assert.deepEqual(await world.left(), ['here', 'moved'], 'who was registered again keeps its own');
 });
 
-test('a folder of nobody goes when the stream cannot tell of a deletion any more', async () => {
+test('an orphaned folder is removed once its deletion event would have expired from the stream', async () => {
   await using world = await startWorld();
   world.store.touch([ALL]);
   await world.remove();
@@ -62,7 +62,7 @@ test('a folder of nobody goes when the stream cannot tell of a deletion any more
   assert.deepEqual(await world.left(), ['here']);
 });
 
-test('a folder that cannot be removed is tried again as one that is gone', async () => {
+test('a folder that cannot be removed is retried as a deletion', async () => {
   await using world = await startWorld();
   const place = path.join(world.stateDir, 'share', 'west');
   await writeFile(place, 'a file in the place of a folder');

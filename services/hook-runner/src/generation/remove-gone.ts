@@ -4,12 +4,14 @@ import { type MinionName, nameOf, type Pending } from '../store/touches.ts';
 import { folderFaultOf, listFolders, policyFolders, removeFolders } from './policy-folders.ts';
 import type { Failure } from './put-policies.ts';
 
-/** The stream keeps the event of a deletion for seven days. A folder without such an event is removed after that. */
+/**
+ * The stream keeps deletion events for seven days, so an orphaned folder is removed if none has arrived after eight.
+ */
 const LOST_MS = 8 * 86_400_000;
 
 /**
- * Removes the policies of deleted minions whose hooks have ended. A minion that is merely missing keeps its folder,
- * because the hooks of its deletion may still have to run, and they get that folder.
+ * Removes the policies of deleted minions whose hooks have finished. A minion that is merely missing keeps its folder,
+ * because its deletion hooks may not have run yet, and they need that folder.
  */
 export async function removeGone(
   { touched, gone }: Pick<Pending, 'touched' | 'gone'>,

@@ -1,17 +1,20 @@
 import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 
-/** How long the next generation waits: at most, and at least, however many changes come meanwhile. Milliseconds. */
+/**
+ * The delay before the next generation. Incoming changes can shorten it from `atMostMs` to `atLeastMs`, but no further.
+ */
 export type Pause = { atMostMs: number; atLeastMs: number; failures: number };
 
-/** The first pause after a failure that may pass by itself. */
+/** The first delay after a failure that may be temporary. */
 export const RETRY_MS = 5000;
 const LONGEST_MS = 10 * 60 * 1000;
-/** From the second failure on, a change does not bring the next generation at once either. */
+/** From the second failure on, even a new change has to wait before it triggers a generation. */
 const AFTER_CHANGE: Backoff = { firstMs: 5000, maxMs: 60_000 };
 
 /**
- * The pause after a generation that was stopped or broke off. It grows, because the generations may cause their own failure.
- * @param failures in a row, for the same reason
+ * Returns the delay after a generation that was vetoed or aborted. The delay grows because the generations themselves
+ * may be causing the failure.
+ * @param failures the number of consecutive failures with the same reason
  */
 export function pauseAfterFailure(failures: number, firstMs: number, chance: number = Math.random()): Pause {
   const atMostMs = growingMs(failures, firstMs, chance);
@@ -20,8 +23,8 @@ export function pauseAfterFailure(failures: number, firstMs: number, chance: num
 }
 
 /**
- * The pause before the next try of minions that have failed so often, milliseconds. Other minions do not wait for them.
- * @param chance from 0 to 1, shared by the minions of one generation, so that they are tried together
+ * Returns the delay before retrying a minion that has failed `tries` times. Other minions do not wait for it.
+ * @param chance a number from 0 to 1 that all minions in a generation share, so that they are retried together
  */
 export function retryInMs(tries: number, chance: number): number {
   return growingMs(tries, RETRY_MS, chance);

@@ -16,7 +16,7 @@ import { createScheduler } from './scheduler.ts';
 
 type Answer = (minion: string) => unknown;
 
-/** A scheduler on a real store, with a clock that the test moves. */
+/** Sets up a scheduler with a real store and a clock that the test controls. */
 async function startWorld(
   compile: Answer,
   refusal?: () => string | undefined,
@@ -71,7 +71,10 @@ async function startWorld(
   telemetry.generationBegan = (_id, _touched, _causes, totals) => void estate.logged.push(totals);
   const never = new AbortController().signal;
   const scheduler = createScheduler(config, { bus: { request }, store, runner, telemetry }, () => nowMs);
-  /** Moves the clock on, and runs rounds as the job does. @returns the pause that follows */
+  /**
+   * Advances the clock and runs rounds the way the job does.
+   * @returns the delay before the next round
+   */
   const run = async (afterMs = 0): Promise<number> => {
     nowMs += afterMs;
     for (;;) {
@@ -81,7 +84,7 @@ async function startWorld(
   };
   return {
     run,
-    /** From now on, each look of the store at the clock takes a millisecond. */
+    /** From now on, the clock advances by a millisecond each time the store reads it. */
     letClockRun() {
       tickMs = 1;
     },
@@ -104,7 +107,7 @@ const away = () => ({ ok: false, error: { code: 'unavailable', message: 'nobody 
 const between = (ms: number, least: number, most: number) =>
   assert.ok(ms >= least && ms <= most, `${ms} is not from ${least} to ${most}`);
 
-test('after a generation that went well it waits for the next change, and looks after a minute', async () => {
+test('after a successful generation, waits for the next change and checks again in a minute', async () => {
   await using world = await startWorld(fine);
   assert.equal(await world.run(), 60_000);
   world.touch();
@@ -115,7 +118,7 @@ test('after a generation that went well it waits for the next change, and looks 
   assert.equal(world.count(), 2);
 });
 
-test('what no merger could compile is tried again after five seconds, then ten, and so on', async () => {
+test('retries a minion that no merger could compile after five seconds, then ten, and so on', async () => {
   let answer: Answer = away;
   await using world = await startWorld((id) => answer(id));
   world.touch();
@@ -139,7 +142,7 @@ test('a retry is not missed when the timer fires a millisecond early', async () 
   assert.equal(world.count(), 2);
 });
 
-test('a change of another minion does not wait for one that fails, and does not have it tried before its time', async () => {
+test('a change to another minion neither waits for a failing minion nor retries it early', async () => {
   await using world = await startWorld((id) => (id === 'a' ? away() : fine()));
   world.touch('a');
   let pauseMs = 0;
@@ -150,14 +153,14 @@ test('a change of another minion does not wait for one that fails, and does not 
     between(await world.run(), 40_000, 48_001);
   }
   assert.deepEqual(world.compiled, ['b', 'c', 'd']);
-  // A change of its own does bring it, once; the pause goes on to grow.
+  // A change to the failing minion does trigger one retry, and the delay keeps growing.
   world.touch('a');
   assert.equal(await world.run(), 60_000, 'it looks once a minute anyway');
   between(world.dueInMs() ?? 0, 80_000, 96_001);
   assert.deepEqual(world.compiled, ['b', 'c', 'd', 'a']);
 });
 
-test('a change brings the next one at once after the first stop, and after the second not before its least pause', async () => {
+test('a change triggers a generation immediately after the first veto, but waits for the minimum delay after the second', async () => {
   await using world = await startWorld(fine, () => 'not now');
   world.touch();
   await world.run();
@@ -170,7 +173,7 @@ test('a change brings the next one at once after the first stop, and after the s
   assert.equal(world.count(), 3);
 });
 
-test('what a hook has stopped is tried again after a minute, and after a minute again for another reason', async () => {
+test('retries a vetoed generation after a minute, and resets the delay when the reason changes', async () => {
   let reason: string | undefined = 'not now';
   await using world = await startWorld(fine, () => reason);
   world.touch();
@@ -183,7 +186,7 @@ test('what a hook has stopped is tried again after a minute, and after a minute 
   assert.deepEqual([world.count(), world.left()], [3, undefined]);
 });
 
-test('a change while a generation runs brings another', async () => {
+test('a change during a generation triggers another one', async () => {
   let whileCompiling = () => {};
   await using world = await startWorld(() => {
     whileCompiling();
@@ -196,7 +199,7 @@ test('a change while a generation runs brings another', async () => {
   assert.equal(world.count(), 2);
 });
 
-test('when the store cannot be read, the round fails and the next one begins anew', async () => {
+test('if the store cannot be read, the round fails and the next one starts over', async () => {
   let reads = 0;
   const spoil = (store: GenerationStore): GenerationStore => ({
     ...store,
@@ -213,7 +216,7 @@ test('when the store cannot be read, the round fails and the next one begins ane
   assert.equal(world.count(), 1);
 });
 
-test('a minion that was deleted and is there again has policies, although a hook of the deletion took its folder', async () => {
+test('a recreated minion gets its policies even if a deletion hook removed its folder', async () => {
   await using world = await startWorld(fine);
   world.touch('a');
   await world.run();
@@ -225,7 +228,7 @@ test('a minion that was deleted and is there again has policies, although a hook
   assert.deepEqual(await readdir(world.policies('a')), ['pillar.json']);
 });
 
-test('the totals of the log are counted during the wait, and again if another change comes', async () => {
+test('counts the totals for the log during the debounce, and recounts if another change arrives', async () => {
   await using world = await startWorld(fine);
   const { estate } = world;
   world.touch('a');

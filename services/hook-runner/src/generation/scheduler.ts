@@ -7,18 +7,27 @@ import { findTotals } from './compile.ts';
 import { type GenerationDeps, generate } from './generate.ts';
 import { pauseAfterFailure, RETRY_MS } from './retry-delays.ts';
 
-/** Decides when a generation runs. Changes shortly after each other share one, and changes during one join the next. */
+/**
+ * Decides when generations run. Changes in quick succession share a generation, and changes made during one go into the
+ * next.
+ */
 export type Scheduler = {
-  /** Call it after a change was noted in the store, and wake the job. */
+  /** Call this after recording a change in the store, and then wake the job. */
   noteChange(): void;
-  /** One round of the job: at most one generation. @throws what the store throws */
+  /**
+   * Runs one round of the job, which is at most one generation.
+   * @throws any error from the store
+   */
   generateIfDue(stop: GenerationDeps['stop']): Promise<NextRound>;
 };
 
-/** A generation that a hook has stopped is tried again after this time, and the store is read at least so often. */
+/** The delay before a vetoed generation is retried, and the longest time between reads of the store. */
 export const LOOK_EVERY_MS = 60_000;
 
-/** The last generation failed as a whole. The next one begins between these two times: at the earlier one after a change. */
+/**
+ * Set when the last generation failed as a whole. The next one starts at `latestMs`, or at `earliestMs` if there is a
+ * change.
+ */
 type Retry = { why: string; failures: number; earliestMs: number; latestMs: number };
 
 export function createScheduler(
@@ -27,10 +36,10 @@ export function createScheduler(
   nowMs: () => number = () => performance.now(),
 ): Scheduler {
   const { store, telemetry } = parts;
-  /** Undefined until the folders are checked. */
+  /** Undefined until the folders have been checked. */
   let lastId: string | undefined;
   let retry: Retry | undefined;
-  /** The changes since the last generation began, and the trace of the first. */
+  /** The number of changes since the last generation started, and the trace context of the first change. */
   let changes = 0;
   let firstTrace: string | undefined;
 
@@ -52,13 +61,14 @@ export function createScheduler(
     }
     const waitMs = retry === undefined ? 0 : (changes > 0 ? retry.earliestMs : retry.latestMs) - nowMs();
     if (waitMs > 0) return { pauseMs: waitMs };
-    // Read first: in the other order, a retry that becomes due between the two reads would be in neither.
+    // Read this before `pending()`. In the opposite order, a retry that became due between the two reads would be
+    // missed.
     const dueInMs = store.dueInMs() ?? LOOK_EVERY_MS;
     if (store.pending() === undefined) {
       takeChanges();
       return { pauseMs: Math.min(dueInMs, LOOK_EVERY_MS) };
     }
-    // The totals are counted during the wait. They hold unless another change comes.
+    // Count the totals during the debounce. They stay valid unless another change arrives.
     const changesBefore = changes;
     const early = findTotals(parts.bus);
     await pause(config.generationDebounceMs, stop.taking);
@@ -85,7 +95,7 @@ export function createScheduler(
     },
     generateIfDue: (stop) =>
       generateIfDue(stop).catch((thrown: unknown) => {
-        // After a fault of the store, the folders may differ from what it has noted.
+        // After a store error, the folders may no longer match the store, so check them again.
         [lastId, retry] = [undefined, undefined];
         throw thrown;
       }),
@@ -94,7 +104,10 @@ export function createScheduler(
 
 type Failure = { why: string; initialMs: number };
 
-/** @returns why the whole generation must be tried again. Single minions that failed have pauses of their own. */
+/**
+ * @returns the reason if the whole generation must be retried. Individual minions that failed have their own retry
+ * delays.
+ */
 async function generateOnce(...asked: Parameters<typeof generate>): Promise<Failure | undefined> {
   const [, id, , deps] = asked;
   try {
@@ -106,7 +119,7 @@ async function generateOnce(...asked: Parameters<typeof generate>): Promise<Fail
   }
 }
 
-/** The id of a generation is its time, so no two may have the same time. */
+/** A generation's ID is its timestamp, so timestamps must be unique. */
 function nextId(last: string): string {
   const now = new Date().toISOString();
   return now > last ? now : new Date(Date.parse(last) + 1).toISOString();

@@ -1,4 +1,4 @@
-/** Steps of a generation in their order, under the names of Rudder's timing summary where it has any. */
+/** The steps of a generation, in order. The names match Rudder's timing summary wherever it has an equivalent. */
 export const STEPS = {
   startHooks: 'Run pre-gen scripts hooks',
   findTouched: 'Fetch all information',
@@ -16,8 +16,8 @@ type Step = (typeof STEPS)[keyof typeof STEPS];
 export type Stopwatch = ReturnType<typeof createStopwatch>;
 
 /**
- * Times the steps of a generation, including those with nothing to do. Repeated and parallel runs of a step add up, so
- * a step may take longer than the whole.
+ * Times the steps of a generation, including those with nothing to do. Repeated and parallel runs of a step are added
+ * together, so one step's time can exceed the total.
  */
 export function createStopwatch() {
   const steps = new Map<Step, number>(Object.values(STEPS).map((step) => [step, 0]));
@@ -43,9 +43,9 @@ export function createStopwatch() {
         add(step, startedMs);
       }
     },
-    /** The step that began last. */
+    /** The most recently started step. */
     current: () => current,
-    /** Milliseconds of each, and of the whole until now. */
+    /** The milliseconds spent in each step, and in total so far. */
     steps: () => ({ steps: [...steps], totalMs: performance.now() - beganMs }),
   };
 }

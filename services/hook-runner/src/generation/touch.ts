@@ -25,8 +25,8 @@ const zPillarMovedData = zPillarData.extend({ from: zPillarData });
 export const EVERYBODY: readonly Touched[] = [{ kind: 'all' }];
 
 /**
- * The minions whose policies an event may change. Masters' environments, inventories and pillars of tasks are in no
- * policy. An event that cannot be read touches everybody.
+ * Returns the minions whose policies an event may change. Masters' environments, inventories and task pillars are not
+ * part of any policy. An unreadable event touches every minion.
  */
 export function touchedBy(event: CloudEvent): readonly Touched[] {
   try {
@@ -37,13 +37,16 @@ export function touchedBy(event: CloudEvent): readonly Touched[] {
   }
 }
 
-/** A change in words, such as `pillar.updated motd at clock 42`. */
+/** Describes a change for people, such as `pillar.updated motd at clock 42`. */
 export function causeOf({ type, subject, data, clock }: CloudEvent): string {
   const name = zNamedData.safeParse(data).data?.name ?? subject;
   return `${type.replace(/^colonnade\.|\.v\d+$/gu, '')} ${name} at clock ${clock}`;
 }
 
-/** The minion whose folder may go when the hooks of the event have ended: it was deleted, or has moved from there. */
+/**
+ * Returns the minion whose folder can be removed once the event's hooks have finished, because it was deleted or moved
+ * to another master.
+ */
 export function goneBy({ type, data }: Pick<CloudEvent, 'type' | 'data'>): MinionName | undefined {
   if (type === DELETED) return zMinionData.safeParse(data).data;
   if (type !== MOVED) return undefined;
@@ -58,11 +61,11 @@ function readTouched({ type, data }: CloudEvent): readonly Touched[] {
   }
   if (aggregate === 'minion') {
     if (what?.startsWith('inventory-')) return [];
-    // After a move, only the new place is compiled. `goneBy` names the old place.
+    // After a move, the minion is compiled only under its new master. `goneBy` handles the old one.
     const { master, id } = zMinionData.parse(data);
     return [zTouched.parse({ kind: 'minion', master, id })];
   }
-  // Its minions need a generation that says where their secrets come from.
+  // The master's minions need a generation that records where their secrets come from.
   if (
     aggregate === 'master' &&
     what === 'updated' &&
@@ -80,12 +83,12 @@ function touchedByPillar({ tgt_type, tgt_id, pillarenv }: z.infer<typeof zPillar
   if (tgt_type === 'root') return EVERYBODY;
   if (tgt_type === 'collection') return [zTouched.parse({ kind: 'collection', id: tgt_id })];
   if (tgt_type !== 'minion') return [];
-  // `minion_id:{id};master:{master}`: neither holds a separator.
+  // The format is `minion_id:{id};master:{master}`, and neither ID can contain a separator.
   const master = pillarenv.slice(pillarenv.lastIndexOf(';master:') + ';master:'.length);
   return [zTouched.parse({ kind: 'minion', master, id: tgt_id })];
 }
 
-/** An import names the scopes of its pillars. A plain or unknown scope touches everybody. */
+/** An import event lists the scopes of its pillars. A plain environment or an unknown scope touches every minion. */
 function touchedByScopes(scopes: readonly string[]): readonly Touched[] {
   const touched = scopes.flatMap((scope): Touched[] => {
     const env = parseEnv(scope);

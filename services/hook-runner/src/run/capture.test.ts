@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createCapture } from './capture.ts';
 
-/** What is kept of a text that comes in chunks of so many bytes. */
+/** Feeds `text` to a capture in chunks of `chunkBytes`, and returns what was kept. */
 function capture(text: string, limitBytes: number, chunkBytes: number) {
   const lines: string[] = [];
   const stream = createCapture(limitBytes, (line) => lines.push(line));
@@ -12,7 +12,7 @@ function capture(text: string, limitBytes: number, chunkBytes: number) {
 }
 
 for (const chunkBytes of [1, 7, 64, 1000]) {
-  test(`in chunks of ${chunkBytes} bytes: what fits is kept whole, of more the beginning and the end`, () => {
+  test(`in chunks of ${chunkBytes} bytes: keeps short output whole, and the start and end of long output`, () => {
     const short = 'é\n'.repeat(21);
     assert.deepEqual(capture(short, 64, chunkBytes), {
       text: short,
@@ -27,7 +27,7 @@ for (const chunkBytes of [1, 7, 64, 1000]) {
     assert.equal(lines.join('\n'), text.trimEnd());
   });
 
-  test(`in chunks of ${chunkBytes} bytes: no character is cut in two`, () => {
+  test(`in chunks of ${chunkBytes} bytes: never splits a character`, () => {
     const { text, droppedBytes } = capture(`x${'𝄞'.repeat(50)}yz`, 40, chunkBytes);
     assert.equal(text, `x𝄞𝄞\n[${droppedBytes} bytes are left out]\n${'𝄞'.repeat(7)}yz`);
   });

@@ -1,22 +1,22 @@
 import { StringDecoder } from 'node:string_decoder';
 import { quantity } from '@colonnade/contracts';
 
-/** What one stream of a hook wrote: its beginning and its end are kept, the bytes between them are counted. */
+/** Captures one of a hook's output streams. It keeps the start and the end, and counts the bytes dropped in between. */
 export type Capture = {
   write(chunk: Buffer): void;
-  /** The last line may have no end. */
+  /** Also flushes the last line, which may lack a newline. */
   end(): { text: string; droppedBytes: number };
 };
 
-/** A line in the log is no longer than this; what is longer comes as several. */
+/** The maximum length of a log line. Longer lines are split. */
 const MAX_LINE = 8192;
-/** The reason of a failure is more often at the end of an output than at its beginning. */
+/** The end gets the larger share, because the reason for a failure usually appears there. */
 const SHARE_OF_BEGINNING = 1 / 4;
 
 /**
- * @param limitBytes kept of the stream: a quarter of them from its beginning, the others from its end
- * @param onLine told each line without its end; bytes that are no UTF-8 come as U+FFFD. Lines after the beginning come when the
- *   stream has ended, after one that says how much is left out
+ * @param limitBytes how much of the stream to keep: a quarter from the start, and the rest from the end
+ * @param onLine called with each line, without its newline. Invalid UTF-8 becomes U+FFFD. Lines past the first quarter
+ * are delivered when the stream ends, after a line that says how much was dropped.
  */
 export function createCapture(limitBytes: number, onLine: (line: string) => void): Capture {
   let decoder = new StringDecoder('utf8');
@@ -53,7 +53,7 @@ export function createCapture(limitBytes: number, onLine: (line: string) => void
   };
 }
 
-/** Keeps the last bytes of what is written, in a ring. */
+/** Keeps the last `limitBytes` bytes in a ring buffer. */
 function createTail(limitBytes: number) {
   let ring = Buffer.alloc(0);
   let seenBytes = 0;
@@ -68,7 +68,7 @@ function createTail(limitBytes: number) {
       ring.set(beforeEdge, at);
       ring.set(part.subarray(beforeEdge.length), 0);
     },
-    /** The bytes kept, from the beginning of a character on. */
+    /** Returns the kept bytes, starting at a character boundary. */
     end(): { bytes: Buffer; droppedBytes: number } {
       if (seenBytes <= limitBytes) return { bytes: ring.subarray(0, seenBytes), droppedBytes: 0 };
       const at = limitBytes === 0 ? 0 : seenBytes % limitBytes;

@@ -1,41 +1,43 @@
 import { HOOK_EVENTS, type HookEventName } from './hook-events.ts';
 
 const AFTER_EVERY_UPDATE = [
-  'If some minions fail, `policy-generation-failed` runs instead of `policy-generation-finished`, although the others have new policies. Put a hook for every update into both folders.',
-  '`50-salt-refresh-pillar` is switched on. It makes Salt refresh the pillars of the updated minions, and needs the engine `colonnade` on the master.',
+  'If any minion fails, `policy-generation-failed` runs instead of `policy-generation-finished`, even though the other minions have new policies. To run a hook after every update, put it in both folders.',
+  '`50-salt-refresh-pillar` is enabled by default. It tells Salt to refresh the pillars of the updated minions, and needs the `colonnade` engine on the master.',
 ];
 
-/** What the author of a hook must know beyond the variables, a paragraph each. */
+/** Extra paragraphs for hook authors, shown after the table of variables. */
 const NOTES: Partial<Record<HookEventName, readonly string[]>> = {
   'node-inventory-received-failed': [
-    'An inventory that is not JSON counts too. Only inventories of callers who may write minions of the whole estate are reported, 60 a minute for each caller. The newest 1,000 files are kept, for `HOOKS_HISTORY_DAYS`.',
+    'This includes inventories that are not valid JSON. Failures are reported only for callers with estate-wide permission to write minions, and at most 60 per minute for each caller. The newest 1,000 files are kept for `HOOKS_HISTORY_DAYS`.',
   ],
   'node-pre-deletion': [
-    'After 60 seconds the deletion gets 503. Asking again at once waits for the same run.',
+    'If the hooks take more than 60 seconds, the deletion fails with 503. Repeating the request right away waits for the same run.',
   ],
   'policy-generation-finished': AFTER_EVERY_UPDATE,
   'policy-generation-failed': AFTER_EVERY_UPDATE,
   'review-changed': [
-    'The subject is `/proposals/ID` or `/protections/NAME`. The types `proposal.created`, `.approved`, `.applied`, `.closed` and `.overridden` have the data `id`, `author`, `by`, `reason` and `protections`. `protection.changed` has `id` and `is_deleted`.',
+    'The subject is `/proposals/ID` or `/protections/NAME`. For the types `proposal.created`, `.approved`, `.applied`, `.closed` and `.overridden`, the data has `id`, `author`, `by`, `reason` and `protections`. For `protection.changed`, it has `id` and `is_deleted`.',
   ],
   'key-changed': [
-    'The subject is `/keys/pillars` or `/keys/identity`. The types `rotated`, `activated`, `retired`, `destroyed`, `undestroyed` and `erased` have the data `key`, `version`, `kid`, `active_from` and `erase_after`. `barred` and `unbarred` follow a change of `min-version`, and have `key`, `min_version` and `before`.',
-    'While NATS refuses events, crypto-kms keeps them and sends them later.',
+    'The subject is `/keys/pillars` or `/keys/identity`. For the types `rotated`, `activated`, `retired`, `destroyed`, `undestroyed` and `erased`, the data has `key`, `version`, `kid`, `active_from` and `erase_after`. The types `barred` and `unbarred` are sent when `min-version` changes, and their data has `key`, `min_version` and `before`.',
+    'If NATS is not accepting events, crypto-kms keeps them and sends them later.',
   ],
   'tls-rotated': [
-    'The subject is the name of the IngressTLS. `colonnade.tls.secrets_synced.v1` means that a certificate reached its namespaces, `node_rotated` that an API server has the new CA. The other types are `rollout_stopped`, `source_refused`, `expires_soon` and `recovered`.',
+    'The subject is the name of the IngressTLS. `colonnade.tls.secrets_synced.v1` means that a certificate has reached its namespaces, and `node_rotated` means that an API server has the new CA. The other types are `rollout_stopped`, `source_refused`, `expires_soon` and `recovered`.',
   ],
   'external-event': [
-    'Colonnade checks the service. Everything else is what the service sent: quote it, and check service and type before you act on it.',
+    'Colonnade verifies which service published the event, but everything else comes from that service unchecked. Quote the variables, and check the service and the type before you act on an event.',
     'If a hook fails, it runs again for the same event. Hooks that succeeded do not run again.',
   ],
   'audit-alert': [
-    'The subject is `/audit/file` or `/audit/webhook`. The data has `alert`, `backend` and `details`. The same alert comes at most once in two minutes.',
-    '`backlog`: the waiting records reach 70 % of their limit. `backend_failing`: the backend accepts nothing. `gap`: the backend will never have some records. `gap_refused`: records that the file lacks are gone from NATS; see `AUDIT_LOG_ACCEPT_GAP_TO`.',
+    'The subject is `/audit/file` or `/audit/webhook`. The data has `alert`, `backend` and `details`. The same alert is sent at most once every two minutes.',
+    '`backlog` means that the waiting records have reached 70% of their limit. `backend_failing` means that the backend is not accepting records, and `gap` that it will never receive some of them. `gap_refused` means that records missing from the file are no longer in NATS; see `AUDIT_LOG_ACCEPT_GAP_TO`.',
   ],
 };
 
-/** Markdown without a heading: when the hooks of an event run, their variables and their time limits. */
+/**
+ * Returns Markdown, without a heading, that describes when an event's hooks run, their variables and their timeouts.
+ */
 export function describeEvent(name: HookEventName): string {
   const { when, parameters, timeouts } = HOOK_EVENTS[name];
   const rows = Object.entries(parameters).map(([variable, meaning]) => `| \`${variable}\` | ${meaning} |`);
@@ -43,6 +45,6 @@ export function describeEvent(name: HookEventName): string {
     `These hooks run ${when}.`,
     ['| variable | meaning |', '| --- | --- |', ...rows].join('\n'),
     ...(NOTES[name] ?? []),
-    `Unless a hook sets its own limits, the log warns after ${timeouts.warnMs / 1000} s, and the hook is killed after ${timeouts.killMs / 1000} s.`,
+    `Unless a hook sets its own timeouts, a warning is logged after ${timeouts.warnMs / 1000} s, and the hook is killed after ${timeouts.killMs / 1000} s.`,
   ].join('\n\n');
 }

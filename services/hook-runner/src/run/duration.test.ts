@@ -19,7 +19,7 @@ const lengths: readonly (readonly [string, number])[] = [
   ['1 hours', 3_600_000],
   ['\t007 s ', 7000],
   ['596h', 2_145_600_000],
-  // Not in Rudder's documentation, but in its parser.
+  // Rudder does not document these, but its parser accepts them.
   ['7 microseconds', 0.007],
   ['7 µs', 0.007],
   ['7 millis', 7],
@@ -57,5 +57,5 @@ for (const text of [
   '9999999999999999s',
   '7\0s',
 ]) {
-  test(`${JSON.stringify(text)} is none`, () => assert.equal(parseDuration(text), undefined));
+  test(`${JSON.stringify(text)} is not a duration`, () => assert.equal(parseDuration(text), undefined));
 }

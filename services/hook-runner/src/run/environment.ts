@@ -1,13 +1,13 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** What hooks find when the runner itself has none. */
+/** Defaults for hooks when the runner's own environment does not set these variables. */
 const FALLBACKS: Readonly<Record<string, string>> = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/',
   LANG: 'C.UTF-8',
 };
 
-/** Linux takes 128 KiB for one variable with its name. */
+/** Linux limits a single variable, including its name, to 128 KiB. */
 const MAX_VARIABLE_BYTES = 128 * 1024 - 1;
 const NAME = /^[A-Za-z_][A-Za-z0-9_]*$/u;
 
@@ -16,9 +16,9 @@ export function isVariableName(name: string): boolean {
 }
 
 /**
- * The whole environment of a hook: PATH, HOME, LANG and the allowed variables of the runner's own, then the parameters.
- * Nothing else of the runner's: its secrets are there too.
- * @throws ColonnadeError `bad_request` naming a parameter that no environment can carry
+ * Builds a hook's entire environment: PATH, HOME, LANG and the allowed variables from the runner, followed by the
+ * parameters. Nothing else is passed on, because the runner's environment also holds its secrets.
+ * @throws ColonnadeError `bad_request` if a parameter cannot be an environment variable
  */
 export function buildEnvironment(
   parameters: Readonly<Record<string, string>>,
@@ -41,7 +41,8 @@ export function buildEnvironment(
 function checkParameter(name: string, value: string): void {
   const refuse = (why: string) => new ColonnadeError('bad_request', why, { field: name.slice(0, 64) });
   if (!isVariableName(name)) throw refuse('the name of a parameter is not a valid variable name');
-  if (value.includes('\0')) throw refuse(`${name} holds a NUL, which an environment variable cannot hold`);
+  if (value.includes('\0'))
+    throw refuse(`${name} contains a NUL character, which is not allowed in an environment variable`);
   if (Buffer.byteLength(name) + Buffer.byteLength(value) + 1 > MAX_VARIABLE_BYTES) {
     throw refuse(`${name} is too long for an environment variable`);
   }

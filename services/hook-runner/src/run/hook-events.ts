@@ -1,14 +1,14 @@
 import type { Timeouts } from './timeouts.ts';
 
-/** An event that has hooks: the name of its folder, and what its hooks are told. */
+/** Describes an event that can have hooks. */
 export type HookEvent = {
-  /** What has happened, or is about to. */
+  /** When the hooks run. This completes the sentence "These hooks run ...". */
   when: string;
-  /** The parameters its hooks get, each a variable of the environment. */
+  /** The environment variables that the hooks receive, with their descriptions. */
   parameters: Readonly<Record<string, string>>;
-  /** How long its hooks may take, for those that state nothing. */
+  /** The timeouts for hooks that do not set their own. */
   timeouts: Timeouts;
-  /** Whether its hooks can stop what is about to happen. */
+  /** Whether a hook can prevent the action. */
   veto: boolean;
 };
 
@@ -17,54 +17,59 @@ const PER_NODE: Timeouts = { warnMs: 2000, killMs: 20_000 };
 const OTHER: Timeouts = { warnMs: 30_000, killMs: 300_000 };
 
 const NODE = {
-  RUDDER_NODE_ID: 'id of the minion',
-  RUDDER_NODE_HOSTNAME: 'its fully qualified host name; its id if no inventory has one',
-  RUDDER_NODE_POLICY_SERVER_ID: 'id of its master',
-  RUDDER_AGENT_TYPE: 'kind of its agent: `salt` unless its inventory says otherwise',
+  RUDDER_NODE_ID: "the minion's ID",
+  RUDDER_NODE_HOSTNAME: "the minion's fully qualified host name, or its ID if no inventory has reported one",
+  RUDDER_NODE_POLICY_SERVER_ID: "the ID of the minion's master",
+  RUDDER_AGENT_TYPE: 'the agent type: `salt` unless the inventory says otherwise',
 };
 
 const SYSTEM = {
-  RUDDER_NODE_OS_NAME: 'name of its operating system; empty when unknown',
-  RUDDER_NODE_OS_VERSION: 'version of its operating system; empty when unknown',
-  RUDDER_NODE_OS_SP: 'service pack of its operating system; empty when unknown',
-  RUDDER_NODE_OS_STRING: 'long name of its operating system; empty when unknown',
-  RUDDER_NODE_IPS: 'its addresses, separated by blanks',
+  RUDDER_NODE_OS_NAME: 'the operating system name; empty if unknown',
+  RUDDER_NODE_OS_VERSION: 'the operating system version; empty if unknown',
+  RUDDER_NODE_OS_SP: "the operating system's service pack; empty if unknown",
+  RUDDER_NODE_OS_STRING: 'the full name of the operating system; empty if unknown',
+  RUDDER_NODE_IPS: "the minion's IP addresses, separated by spaces",
 };
 
 const FOLDERS = {
-  RUDDER_POLICIES_DIRECTORY_CURRENT: 'folder of its policies',
-  RUDDER_POLICIES_DIRECTORY_NEW: 'folder of its next policies, during a generation',
-  RUDDER_POLICIES_DIRECTORY_ARCHIVE: 'folder of its previous policies',
-  RUDDER_NODE_ROLES: 'its roles, separated by commas',
+  RUDDER_POLICIES_DIRECTORY_CURRENT: "the folder with the minion's current policies",
+  RUDDER_POLICIES_DIRECTORY_NEW: 'the folder with its new policies during a generation',
+  RUDDER_POLICIES_DIRECTORY_ARCHIVE: 'the folder with its previous policies',
+  RUDDER_NODE_ROLES: "the minion's roles, separated by commas",
 };
 
 const GENERATION = {
   RUDDER_GENERATION_DATETIME:
-    'when the generation began, ISO 8601 in UTC with milliseconds; also the name of the generation',
+    "the generation's start time (ISO 8601 in UTC, with milliseconds), which is also its ID",
 };
 
 const GENERATION_END = {
-  RUDDER_END_GENERATION_DATETIME: 'when it ended, without the time of these hooks',
+  RUDDER_END_GENERATION_DATETIME: "the generation's end time, not counting these hooks",
 };
 
 const NODE_IDS = {
-  RUDDER_NODE_IDS_PATH: 'file that sets the bash array RUDDER_NODE_IDS: the minions whose policies changed',
+  RUDDER_NODE_IDS_PATH:
+    'a file that sets the bash array RUDDER_NODE_IDS to the minions whose policies changed',
 };
 
-/** Beside what Rudder gives: its ids do not say whose minion it is, and a failed generation has updated some too. */
+/**
+ * Additions to Rudder's variables, whose IDs do not include the master. Failed generations get these too, since they
+ * may have updated some minions.
+ */
 const UPDATED = {
   COLONNADE_NODES_PATH:
-    'file with a line `master/minion` for each minion whose policies changed; `#` begins a comment',
-  COLONNADE_REFRESH_DIR: 'folder for such files; their masters are told to refresh these minions',
+    'a file with one `master/minion` line for each minion whose policies changed; `#` starts a comment',
+  COLONNADE_REFRESH_DIR:
+    'a queue folder: copy such a file here to have the masters refresh the minions in it',
 };
 
 const OWN = {
-  COLONNADE_EVENT_ID: 'id of the event: the same each time it is delivered',
-  COLONNADE_EVENT_TYPE: 'its type, such as `colonnade.pillar.updated.v1`',
-  COLONNADE_EVENT_SUBJECT: 'what it is about, such as `/pillars/<pid>`',
-  COLONNADE_EVENT_TIME: 'when it happened, ISO 8601 in UTC with milliseconds',
-  COLONNADE_EVENT_CLOCK: 'clock of the estate; 0 for an event that is not a change of the estate',
-  COLONNADE_EVENT_DATA: 'its data as JSON; never the value of a pillar',
+  COLONNADE_EVENT_ID: "the event's ID, which stays the same if the event is redelivered",
+  COLONNADE_EVENT_TYPE: 'the event type, such as `colonnade.pillar.updated.v1`',
+  COLONNADE_EVENT_SUBJECT: 'what the event is about, such as `/pillars/<pid>`',
+  COLONNADE_EVENT_TIME: 'when the event happened (ISO 8601 in UTC, with milliseconds)',
+  COLONNADE_EVENT_CLOCK: "the estate's clock, or 0 if the event is not a change to the estate",
+  COLONNADE_EVENT_DATA: "the event data as JSON, which never includes a pillar's value",
 };
 
 function event(when: string, parameters: HookEvent['parameters'], more: Partial<HookEvent> = {}): HookEvent {
@@ -72,92 +77,100 @@ function event(when: string, parameters: HookEvent['parameters'], more: Partial<
 }
 
 const OUTSIDE = {
-  COLONNADE_EVENT_ID: 'id of the event, as its service gave it: the same each time it is delivered',
-  COLONNADE_EVENT_TYPE: 'its type, such as `order.placed`',
-  COLONNADE_EVENT_SERVICE: 'the service that published it, such as `shop`',
+  COLONNADE_EVENT_ID:
+    'the ID that the service gave the event, which stays the same if the event is redelivered',
+  COLONNADE_EVENT_TYPE: 'the event type, such as `order.placed`',
+  COLONNADE_EVENT_SERVICE: 'the service that published the event, such as `shop`',
   COLONNADE_EVENT_SOURCE:
-    'its source, such as `urn:colonnade:service:shop`; a source that the service gave follows after `#`',
-  COLONNADE_EVENT_SUBJECT: 'what it is about; empty when its service did not say',
-  COLONNADE_EVENT_TIME: 'when it happened, as its service says',
-  COLONNADE_EVENT_DATA: 'its data as JSON with sorted keys; bytes are a text in base64',
-  COLONNADE_EVENT_JSON: 'the whole CloudEvent as subscribers get it, with its content type and extensions',
+    'the event source, such as `urn:colonnade:service:shop`; if the service set its own source, that follows a `#`',
+  COLONNADE_EVENT_SUBJECT: 'what the event is about; empty if the service did not set a subject',
+  COLONNADE_EVENT_TIME: 'when the event happened, according to the service',
+  COLONNADE_EVENT_DATA: 'the event data as JSON with sorted keys; binary data is a base64 string',
+  COLONNADE_EVENT_JSON:
+    'the whole CloudEvent as subscribers receive it, including its content type and extensions',
 };
 
-/** Every event that has hooks, under the name of its folder: those of Rudder under its names, then our own. */
+/**
+ * Every event that can have hooks, keyed by folder name. Rudder's events come first and keep their names, followed by
+ * Colonnade's own.
+ */
 export const HOOK_EVENTS = {
   'node-inventory-received-accepted': event(
-    'after the inventory of an accepted minion was received and its facts were updated',
+    'after an accepted minion sends an inventory and its facts are updated',
     { ...NODE, ...SYSTEM },
   ),
-  'node-inventory-received-failed': event('after an inventory was received that could not be used', {
+  'node-inventory-received-failed': event('after an unusable inventory is received', {
     RUDDER_INVENTORY_PATH:
-      'file with that inventory, as text; empty when it was too large or of a foreign media type',
-    COLONNADE_ERROR_MESSAGE: 'why it could not be used, in one line',
+      'a file with the text of the inventory; empty if it was too large or had an unsupported media type',
+    COLONNADE_ERROR_MESSAGE: 'one line that explains why the inventory was rejected',
   }),
-  'node-inventory-received-pending': event('after the inventory of a pending minion was received', {
+  'node-inventory-received-pending': event('after a pending minion sends an inventory', {
     ...NODE,
     ...SYSTEM,
   }),
-  'node-post-acceptance': event('after a minion was accepted', NODE),
+  'node-post-acceptance': event('after a minion is accepted', NODE),
   'node-pre-deletion': event(
     'before a minion is deleted; an error prevents the deletion',
     { ...NODE, ...FOLDERS },
     { veto: true },
   ),
-  'node-post-deletion': event('after a minion was deleted', { ...NODE, ...FOLDERS }),
+  'node-post-deletion': event('after a minion is deleted', { ...NODE, ...FOLDERS }),
   'policy-generation-pre-start': event(
-    'before a generation looks at the estate; an error stops it',
+    'before a generation reads the estate; an error stops the generation',
     GENERATION,
     { veto: true },
   ),
-  'policy-generation-started': event('when a generation begins; an error stops it', GENERATION, {
+  'policy-generation-started': event('when a generation starts; an error stops the generation', GENERATION, {
     veto: true,
   }),
   'policy-generation-node-ready': event(
-    'after the policies of a minion were written, before they replace the old ones; an error keeps the old ones',
+    "after a minion's new policies are written, but before they replace the old ones; an error keeps the old ones",
     {
       ...GENERATION,
       ...NODE,
-      RUDDER_POLICIES_DIRECTORY_NEW: 'folder of the new policies',
+      RUDDER_POLICIES_DIRECTORY_NEW: 'the folder with the new policies',
     },
     { timeouts: PER_NODE, veto: true },
   ),
   'policy-generation-node-finished': event(
-    'after the new policies of a minion have replaced the old ones',
+    "after a minion's new policies have replaced the old ones",
     {
       ...GENERATION,
       ...NODE,
-      RUDDER_POLICIES_DIRECTORY_CURRENT: 'folder of the new policies',
+      RUDDER_POLICIES_DIRECTORY_CURRENT: 'the folder with the new policies',
     },
     { timeouts: PER_NODE },
   ),
-  'policy-generation-finished': event('after a generation has succeeded', {
+  'policy-generation-finished': event('after a generation succeeds', {
     ...GENERATION,
     ...GENERATION_END,
     ...NODE_IDS,
-    RUDDER_NUMBER_NODES_UPDATED: 'number of these minions',
-    RUDDER_ROOT_POLICY_SERVER_UPDATED: '0 if the root policy server is among them, else 1',
+    RUDDER_NUMBER_NODES_UPDATED: 'the number of minions whose policies changed',
+    RUDDER_ROOT_POLICY_SERVER_UPDATED: '0 if the root policy server was updated, otherwise 1',
     ...UPDATED,
   }),
-  'policy-generation-failed': event('after a generation has failed, for all minions or for some', {
+  'policy-generation-failed': event('after a generation fails for some or all minions', {
     ...GENERATION,
     ...GENERATION_END,
     ...NODE_IDS,
-    RUDDER_ERROR_MESSAGE_PATH: 'file with the whole message',
+    RUDDER_ERROR_MESSAGE_PATH: 'a file with the full error message',
     ...UPDATED,
   }),
-  'pillar-changed': event('after a pillar was created, changed or deleted, or an import changed many', OWN),
+  'pillar-changed': event(
+    'after a pillar is created, changed or deleted, or after an import changes pillars',
+    OWN,
+  ),
   'review-changed': event(
-    'after a proposal was created, approved, applied or closed, somebody wrote in an emergency, or a protection changed',
+    'after a proposal is created, approved, applied or closed, after an emergency write, or after a protection changes',
     OWN,
   ),
   'key-changed': event(
-    'after a version of a key was created, activated, retired, barred, destroyed, restored or erased',
+    'after a key version is created, activated, retired, barred, destroyed, restored or erased',
     OWN,
   ),
-  'tls-rotated': event('after TLS material was rotated, or its rotation failed', OWN),
-  'external-event': event('after an outside service published an event', OUTSIDE),
-  'audit-alert': event('after the audit raised an alert', OWN),
+  'tls-rotated': event('after TLS certificates are rotated, or a rotation fails', OWN),
+  'external-event': event('after an outside service publishes an event', OUTSIDE),
+  'audit-alert': event('after the audit log raises an alert', OWN),
 } satisfies Readonly<Record<string, HookEvent>>;
 
 export type HookEventName = keyof typeof HOOK_EVENTS;

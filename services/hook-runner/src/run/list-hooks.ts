@@ -4,7 +4,10 @@ import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
 import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts } from './timeouts.ts';
 
-/** What editors, package managers and people leave beside a hook: Rudder's own list, and the leavings of `patch`. */
+/**
+ * Suffixes of files that editors, package managers and people leave next to hooks. This is Rudder's list, plus the
+ * files that `patch` leaves behind.
+ */
 export const DEFAULT_IGNORED_SUFFIXES: readonly string[] = [
   ...['.swp', '~', '.bak', '.orig', '.rej'],
   ...['.cfnew', '.cfsaved', '.cfedited', '.cfdisabled', '.cfmoved'],
@@ -14,40 +17,42 @@ export const DEFAULT_IGNORED_SUFFIXES: readonly string[] = [
   ...['.rpmnew', '.rpmsave', '.rpmorig'],
 ];
 
-/** Whether a name ends in one of the suffixes, whatever their case. */
+/** Whether a name ends in one of the suffixes, ignoring case. */
 export function hasIgnoredSuffix(name: string, suffixes: readonly string[]): boolean {
   const lower = name.toLowerCase();
   return suffixes.some((suffix) => lower.endsWith(suffix.toLowerCase()));
 }
 
-/** Tells Salt of new policies. Hooks of users fail, and must not keep it from running: it runs before them. */
+/**
+ * Matches the hook that notifies Salt of new policies. It runs first, so that a user's failing hook cannot block it.
+ */
 const REFRESH_HOOK = /^(?:.*-)?salt-refresh-pillar$/u;
 
-/** Whether a hook is the shipped one that has Salt refresh pillars, whatever number it has. */
+/** Whether a hook is the shipped pillar refresh hook, under any numeric prefix. */
 export function isRefreshHook(name: string): boolean {
   return REFRESH_HOOK.test(name);
 }
 
-/** One executable of an event's folder. */
+/** An executable in an event's folder. */
 export type Hook = {
   name: string;
   file: string;
   stated: StatedTimeouts;
-  /** Why it cannot be run although it is one; it then counts as failed, not as absent. */
+  /** Why the hook cannot be run. Such a hook counts as failed rather than missing. */
   fault: string | undefined;
-  /** Why other users could make it run what they like. It runs all the same. */
+  /** Set if other users could tamper with the hook. The hook still runs. */
   unsafe: string | undefined;
 };
 
-/** Something in the folder that is no hook, and why. */
+/** A folder entry that is not a hook, and the reason. */
 export type Ignored = { name: string; why: 'suffix' | 'not executable' | 'not a regular file' };
 
 type Listing = { hooks: readonly Hook[]; ignored: readonly Ignored[] };
 
 /**
- * The hooks of a folder in the order they run: the refresh of Salt, then the others by the bytes of their names. A folder that is not there has none.
- * Links count as what they lead to.
- * @throws ColonnadeError `unavailable` when the folder cannot be read: nobody knows then what a hook would say
+ * Lists a folder's hooks in run order: the Salt refresh hook first, then the others in byte order of their names. A
+ * missing folder has no hooks. Symbolic links are followed.
+ * @throws ColonnadeError `unavailable` if the folder cannot be read, since it might contain a hook that would veto
  */
 export async function listHooks(folder: string, ignoredSuffixes: readonly string[]): Promise<Listing> {
   const names = (await readNames(folder)).sort(Buffer.compare);
@@ -67,7 +72,7 @@ async function readNames(folder: string): Promise<Buffer[]> {
     return await readdir(folder, { encoding: 'buffer' });
   } catch (thrown) {
     if ((thrown as NodeJS.ErrnoException).code === 'ENOENT') return [];
-    throw new ColonnadeError('unavailable', `the hooks of ${path.basename(folder)} cannot be listed`, {
+    throw new ColonnadeError('unavailable', `cannot list the hooks for ${path.basename(folder)}`, {
       cause: thrown,
     });
   }
@@ -90,19 +95,19 @@ async function classify(folder: string, bytes: Buffer, suffixes: readonly string
     file: path.join(folder, name),
     stated: await readHead(where),
     unsafe: whyUnsafe('the file', facts) ?? whyUnsafe('its folder', await stat(folder).catch(() => facts)),
-    // Node.js takes names of programs as text only.
+    // Node.js only accepts program names as strings.
     fault: exact ? undefined : 'could not be started: its name is not UTF-8',
   };
 }
 
 function whyUnsafe(what: string, { mode, uid }: Stats): string | undefined {
-  if ((mode & constants.S_IWOTH) !== 0) return `every user can change ${what}: run chmod o-w`;
+  if ((mode & constants.S_IWOTH) !== 0) return `any user can modify ${what}: run chmod o-w`;
   if (process.getuid?.() === 0 && uid !== 0)
     return `it runs as root, but user ${uid} owns ${what}: run chown root`;
   return undefined;
 }
 
-/** A hook that may be run but not read states nothing. */
+/** A hook that is executable but not readable gets the default timeouts. */
 async function readHead(file: Buffer): Promise<StatedTimeouts> {
   try {
     await using handle = await open(file, 'r');

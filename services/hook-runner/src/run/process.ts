@@ -3,20 +3,23 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const LOOK_EVERY_MS = 20;
 
-/** Sends a signal to a whole process group, 0 to ask only. @returns false when nobody is left in it */
+/**
+ * Signals a whole process group. Signal 0 only checks that the group exists.
+ * @returns false if the group has no processes left
+ */
 function signalGroup(groupId: number, signal: NodeJS.Signals | 0): boolean {
   try {
     process.kill(-groupId, signal);
     return true;
   } catch (thrown) {
-    // EPERM: the group has a process that we may no longer signal.
+    // EPERM means that the group still has a process, but we are no longer allowed to signal it.
     return (thrown as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 
 /**
- * Ends a process group: TERM, then KILL for what is left after the grace. The hook's exit has not been seen yet, so no
- * other group can have its number.
+ * Terminates a process group with TERM, followed by KILL for anything still running after the grace period. The hook's
+ * exit has not been observed yet, so its group ID cannot have been reused.
  */
 export async function endGroup(groupId: number, graceMs: number): Promise<void> {
   if (!signalGroup(groupId, 'SIGTERM')) return;
@@ -28,14 +31,16 @@ export async function endGroup(groupId: number, graceMs: number): Promise<void> 
   signalGroup(groupId, 'SIGKILL');
 }
 
-/** A process, and when it began in the kernel's ticks: another one of the same number began at another time. */
+/**
+ * A process ID and its start time in kernel ticks. The start time tells it apart from a later process with the same ID.
+ */
 export type ProcessMark = { pid: number; birth: string };
 
-/** When a process began, undefined when it is gone, a zombie, or the system does not say (only Linux does). */
+/** Returns a process's start time, or undefined if it has exited, is a zombie, or the system is not Linux. */
 export function processBirth(pid: number): string | undefined {
   try {
     const text = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    // The name may hold anything, blanks and parentheses too; what counts stands behind its last one.
+    // The process name can contain spaces and parentheses, so read the fields after the last `)`.
     const fields = text.slice(text.lastIndexOf(')') + 2).split(' ');
     return fields[0] === 'Z' || fields[0] === 'X' ? undefined : fields[19];
   } catch {

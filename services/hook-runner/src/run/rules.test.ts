@@ -5,14 +5,14 @@ import { DEFAULT_IGNORED_SUFFIXES, hasIgnoredSuffix } from './list-hooks.ts';
 import { judgeEnd } from './run-hook.ts';
 
 describe('exit codes', () => {
-  test('every code there is', () => {
+  test('maps every exit code to a status', () => {
     for (let code = 0; code <= 255; code++) {
       const wanted = code === 0 ? 'ok' : code >= 32 && code <= 63 ? 'warning' : 'error';
       assert.equal(judgeEnd({ code, signal: null }).status, wanted, String(code));
     }
   });
 
-  test('the reserved ones say that they are', () => {
+  test('the reason says when a code is reserved', () => {
     assert.deepEqual(judgeEnd({ code: 64, signal: null }), {
       status: 'error',
       reason: 'exit code 64, which is reserved',
@@ -43,12 +43,12 @@ describe('ignored suffixes', () => {
     ['.disabled', true],
   ];
   for (const [name, ignored] of names) {
-    test(`${name} ${ignored ? 'is' : 'is not'} left out`, () => {
+    test(`${name} ${ignored ? 'is' : 'is not'} ignored`, () => {
       assert.equal(hasIgnoredSuffix(name, DEFAULT_IGNORED_SUFFIXES), ignored);
     });
   }
 
-  test('those of the operator take the place of the defaults', () => {
+  test('configured suffixes replace the defaults', () => {
     assert.equal(hasIgnoredSuffix('hook.OFF', ['.off']), true);
     assert.equal(hasIgnoredSuffix('hook.disabled', ['.off']), false);
     assert.equal(hasIgnoredSuffix('hook', []), false);
@@ -58,7 +58,7 @@ describe('ignored suffixes', () => {
 describe('the environment', () => {
   const own = { PATH: '/bin', HOME: '/var/hooks', NATS_NKEY_SEED: 'hidden', TZ: 'UTC', LD_PRELOAD: '/x.so' };
 
-  test('is clean: three variables, those allowed, the parameters', () => {
+  test('contains only the three standard variables, the allowed ones and the parameters', () => {
     assert.deepEqual(buildEnvironment({ RUDDER_NODE_ID: 'web-1' }, own, ['TZ', 'ABSENT']), {
       PATH: '/bin',
       HOME: '/var/hooks',
@@ -68,17 +68,17 @@ describe('the environment', () => {
     });
   });
 
-  test('has a PATH, a HOME and a LANG where the runner has none', () => {
+  test('has defaults for PATH, HOME and LANG', () => {
     assert.deepEqual(Object.keys(buildEnvironment({}, {}, [])), ['PATH', 'HOME', 'LANG']);
   });
 
-  test('a parameter is stronger than an allowed variable', () => {
+  test('a parameter overrides an allowed variable', () => {
     assert.equal(buildEnvironment({ TZ: 'from the event' }, own, ['TZ']).TZ, 'from the event');
   });
 
   const texts = ['', ' ', 'a\nb', '"$(id)" `id` \\', 'schlüssel ✓', 'x'.repeat(131_000)];
   for (const text of texts) {
-    test(`carries ${JSON.stringify(text.slice(0, 20))} as it is`, () => {
+    test(`passes ${JSON.stringify(text.slice(0, 20))} unchanged`, () => {
       assert.equal(buildEnvironment({ RUDDER_X: text }, own, []).RUDDER_X, text);
     });
   }

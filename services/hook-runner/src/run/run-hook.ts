@@ -7,12 +7,12 @@ import { type Capture, createCapture } from './capture.ts';
 import { endGroup } from './process.ts';
 import type { Timeouts } from './timeouts.ts';
 
-/** How a process ended: exactly one of the two is there. */
+/** How a process exited. Exactly one of the two fields is set. */
 type ProcessEnd = { code: number | null; signal: NodeJS.Signals | null };
 
 /**
- * Reads the end of a hook: 0 success, 1–31 error, 32–63 warning, 64–255 reserved and until further notice an
- * error; so is a signal. An error stops the hooks after it, a warning does not.
+ * Interprets a hook's exit: 0 is success, 1–31 is an error, and 32–63 is a warning. Codes 64–255 are reserved and count
+ * as errors for now, as does a signal. An error stops the remaining hooks, but a warning does not.
  */
 export function judgeEnd({ code, signal }: ProcessEnd): { status: HookStatus; reason: string } {
   if (signal !== null) return { status: 'error', reason: `ended by ${signal}` };
@@ -24,23 +24,23 @@ export function judgeEnd({ code, signal }: ProcessEnd): { status: HookStatus; re
 }
 
 type HookCommand = {
-  /** The executable, absolute. */
+  /** The absolute path of the executable. */
   file: string;
-  /** Where it runs. */
+  /** The working directory. */
   folder: string;
-  /** All of its environment. */
+  /** The complete environment. Nothing else is inherited. */
   env: Readonly<Record<string, string>>;
   timeouts: Timeouts;
-  /** Between TERM and KILL, milliseconds. */
+  /** The time between TERM and KILL. */
   graceMs: number;
-  /** Bytes kept of each of its two streams. */
+  /** How many bytes to keep from each of stdout and stderr. */
   captureBytes: number;
 };
 
 type HookWatch = {
   onStart(pid: number): void;
   onLine(stream: 'stdout' | 'stderr', line: string): void;
-  /** The hook takes longer than its warn timeout, milliseconds. */
+  /** Called when the hook exceeds its warning timeout. */
   onSlow(warnMs: number): void;
 };
 
@@ -50,26 +50,28 @@ export type HookEnd = {
   code: number | undefined;
   signal: string | undefined;
   durationMs: number;
-  /** It took longer than its warn timeout. */
+  /** Whether the hook exceeded its warning timeout. */
   slow: boolean;
   stdout: string;
   stderr: string;
-  /** The bytes left out between the beginning and the end, for both streams together. */
+  /** The number of bytes dropped from the middle of stdout and stderr combined. */
   droppedBytes: number;
 };
 
 type HookProcess = ChildProcessByStdio<null, Readable, Readable>;
 type Why = { status: HookStatus; reason: string };
 
-/** How long what a hook has written is waited for, when a process it left behind keeps its pipes open. */
+/** How long to wait for a hook's output if a process that it left behind keeps its pipes open. */
 const DRAIN_MS = 250;
-/** After KILL only the kernel can hold a process, such as one that waits for a dead disk. */
+/**
+ * How long to wait after KILL. Only a process that is stuck in the kernel, such as on a dead disk, survives that long.
+ */
 const GIVE_UP_MS = 5000;
 
 /**
- * Runs one hook to its end, in a process group of its own, with an empty stdin. That it could not be
- * started is an error like any other. The signal ends it, and then nobody knows how far it came.
- * @throws what `onStart` throws, after the hook was ended
+ * Runs one hook in its own process group, with empty stdin. A failure to start is reported like any other error.
+ * Aborting `signal` terminates the hook, and its status is then `unknown`.
+ * @throws any error from `onStart`, after terminating the hook
  */
 export async function runHook(
   command: HookCommand,
@@ -105,13 +107,13 @@ export async function runHook(
   return finish(why, end);
 }
 
-/** @returns the running process, or why there is none */
+/** @returns the running process, or the error that prevented it from starting */
 async function start(command: HookCommand, stdout: Capture, stderr: Capture): Promise<HookProcess | Error> {
   try {
     const child = spawn(command.file, [], {
       cwd: command.folder,
       env: { ...command.env },
-      // Its own session and process group: a kill reaches whatever it has started.
+      // Give the hook its own session and process group, so that a kill also reaches its children.
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe'],
     });
@@ -126,9 +128,9 @@ async function start(command: HookCommand, stdout: Capture, stderr: Capture): Pr
 }
 
 const START_FAULTS: Readonly<Record<string, string>> = {
-  ENOENT: 'the file, its interpreter or its folder is not there',
-  EACCES: 'the file or its interpreter may not be executed',
-  ENOEXEC: 'the file is not a program and names no interpreter (#!)',
+  ENOENT: 'the file, its interpreter or its folder does not exist',
+  EACCES: 'no permission to execute the file or its interpreter',
+  ENOEXEC: 'the file is not a binary and has no #! line',
   ETXTBSY: 'the file is being written',
   E2BIG: 'its environment is too large',
   ELOOP: 'its symbolic links form a loop',
@@ -136,12 +138,12 @@ const START_FAULTS: Readonly<Record<string, string>> = {
 
 function startFault(error: Error): string {
   const code = (error as NodeJS.ErrnoException).code ?? 'unknown';
-  return `could not be started: ${START_FAULTS[code] ?? 'the system refused'} (${code})`;
+  return `could not be started: ${START_FAULTS[code] ?? 'system error'} (${code})`;
 }
 
 /**
- * A hook whose start cannot be stored is ended. Otherwise nothing would end it when it hangs, or when this process
- * dies.
+ * Reports the start, and terminates the hook if that cannot be stored. Otherwise nothing would stop the hook if it hung
+ * or if this process died.
  */
 async function tellStart(child: HookProcess, { graceMs }: HookCommand, watch: HookWatch): Promise<void> {
   const pid = child.pid as number;
@@ -154,7 +156,7 @@ async function tellStart(child: HookProcess, { graceMs }: HookCommand, watch: Ho
   }
 }
 
-/** Waits until the hook ends by itself, or is killed. */
+/** Waits until the hook exits or is killed. */
 async function supervise(
   child: HookProcess,
   command: HookCommand,
@@ -171,7 +173,7 @@ async function supervise(
   const ended = new Promise<Why>((resolve) => {
     const killed = `killed after ${timeouts.killMs} ms`;
     kill = setTimeout(() => resolve({ status: 'killed', reason: killed }), timeouts.killMs);
-    stop = () => resolve({ status: 'unknown', reason: 'ended together with hook-runner' });
+    stop = () => resolve({ status: 'unknown', reason: 'terminated because hook-runner stopped' });
   });
   if (signal?.aborted) stop();
   signal?.addEventListener('abort', stop, { once: true });
@@ -186,13 +188,16 @@ async function supervise(
   return { why: { ...first, reason: `${first.reason}, and is still running` }, end };
 }
 
-/** The hook's own output is in the pipes when it ends. Output of processes that it left behind is not waited for. */
+/**
+ * Reads the remaining output. The hook's own output is already in the pipes when it exits, so this does not wait for
+ * processes that it left behind.
+ */
 async function drain(child: HookProcess): Promise<void> {
   const open = [child.stdout, child.stderr].filter((stream) => !stream.closed);
   if (open.length > 0) {
     const closed = Promise.all(open.map((stream) => new Promise((resolve) => stream.once('close', resolve))));
     if ((await within(closed, DRAIN_MS)) === undefined) {
-      // A busy process may not have come to reading: one turn reads what is there.
+      // If this process was busy, the pipes may still be unread. One turn of the event loop reads them.
       await nextTurn();
       for (const stream of open) stream.destroy();
     }

@@ -7,23 +7,23 @@ import type { Timeouts } from './timeouts.ts';
 
 export type HookResult = { hook: string } & HookEnd;
 
-/** What a run of an event's hooks came to. `warning`: all ran, and one of them had something to say. */
+/** The outcome of running an event's hooks. `warning` means that all of them ran, but at least one warned. */
 export type RunResult = {
   status: 'ok' | 'warning' | 'error';
   results: readonly HookResult[];
-  /** Hooks that were not run, because one before them stopped the run. */
+  /** Hooks that were skipped because an earlier hook stopped the run. */
   notRun: readonly string[];
-  /** Why it is an error without a hook's doing. */
+  /** Set if the run failed for a reason other than a hook. */
   fault: ColonnadeError | undefined;
 };
 
-/** What is known of an earlier try of the same run, and where this one is written down. */
+/** Looks up earlier attempts at the same run, and records the current one. */
 export type RunLedger = {
-  /** The result of a hook that has ended, or `begun` if its end was not seen. */
+  /** Returns the result of a finished hook, or `begun` if it started but its exit was never recorded. */
   known(hook: string): HookResult | 'begun' | undefined;
-  /** The hook must not start before a returned promise has resolved. */
+  /** If this returns a promise, the hook must not start until it resolves. */
   begun(hook: string): Promise<void> | void;
-  /** Its process, which leads a group of its own. */
+  /** Records the hook's process ID, which is also its process group ID. */
   started(hook: string, pid: number): void;
   ended(result: HookResult): void;
 };
@@ -39,22 +39,22 @@ export type RunWatch = {
 
 export type RunOptions = {
   folder: string;
-  /** For hooks that state none themselves. */
+  /** The timeouts for hooks that do not set their own. */
   timeouts: Timeouts;
   parameters: Readonly<Record<string, string>>;
-  /** The runner's own environment, of which hooks get a little. */
+  /** The runner's own environment. Only a few of its variables are passed to hooks. */
   ownEnv: Readonly<Record<string, string | undefined>>;
   allowedEnv: readonly string[];
   ignoredSuffixes: readonly string[];
   graceMs: number;
   captureBytes: number;
-  /** Whether a hook whose end nobody saw stops those after it. */
+  /** Whether a hook with an unknown outcome stops the remaining hooks. */
   unknownStops: boolean;
-  /** Whether hooks that failed in an earlier try run again. */
+  /** Whether to rerun hooks that failed in an earlier attempt. */
   isRetry: boolean;
 };
 
-/** Why a run failed: the hook and how it ended, without what it wrote. */
+/** Describes a failed run by naming the hook and how it exited, without its output. */
 function failureOf(result: RunResult): string {
   const failed = failedHookOf(result);
   return failed === undefined
@@ -62,7 +62,10 @@ function failureOf(result: RunResult): string {
     : `${failed.hook}: ${failed.reason}`;
 }
 
-/** Why a run failed, with the end of what the hook wrote, or only its last line: that may be anything. */
+/**
+ * Describes a failed run, including the end of the hook's output or only its last line. That output can contain
+ * anything.
+ */
 export function explainFailure(result: RunResult, only?: 'last line'): string {
   const failed = failedHookOf(result);
   const end = failed === undefined ? '' : saidBy(failed, SAID_CHARACTERS);
@@ -74,18 +77,18 @@ function failedHookOf({ results }: RunResult): HookResult | undefined {
   return results.findLast(({ status }) => status !== 'ok' && status !== 'warning');
 }
 
-/** Characters of what a hook wrote that stand beside its result in lists. */
+/** How many characters of a hook's output are shown next to its result in lists. */
 export const SAID_CHARACTERS = 300;
 
-/** The end of what a hook wrote: its errors, or its output if it wrote none. */
+/** Returns the end of a hook's stderr, or of its stdout if stderr is empty. */
 export function saidBy({ stdout, stderr }: Pick<HookEnd, 'stdout' | 'stderr'>, characters: number): string {
   return (stderr.trim() || stdout.trim()).slice(-characters).toWellFormed();
 }
 
 /**
- * Runs the hooks of one event, one after the other, until one of them stops the run. The refresh of Salt stops no other hook.
- * Hooks that have ended in an earlier try of the run are not run again; one that had begun is `unknown`, and not run again either.
- * Never throws: a folder or a parameter that cannot be used is an error of the run.
+ * Runs an event's hooks in order until one of them stops the run. The Salt refresh hook never stops the others. Hooks
+ * that finished in an earlier attempt are not repeated, and neither is one that was interrupted, which counts as
+ * `unknown`. Never throws: an unusable folder or parameter is reported as an error in the result.
  */
 export async function runHooks(
   options: RunOptions,
@@ -190,7 +193,7 @@ async function run(
 }
 
 function nobodySaw(): HookEnd {
-  return notStarted('unknown', 'hook-runner ended while the hook ran; it was not run again');
+  return notStarted('unknown', 'hook-runner stopped while the hook was running; it was not run again');
 }
 
 function notStarted(status: HookStatus, reason: string): HookEnd {

@@ -4,7 +4,7 @@ import { HEAD_BYTES, readStatedTimeouts, type StatedTimeouts } from './timeouts.
 
 const read = (text: string) => readStatedTimeouts(Buffer.from(text).subarray(0, HEAD_BYTES));
 const none: StatedTimeouts = { faults: [] };
-/** A comment line of so many characters, its end included. */
+/** Returns a comment line of `length` characters, including the newline. */
 const filler = (length: number, character = 'x') => `# ${character.repeat(length - 3)}\n`;
 
 const heads: readonly (readonly [string, string, StatedTimeouts])[] = [
@@ -31,14 +31,18 @@ const heads: readonly (readonly [string, string, StatedTimeouts])[] = [
   [
     'one that cannot be read before one that can',
     '# HOOK_WARN_TIMEOUT = soon\n# HOOK_WARN_TIMEOUT = 2s\n',
-    { warnMs: 2000, faults: ['HOOK_WARN_TIMEOUT is not a length and a unit'] },
+    { warnMs: 2000, faults: ['HOOK_WARN_TIMEOUT must be a whole number and a unit, such as 30 s'] },
   ],
   [
     'a comment behind it',
     '# HOOK_KILL_TIMEOUT = 2s # two seconds\n',
-    { faults: ['HOOK_KILL_TIMEOUT is not a length and a unit'] },
+    { faults: ['HOOK_KILL_TIMEOUT must be a whole number and a unit, such as 30 s'] },
   ],
-  ['no value', '# HOOK_KILL_TIMEOUT =\n', { faults: ['HOOK_KILL_TIMEOUT is not a length and a unit'] }],
+  [
+    'no value',
+    '# HOOK_KILL_TIMEOUT =\n',
+    { faults: ['HOOK_KILL_TIMEOUT must be a whole number and a unit, such as 30 s'] },
+  ],
   ['no sign', '# HOOK_KILL_TIMEOUT 5s\n', none],
   [
     'bytes that are no text',
@@ -60,5 +64,5 @@ const heads: readonly (readonly [string, string, StatedTimeouts])[] = [
 ];
 
 for (const [what, text, wanted] of heads) {
-  test(`the head of a hook: ${what}`, () => assert.deepEqual(read(text), wanted));
+  test(`hook header: ${what}`, () => assert.deepEqual(read(text), wanted));
 }

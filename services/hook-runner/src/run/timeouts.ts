@@ -1,4 +1,4 @@
-/** Milliseconds of each unit, under every name it may have. */
+/** Milliseconds per unit, for every accepted spelling. */
 const UNITS: ReadonlyMap<string, number> = new Map(
   (
     [
@@ -12,13 +12,13 @@ const UNITS: ReadonlyMap<string, number> = new Map(
   ).flatMap(([ms, names]) => names.map((name): [string, number] => [name, ms])),
 );
 
-/** What a timer of Node.js can hold; beyond it, it would fire at once. */
+/** The longest delay that a Node.js timer supports. A longer one would fire immediately. */
 const MAX_MS = 2 ** 31 - 1;
 
 /**
- * Reads a length of time as the head of a hook states it: an integer and a unit, with or without blanks between them.
- * Case counts, as in Rudder.
- * @returns milliseconds, undefined for anything else, for nothing at all and for more than 24 days
+ * Parses a duration from a hook's header: an integer and a unit, with optional spaces between them. Units are
+ * case-sensitive, as in Rudder.
+ * @returns milliseconds, or undefined if the duration is invalid, zero or more than 24 days
  */
 export function parseDuration(text: string): number | undefined {
   const [, length, unit] = /^\s*(\d{1,15})\s*([a-zµμ]+)\s*$/u.exec(text) ?? [];
@@ -28,21 +28,21 @@ export function parseDuration(text: string): number | undefined {
   return ms > 0 && ms <= MAX_MS ? ms : undefined;
 }
 
-/** Milliseconds after which a hook is complained about, and after which it is killed. */
+/** How long a hook can run before a warning is logged, and before it is killed. */
 export type Timeouts = { warnMs: number; killMs: number };
 
-/** What the head of a hook asks for; a directive that cannot be read counts as not there, and is told of. */
+/** The timeouts set in a hook's header. An invalid directive is ignored and reported in `faults`. */
 export type StatedTimeouts = Partial<Timeouts> & { faults: readonly string[] };
 
-/** Directives must stand in the first 1000 characters. */
+/** Directives must appear in the first 1000 characters. */
 const HEAD_CHARACTERS = 1000;
-/** UTF-8 takes four bytes at most for a character; one more tells whether the file goes on. */
+/** A UTF-8 character takes at most four bytes. The extra byte shows whether the file continues. */
 export const HEAD_BYTES = HEAD_CHARACTERS * 4 + 1;
 
 /**
- * Reads `HOOK_WARN_TIMEOUT` and `HOOK_KILL_TIMEOUT` from the first bytes of a hook, at most HEAD_BYTES of them. Only the end
- * of a line counts, so any characters of a comment may stand before a directive; lines may end in CR LF. The first line
- * that can be read wins. A line that goes beyond the limit is not within it, and does not count.
+ * Reads `HOOK_WARN_TIMEOUT` and `HOOK_KILL_TIMEOUT` from up to HEAD_BYTES bytes at the start of a hook. Only the end of
+ * a line is matched, so any comment syntax can precede a directive, and CRLF line endings work. The first valid line
+ * wins. A line that extends past the limit is ignored.
  */
 export function readStatedTimeouts(head: Uint8Array): StatedTimeouts {
   const text = new TextDecoder().decode(head);
@@ -66,7 +66,7 @@ function findDirective(name: string, lines: readonly string[], faults: string[])
     if (stated === undefined) continue;
     const ms = parseDuration(stated);
     if (ms !== undefined) return ms;
-    faults.push(`${name} is not a length and a unit`);
+    faults.push(`${name} must be a whole number and a unit, such as 30 s`);
   }
   return undefined;
 }

@@ -3,7 +3,7 @@ import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlit
 import { ColonnadeError } from '@colonnade/contracts';
 import { MIGRATIONS } from './schema.ts';
 
-/** The file of the runner. What SQLite says is `unavailable`, whatever it is. */
+/** The runner's SQLite database. Every SQLite error is reported as `unavailable`. */
 export type Database = Disposable & {
   get<T>(sql: string, ...params: SQLInputValue[]): T | undefined;
   all<T>(sql: string, ...params: SQLInputValue[]): T[];
@@ -11,21 +11,26 @@ export type Database = Disposable & {
   transaction<T>(work: () => T, durability?: Durability): T;
 };
 
-/** `unsynced` outlasts this process, but a loss of power only after the next synced transaction. */
+/**
+ * An `unsynced` transaction survives a process crash, but survives a power loss only after the next synced transaction.
+ */
 export type Durability = 'synced' | 'unsynced';
 
-/** A transaction that only the leader may make. @throws ColonnadeError `conflict`: another leads now */
+/**
+ * Runs a transaction that only the leader may commit.
+ * @throws ColonnadeError `conflict` if another runner is now the leader
+ */
 export type Write = (work: () => void, durability?: Durability) => void;
 
 /**
- * Opens or makes the file (mode 0600) and brings it to this program's schema.
- * @throws ColonnadeError `misconfigured` for the file of a newer program, `unavailable`
+ * Opens or creates the database (mode 0600), and migrates it to the current schema.
+ * @throws ColonnadeError `misconfigured` if a newer release wrote it, `unavailable`
  */
 export function openDatabase(file: string): Database {
   return guard(() => {
     closeSync(openSync(file, 'a', 0o600));
     const raw = new DatabaseSync(file, { timeout: 5000, enableForeignKeyConstraints: true });
-    // An accepted policy may hold a value that is sealed later, so free pages are overwritten.
+    // An accepted policy may contain a value that is encrypted later, so overwrite freed pages.
     raw.exec('PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA secure_delete = ON');
     const database = wrap(raw);
     migrate(raw, database);
@@ -62,8 +67,8 @@ function wrap(raw: DatabaseSync): Database {
 }
 
 /**
- * The last release refuses a file with a higher `user_version`, and it must open this one after a downgrade. So the number
- * stays, later migrations only add, and the table `migrated` counts them.
+ * The previous release rejects a database with a higher `user_version`, but has to open this one after a downgrade. So
+ * this number never changes: later migrations are purely additive, and the `migrated` table counts them.
  */
 const USER_VERSION = 6;
 
@@ -71,7 +76,7 @@ function migrate(raw: DatabaseSync, database: Database): void {
   database.transaction(() => {
     const from = database.get<{ user_version: number }>('PRAGMA user_version')?.user_version ?? 0;
     if (from > MIGRATIONS.length) {
-      throw new ColonnadeError('misconfigured', 'the database of hook-runner was written by a newer program');
+      throw new ColonnadeError('misconfigured', "hook-runner's database was written by a newer release");
     }
     raw.exec('CREATE TABLE IF NOT EXISTS migrated (count INTEGER PRIMARY KEY) STRICT');
     const done = database.get<{ count: number | null }>('SELECT max(count) AS count FROM migrated')?.count;
@@ -86,7 +91,7 @@ function guard<T>(work: () => T): T {
     return work();
   } catch (thrown) {
     if (thrown instanceof ColonnadeError) throw thrown;
-    throw new ColonnadeError('unavailable', 'the database of hook-runner cannot be used', {
+    throw new ColonnadeError('unavailable', "cannot use hook-runner's database", {
       cause: thrown,
     });
   }

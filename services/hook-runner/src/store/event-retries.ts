@@ -1,41 +1,47 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { Database, Write } from './database.ts';
 
-/** A message of the stream whose hooks failed. */
+/** A stream message whose hooks failed. */
 export type FailedEvent = { run: string; subject: string; seq: number; payload: Uint8Array };
 
 export type WaitingEvent = FailedEvent & {
-  /** How often its hooks have failed. */
+  /** How many times the hooks have failed. */
   tries: number;
-  /** Since they first failed. */
+  /** The time since the first failure. */
   ageMs: number;
-  /** 1 if an admin has asked for the retry. */
+  /** 1 if an admin requested the retry. */
   isAsked: 0 | 1;
 };
 
-/** Events that come again. The stream need not keep them waiting, so others go past them. */
+/** The retry queue. Keeping failed events here instead of in the stream lets later events go ahead of them. */
 export type EventRetries = {
-  /** Notes a first failure; one that waits stays as it is. @throws ColonnadeError `unavailable`: too many wait already */
+  /**
+   * Records a first failure. An event that is already queued is left unchanged.
+   * @throws ColonnadeError `unavailable` if the queue is full
+   */
   add(failed: FailedEvent, inMs: number): void;
-  /** Those whose time has come, the longest due first. */
+  /** Returns the events that are due, most overdue first. */
   due(limit: number): readonly WaitingEvent[];
-  /** It comes again after that. */
+  /** Schedules the next attempt in `inMs` milliseconds. */
   postpone(run: string, tries: number, inMs: number): void;
-  /** An admin wants it to come at once, with the pauses of a first failure. */
+  /** Makes the event due immediately at an admin's request, and resets its backoff. */
   noteAsked(run: string): void;
   drop(run: string): void;
-  /** It comes no more, but `find` still has it: the stream may remove it to make room. The oldest of too many go. */
+  /**
+   * Stops retrying the event but keeps it for `find`, since the stream may drop it to make room. If there are too many
+   * such events, the oldest are removed.
+   */
   giveUp(run: string): void;
-  /** The event with this number in the stream, whether it waits or was given up. */
+  /** Finds an event by its stream sequence, whether it is still queued or was abandoned. */
   find(seq: number): FailedEvent | undefined;
   count(): { waiting: number; given_up: number };
-  /** Forgets the events that were given up, and first failed before this time. */
+  /** Removes abandoned events that first failed before this time. */
   forgetBefore(ms: number): void;
 };
 
-/** Each retry has at most 64 KiB. Beyond this number, events wait in the stream. */
+/** Each queued event takes at most 64 KiB. When the queue is full, further events wait in the stream. */
 const MOST_WAITING = 10_000;
-/** `due_ms` of an event that was given up. */
+/** The `due_ms` of an abandoned event. */
 const NEVER = Number.MAX_SAFE_INTEGER;
 
 export function createEventRetries(db: Database, write: Write, nowMs: () => number): EventRetries {
@@ -46,7 +52,10 @@ export function createEventRetries(db: Database, write: Write, nowMs: () => numb
       write(() => {
         const waiting = countDue('<');
         if (waiting >= MOST_WAITING) {
-          throw new ColonnadeError('unavailable', `${waiting} events wait for their hooks already`);
+          throw new ColonnadeError(
+            'unavailable',
+            `${waiting} events are already waiting for their hooks to be retried`,
+          );
         }
         db.run('DELETE FROM retries WHERE run = ? AND due_ms = ?', run, NEVER);
         db.run(

@@ -13,7 +13,7 @@ import {
 } from './touches.ts';
 
 export type GenerationRecord = {
-  /** When it began, ISO 8601; no two have the same. */
+  /** The start time in ISO 8601, unique for each generation. */
   id: string;
   endedAt: string;
   status: 'finished' | 'failed';
@@ -21,61 +21,72 @@ export type GenerationRecord = {
   updated: readonly string[];
   failed: readonly { minion: string; reason: string }[];
   reason: string | undefined;
-  /** Whether Salt was told to refresh the updated minions. Absent: there was nobody to refresh, or nobody knows. */
+  /** Whether Salt was told to refresh the updated minions. Absent if there were none, or if the outcome is unknown. */
   refresh?: Refresh;
   causes?: string[];
   timing?: { step: string; ms: number }[];
 };
 
-/** `waiting`: the masters are not notified yet. `dropped`: they could not be for too long. `off`: the hook for it is switched off. */
+/**
+ * `waiting`: the masters have not been notified yet. `dropped`: they were unreachable for too long. `off`: the refresh
+ * hook is disabled.
+ */
 export type Refresh = 'notified' | 'waiting' | 'dropped' | 'off';
 
-/** A generation without the names of its minions, which may be all of the estate. */
+/** A generation without its lists of minions, which can cover the whole estate. */
 export type GenerationSummary = Omit<GenerationRecord, 'updated' | 'failed' | 'refresh'> & {
   updatedCount: number;
   failedCount: number;
 };
 
-/** A minion that is to be tried again. @property gone its folder could not be removed */
+/** A minion to retry. `gone` means that its folder could not be removed. */
 export type Again = { minion: MinionName; inMs: number; tries: number; gone: boolean };
 
 export type Swapped = { minion: TouchedMinion; digest: string };
 
-/** What is to be generated, what has been, and what is in force. Every write is under the fence of the leader. */
+/** Tracks pending changes, past generations and active policies. Every write checks the leader's fence. */
 export type GenerationStore = {
   shared: SharedPolicies;
-  /** All of them in one transaction: an import may touch thousands, and each transaction waits for the disk. */
+  /**
+   * Uses a single transaction, because an import can touch thousands of minions and each transaction waits for the
+   * disk.
+   */
   touch(touched: readonly Touch[], how?: { rewrite?: boolean; gone?: boolean }): void;
   pending(): Pending | undefined;
-  /** The newest ten changes that caused it. When several touch the same minions, only the last is known. */
+  /** Returns the ten most recent causes. If several changes touch the same minions, only the last one is kept. */
   causesOf(pending: Pending): string[];
-  /** Milliseconds until the next minion is tried again; undefined: none waits. */
+  /** Milliseconds until the next minion retry, or undefined if none is scheduled. */
   dueInMs(): number | undefined;
-  /** Digests of the policies in force, by `master/id`; none where nobody knows, as in the middle of a swap. */
+  /**
+   * Returns the digests of the active policies, keyed by `master/id`. Omits minions whose digest is unknown, such as
+   * during a swap.
+   */
   digestsOf(minions: readonly MinionName[]): ReadonlyMap<string, string>;
-  /** The digests of all minions. */
   digests(): ReadonlyMap<string, string>;
-  /** Forgets their digests, because their folders may differ from them, and touches these minions. */
+  /** Forgets the digests of minions whose folders may no longer match them, and touches those minions. */
   forgetDigests(minions: readonly MinionName[]): void;
   /**
-   * Their policies are about to be swapped: until `swapped` is noted nobody knows which ones are in force.
-   * @throws ColonnadeError `conflict`: another leads now, and nothing may be put into force
+   * Call this before swapping these minions' policies. Their active policies count as unknown until `noteSwapped`.
+   * @throws ColonnadeError `conflict` if another runner is now the leader, in which case nothing may be activated
    */
   beginSwap(minions: readonly MinionName[]): void;
-  /** Their new policies are in force. @param owed the generation whose node-finished hooks still have to run for them */
+  /**
+   * Records that the new policies are active.
+   * @param owed the generation whose node-finished hooks still have to run for these minions
+   */
   noteSwapped(swapped: readonly Swapped[], owed: string | undefined): void;
   /**
    * Minions with new policies that no finished generation has reported yet, including those of interrupted generations.
    */
   swapped(): readonly TouchedMinion[];
-  /** Those among them whose node-finished hooks have not run to their end, and of which generation. */
+  /** Returns the swapped minions whose node-finished hooks have not completed, each with its generation. */
   owed(): readonly { minion: TouchedMinion; generation: string }[];
-  /** Notes that a minion's node-finished hooks have run. */
+  /** Records that a minion's node-finished hooks have run. */
   noteFinished(minion: MinionName): void;
   forget(minion: MinionName): void;
   /**
-   * Ends a generation in one transaction. It stores the outcome, clears the changes that it covered (undefined: they
-   * stay pending), clears the retries of the minions that it looked at, and notes the new retries.
+   * Ends a generation in one transaction: stores the outcome, clears the changes in `pending` (if it is undefined, they
+   * stay pending), clears the retries of the minions in `lookedAt`, and schedules the new retries.
    */
   end(
     record: GenerationRecord,
@@ -83,17 +94,20 @@ export type GenerationStore = {
     lookedAt: readonly MinionName[],
     again: readonly Again[],
   ): void;
-  /** Notes that exactly these folders have no minion. @returns those that have had none for so long */
+  /**
+   * Replaces the set of folders that have no minion.
+   * @returns those that have been orphaned for at least `forMs`
+   */
   lost(minions: readonly MinionName[], forMs: number): readonly MinionName[];
-  /** What became of the list of a generation's minions for Salt. */
+  /** Records the outcome of a generation's Salt refresh. */
   noteRefresh(generation: string, outcome: 'notified' | 'dropped'): void;
-  /** Newest first; those before one of them. */
+  /** Returns generations newest first, optionally only those older than `before`. */
   history(limit: number, before?: string): readonly GenerationSummary[];
   find(id: string): GenerationRecord | undefined;
-  /** The generations since a time whose minions still wait for their refresh. */
+  /** Returns the generations after `since` whose minions are still waiting for a refresh. */
   unrefreshed(since: string): readonly GenerationRecord[];
   forgetBefore(ms: number): void;
-  /** The oldest generation whose event is not published yet. */
+  /** The oldest generation whose event has not been published yet. */
   nextUnpublished(): string | undefined;
   notePublished(id: string): void;
 };
@@ -168,7 +182,7 @@ function recordsOf(
     history: (limit, before = '~') =>
       db
         .all<Omit<GenerationSummary, 'reason'> & { reason: string | null }>(
-          // A large estate's record is almost a MiB, so hundreds of them must not be loaded here.
+          // A record can be almost 1 MiB in a large estate, so avoid loading hundreds of them in full.
           `SELECT id, record ->> '$.endedAt' AS endedAt, record ->> '$.status' AS status, record ->> '$.reason' AS reason,
              json_array_length(record, '$.updated') AS updatedCount, json_array_length(record, '$.failed') AS failedCount
            FROM generations WHERE id < ? ORDER BY id DESC LIMIT ?`,
@@ -238,7 +252,8 @@ function policiesOf(db: Database, write: Write, shared: SharedPolicies): Pick<Ge
     },
     digests: () => digestsIn(db.all<Noted>('SELECT minion, digest FROM policies')),
     beginSwap: (minions) => write(() => dropDigests(db, minions)),
-    // Without this note the next generation reads the files, as after a crash just before it.
+    // No need to sync: if this write is lost, the next generation reads the files, as it would after a crash just
+    // before it.
     noteSwapped: (minions, owed) =>
       write(() => {
         for (const { minion, digest } of minions) {

@@ -2,7 +2,10 @@ import type { SQLInputValue } from 'node:sqlite';
 import { deserialize, serialize } from 'node:v8';
 import type { Database, Write } from './database.ts';
 
-/** What a new host cannot compute again. Process ids stay out: there they would name other processes. */
+/**
+ * The data that a new host cannot recompute. Process IDs are left out, because they would refer to unrelated processes
+ * there.
+ */
 const COLUMNS: Readonly<Record<string, string>> = {
   runs: 'id, event, subject, begun_ms, ended_ms, status, fault, not_run',
   results: 'run, hook, position, result',
@@ -14,15 +17,15 @@ const COLUMNS: Readonly<Record<string, string>> = {
   reported: 'minion, digest',
 };
 /**
- * A copied row is an array of the values above, and the last release refuses a longer one. So later columns are named
- * properties of that array, which it ignores.
+ * A copied row is an array of the values above, and the previous release rejects a longer array. Newer columns are
+ * therefore stored as named properties of the array, which that release ignores.
  */
 const NAMED_COLUMNS: Readonly<Record<string, readonly string[]>> = {
   runs: ['event_id'],
   retries: ['is_asked'],
 };
 export const COPIED_TABLES: readonly string[] = Object.keys(COLUMNS);
-/** The other tables hold only for the state folder that wrote them, and for its replicas. */
+/** The other copied tables are only valid for the state folder that wrote them and for its replicas. */
 const HISTORY_TABLES = ['runs', 'results', 'generations', 'refreshes', 'retries'];
 export const CREATE_UNCOPIED = 'CREATE TABLE uncopied (name TEXT NOT NULL, id INTEGER NOT NULL) STRICT';
 
@@ -34,7 +37,10 @@ export type HistoryRows = ReturnType<typeof createHistoryRows>;
 
 type Note = { place: number; name: string; id: number };
 
-/** The history row by row, for its copy. The table `uncopied` notes each change in the transaction that makes it. */
+/**
+ * Gives row-level access to the history so that it can be copied. Each change is logged in the `uncopied` table, in the
+ * same transaction.
+ */
 export function createHistoryRows(db: Database, write: Write) {
   let sent = 0;
   const read = (table: string, id: number): HistoryRow => {
@@ -45,10 +51,10 @@ export function createHistoryRows(db: Database, write: Write) {
     return { table, id, payload: serialize(Object.assign(values, named)) };
   };
   return {
-    /** Notes changes from now on. A file without a copy so far first takes the rows of `readCopy`. */
+    /** Starts tracking changes. A database that has never been copied first imports the rows from `readCopy`. */
     async track(readCopy: () => AsyncIterable<readonly HistoryRow[]>): Promise<void> {
       if (!db.get("SELECT 1 FROM sqlite_schema WHERE name = 'uncopied'")) await join(db, write, readCopy());
-      // Without this, REPLACE deletes a row unnoticed.
+      // Without this, a row that REPLACE deletes does not fire the trigger.
       db.run('PRAGMA recursive_triggers = ON');
       for (const table of COPIED_TABLES) {
         for (const [verb, row] of Object.entries({ INSERT: 'new', UPDATE: 'new', DELETE: 'old' })) {
@@ -57,7 +63,10 @@ export function createHistoryRows(db: Database, write: Write) {
         }
       }
     },
-    /** Gives the oldest changed rows to `send`, and forgets them if it succeeds. @returns whether there were any */
+    /**
+     * Passes the oldest changed rows to `send`, and marks them as copied if it succeeds.
+     * @returns whether there were any
+     */
     async sendChanged(
       limit: number,
       send: (rows: HistoryRow[]) => Promise<unknown>,
@@ -70,14 +79,14 @@ export function createHistoryRows(db: Database, write: Write) {
         if (bytes >= mostBytes) break;
         const key = `${name}.${id}`;
         const row = rows.get(key) ?? read(name, id);
-        // A row goes where its last change is.
+        // Order each row by its most recent change.
         if (!rows.delete(key)) bytes += row.payload.length;
         rows.set(key, row);
         [count, last] = [count + 1, place];
       }
       if (count === 0) return false;
       await send([...rows.values()]);
-      // After a loss of power, the rows are only sent again.
+      // If a power loss undoes this, the rows are simply sent again.
       write(() => db.run('DELETE FROM uncopied WHERE rowid <= ?', last), 'unsynced');
       sent += count;
       return true;
@@ -89,9 +98,9 @@ export function createHistoryRows(db: Database, write: Write) {
       return () => sent >= wanted;
     },
     forgetOldest: (bytes: number) => forgetOldest(db, write, bytes),
-    /** The next `track` copies the whole history. */
+    /** Stops tracking, so that the next `track` copies the whole history. */
     untrack: () => write(() => db.run('DROP TABLE IF EXISTS uncopied')),
-    /** Makes a replica follow these rows of the copy. It is built again after a restart, so nothing is synced. */
+    /** Applies rows from the copy to a replica. Nothing is synced, because a replica is rebuilt after a restart. */
     apply(rows: readonly HistoryRow[]): void {
       const known = rows.filter(({ table }) => COPIED_TABLES.includes(table));
       if (known.length === 0) return;
@@ -105,7 +114,10 @@ export function createHistoryRows(db: Database, write: Write) {
         }
       }, 'unsynced');
     },
-    /** The accepted policies among rows that are not applied yet, by minion; undefined for those that were deleted. */
+    /**
+     * Extracts the accepted policies, keyed by minion, from rows that have not been applied yet. Deleted policies are
+     * undefined.
+     */
     policiesIn(rows: readonly HistoryRow[]): Map<string, Uint8Array | undefined> {
       const policies = new Map<string, Uint8Array | undefined>();
       for (const { id, payload } of rows.filter(({ table }) => table === 'accepted')) {
@@ -119,7 +131,7 @@ export function createHistoryRows(db: Database, write: Write) {
   };
 }
 
-/** Runs that have not ended stay, and so does the newest generation, from which the next id follows. */
+/** Excludes unfinished runs, and the newest generation because the next ID depends on it. */
 const OLDEST = `
   SELECT * FROM (SELECT 'runs' AS name, rowid AS place, begun_ms AS ms,
       100 + (SELECT total(length(result)) FROM results WHERE run = runs.id) AS bytes
@@ -129,7 +141,10 @@ const OLDEST = `
     FROM generations WHERE id < (SELECT max(id) FROM generations) ORDER BY id LIMIT 100)
   ORDER BY ms LIMIT 100`;
 
-/** Forgets the oldest history: about so many bytes, but at most 100 runs and generations. @returns the deleted rows */
+/**
+ * Deletes about `wantedBytes` of the oldest history, but at most 100 runs and generations.
+ * @returns the deleted rows
+ */
 function forgetOldest(db: Database, write: Write, wantedBytes: number): HistoryRow[] {
   const newest = db.get<{ place: number | null }>('SELECT max(rowid) AS place FROM uncopied')?.place ?? 0;
   write(() => {
@@ -144,10 +159,10 @@ function forgetOldest(db: Database, write: Write, wantedBytes: number): HistoryR
   return notes.map(({ name: table, id }) => ({ table, id, payload: DELETED }));
 }
 
-/** Can be interrupted: `uncopied` is created last. */
+/** Merges the copy into this database. It is safe to interrupt, because `uncopied` is created last. */
 async function join(db: Database, write: Write, copy: AsyncIterable<readonly HistoryRow[]>): Promise<void> {
   const filled = HISTORY_TABLES.filter((table) => db.get(`SELECT 1 FROM ${table}`));
-  // The results of a run are copied before its end.
+  // A run's results can be copied before the run's final row.
   db.run('PRAGMA foreign_keys = OFF');
   for await (const rows of copy) {
     const kept = rows.filter(
@@ -167,7 +182,7 @@ async function join(db: Database, write: Write, copy: AsyncIterable<readonly His
 
 function insert(db: Database, { table, id, payload }: HistoryRow, onConflict: 'IGNORE' | 'REPLACE'): void {
   const row = deserialize(payload);
-  // After a downgrade, the last release sends this for a table that it does not know.
+  // After a downgrade, the previous release sends an empty row for a table that it does not know.
   if (row[0] === undefined) return;
   const named = (NAMED_COLUMNS[table] ?? []).filter((column) => column in row);
   const values: SQLInputValue[] = [id, ...row, ...named.map((column) => row[column])];

@@ -5,30 +5,33 @@ import { createTouches } from './touches.ts';
 
 const LOCAL_TABLES = ['touches', 'policies', 'swapped', 'lost', 'inherited'];
 
-/** How this file relates to the copy: it is the original that the lease names, or a replica. */
+/** Tracks whether this database is the original that the lease names, or a replica. */
 export type Lineage = ReturnType<typeof createLineage>;
 
-/** @param fence the number under which this process has opened the file */
+/** @param fence the fence number that this process got when it opened the database */
 export function createLineage(db: Database, write: Write, fence: number) {
   const read = () => {
     const row = db.get<{ folder: string | null; has_led_alone: number }>('SELECT * FROM lineage');
     return { folder: row?.folder ?? '', hasLedAlone: row?.has_led_alone === 1 };
   };
   return {
-    /** `folder` is empty for a replica. `hasLedAlone`: the last runner here led without the lease, as earlier releases do. */
+    /**
+     * `folder` is empty for a replica. `hasLedAlone` means that the last runner here led without a lease, as earlier
+     * releases do.
+     */
     read,
-    /** Every runner raises the fence, but only those that use the lease note it here. */
+    /** Every runner increments the fence, but only those that use the lease record it here. */
     noteOpened: () =>
       write(() =>
         db.run('UPDATE lineage SET has_led_alone = has_led_alone OR fence != ?1 - 1, fence = ?1', fence),
       ),
     noteLeased: () => write(() => db.run('UPDATE lineage SET has_led_alone = 0')),
-    /** @returns the name of this folder, which is new if it had none */
+    /** @returns this folder's name, after generating one if it had none */
     name(): string {
       write(() => db.run('UPDATE lineage SET folder = coalesce(folder, ?)', randomUUID()));
       return read().folder;
     },
-    /** Empties the file. Whoever leads on it next looks at every minion. */
+    /** Empties the database. The next leader to use it checks every minion. */
     startReplica: () =>
       write(() => {
         db.run('UPDATE lineage SET folder = NULL, has_led_alone = 0');
@@ -36,7 +39,7 @@ export function createLineage(db: Database, write: Write, fence: number) {
         for (const table of [...COPIED_TABLES, ...LOCAL_TABLES]) db.run(`DELETE FROM ${table}`);
         createTouches(db, Date.now).add({ kind: 'all', cause: 'a new state folder' });
       }),
-    /** The replica has everything that the stream has, and is the original from now on. */
+    /** Makes this replica the original. It must have caught up with the stream. */
     promote: (folder: string) =>
       write(() => {
         db.run('DELETE FROM results WHERE run NOT IN (SELECT id FROM runs)');

@@ -16,19 +16,19 @@ import { type CopyLink, createSharedPolicies } from './shared-policies.ts';
 
 export type RunId = { id: string; event: string; subject: string; eventId?: string | undefined };
 
-/** A run as the history shows it; without a status it is under way. */
+/** A run as it appears in the history. It has no status while it is in progress. */
 export type RunRecord = RunId & {
-  /** In the order of beginning. */
+  /** The run's position in the history, in start order. */
   place: number;
   begunMs: number;
   endedMs: number | undefined;
   status: RunResult['status'] | undefined;
   fault: string | undefined;
   results: readonly HookOutcome[];
-  /** Hooks that were not run, because one before them stopped the run. */
+  /** Hooks that were skipped because an earlier hook stopped the run. */
   notRun: readonly string[];
 };
-/** @property said the end of what a hook wrote that did not plainly succeed */
+/** `said` is the end of the hook's output, and is empty if the hook succeeded. */
 export type HookOutcome = Pick<HookResult, 'hook' | 'status' | 'reason' | 'durationMs' | 'slow'> & {
   said: string;
 };
@@ -37,27 +37,27 @@ type OutcomeRow = Omit<HookOutcome, 'said' | 'slow'> & { slow: number | null } &
     'stdout' | 'stderr'
   >;
 
-/** What a hook wrote may be much: this many characters of its end are read, blanks among them. */
+/** Hook output can be large, so read only this many characters from its end, with some slack for whitespace. */
 const READ_CHARACTERS = 4 * SAID_CHARACTERS;
 
-/** What has run, and what runs. Only the leader writes: every write is refused once another has taken the lead. */
+/** Stores past and current runs. Only the leader can write: once another runner takes over, every write is rejected. */
 export type RunStore = Disposable & {
   generations: GenerationStore;
   retries: EventRetries;
   rows: HistoryRows;
   lineage: Lineage;
-  /** The store has a copy from now on. */
+  /** Connects the store to its copy in NATS. */
   attach(link: CopyLink): void;
   /** Resolves when the copy, if there is one, has every change made so far. @throws ColonnadeError `unavailable` */
   copied(): Promise<void>;
-  /** Where the hooks of a run are written down; a run of which nothing ran leaves no trace. */
+  /** Returns the ledger for a run's hooks. Nothing is stored until a hook runs. */
   ledger(run: RunId): RunLedger;
-  /** @throws ColonnadeError `conflict`: another leads now */
+  /** @throws ColonnadeError `conflict` if another runner is now the leader */
   end(run: RunId, result: Pick<RunResult, 'status' | 'notRun'> & { fault: string | undefined }): void;
   ended(id: string): RunRecord | undefined;
-  /** Newest first; those that began before a place. */
+  /** Returns runs newest first, optionally only those whose `place` is less than `before`. */
   history(limit: number, event?: string, before?: number): readonly RunRecord[];
-  /** Processes of hooks whose end was not written down. */
+  /** Returns the processes of hooks whose exit was never recorded. */
   underWay(): readonly ProcessMark[];
   forgetBefore(ms: number): void;
 };
@@ -78,14 +78,14 @@ type ResultRow = { hook: string; result: string | null };
 
 export type RunStoreOptions = {
   nowMs?: () => number;
-  /** Whether the lead is this process's still, as far as the file system says; asked before each write. */
+  /** Checks the file system to see whether this process is still the leader. Called before each write. */
   isHeld?: () => boolean;
-  /** Told each time a write is refused, since another leads. */
+  /** Called whenever a write is rejected because another runner is the leader. */
   onLost?: () => void;
 };
 
 /**
- * Opens the file and takes the lead. The previous leader can write nothing from then on.
+ * Opens the database and becomes its leader, which blocks all further writes by the previous leader.
  * @throws ColonnadeError `unavailable`, `misconfigured`
  */
 export function openRunStore(file: string, options: RunStoreOptions = {}): RunStore {
@@ -170,7 +170,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         },
         begun(hook) {
           write(() => put(run, hook, undefined));
-          // Only an event comes again, maybe to another host. The other runs have ids that never recur.
+          // Only events can be redelivered, possibly to another host. Other runs never reuse an ID.
           if (link === undefined || !run.id.startsWith('event:')) return undefined;
           return link.flush().catch((thrown: unknown) => {
             takeBack(db, run.id, hook, before.get(hook));
@@ -179,7 +179,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         },
         started(hook, pid) {
           const sql = 'UPDATE results SET pid = ?, pid_birth = ? WHERE run = ? AND hook = ?';
-          // The process does not outlast a loss of power either.
+          // No need to sync, because the process would not survive a power loss either.
           write(() => db.run(sql, pid, processBirth(pid) ?? null, run.id, hook), 'unsynced');
         },
         ended: (result) => write(() => put(run, result.hook, result)),
@@ -218,13 +218,16 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
   };
 }
 
-/** The hook was noted as begun but never started, so it may still run. This holds even though the lease is lost. */
+/**
+ * Undoes `begun` for a hook that never started, so that it can still run later. This skips the fence, because it must
+ * work after the lease is lost.
+ */
 function takeBack(db: Database, run: string, hook: string, result: string | null | undefined): void {
   if (result === undefined) db.run('DELETE FROM results WHERE run = ? AND hook = ?', run, hook);
   else db.run('UPDATE results SET result = ? WHERE run = ? AND hook = ?', result, run, hook);
 }
 
-/** Written by this program only, and nothing in it is a value of the estate. */
+/** Plain JSON.parse is enough, because only hook-runner writes these results and they contain no pillar values. */
 function parseResult(text: string): HookResult {
   return JSON.parse(text) as HookResult;
 }

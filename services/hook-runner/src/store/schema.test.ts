@@ -9,11 +9,11 @@ import type { HistoryRow } from './history-rows.ts';
 import { openRunStore } from './run-store.ts';
 import { MIGRATIONS } from './schema.ts';
 
-/** The first version that others have files of. */
+/** The first schema version that was released. */
 const RELEASED = 6;
 const AT = '2026-01-31T12:00:00.000Z';
 
-test('a file of the first released version opens with all that is in it', async () => {
+test('opens a database from the first release without losing data', async () => {
   await using dir = await tempDir('schema');
   const file = path.join(dir.path, 'hooks.sqlite');
   {
@@ -47,7 +47,7 @@ test('a file of the first released version opens with all that is in it', async 
   assert.deepEqual([...store.generations.digests()], [['east/a', 'digest']]);
 });
 
-test('later columns are copied and shown, and the last release meets neither', async () => {
+test('newer columns are copied and shown, but hidden from the previous release', async () => {
   await using dir = await tempDir('schema');
   using store = openRunStore(path.join(dir.path, 'first.sqlite'));
   await store.rows.track(async function* () {});

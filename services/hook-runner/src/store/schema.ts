@@ -1,4 +1,4 @@
-/** Entry i brings the file from version i to i + 1; entries are never changed once released. */
+/** Entry i migrates the database from version i to i + 1. Never change an entry after it is released. */
 export const MIGRATIONS: readonly string[] = [
   `
   -- fence: number of the leader; whoever takes the lead raises it, and nobody writes under an older one.
@@ -28,7 +28,7 @@ export const MIGRATIONS: readonly string[] = [
   ) STRICT;
   CREATE INDEX results_under_way ON results (run) WHERE result IS NULL;
   `,
-  // touches: the minions with changes that no generation has finished yet. policies: the digest of what is in force.
+  // touches: minions with changes that no generation has completed yet. policies: the digests of the active policies.
   `
   CREATE TABLE touches (
     id INTEGER PRIMARY KEY AUTOINCREMENT,
@@ -38,26 +38,29 @@ export const MIGRATIONS: readonly string[] = [
   CREATE TABLE policies (minion TEXT NOT NULL PRIMARY KEY, digest TEXT NOT NULL) STRICT;
   CREATE TABLE generations (id TEXT NOT NULL PRIMARY KEY, record TEXT NOT NULL) STRICT;
   `,
-  // Minions whose policies an unfinished generation has swapped. The next one that finishes reports them.
+  // Minions whose policies were swapped by an unfinished generation. The next generation that finishes reports them.
   'CREATE TABLE swapped (minion TEXT NOT NULL PRIMARY KEY, facts TEXT NOT NULL) STRICT;',
-  // owed: the generation whose node-finished hooks have not run for it yet; null: none has to run.
+  // owed: the generation whose node-finished hooks still have to run for the minion, or null if there is none.
   'ALTER TABLE swapped ADD COLUMN owed TEXT;',
-  // due_ms, tries: when a failed minion is tried again, and how often it has failed. gone: its last hooks have ended,
-  // so its folder may go. lost: since when a folder has had no minion, without an event of its deletion.
+  // due_ms, tries: when to retry a failed minion, and how many times it has failed. gone: the minion's last hooks have
+  // finished, so its folder can be removed. lost: folders with no minion and no deletion event, and when they were
+  // first seen.
   `
   ALTER TABLE touches ADD COLUMN due_ms INTEGER NOT NULL DEFAULT 0;
   ALTER TABLE touches ADD COLUMN tries INTEGER NOT NULL DEFAULT 0;
   ALTER TABLE touches ADD COLUMN gone INTEGER NOT NULL DEFAULT 0;
   CREATE TABLE lost (minion TEXT NOT NULL PRIMARY KEY, since_ms INTEGER NOT NULL) STRICT;
   `,
-  // What is touched again is found, and not noted twice.
+  // Used to find a repeated touch, so that it is not stored twice.
   'CREATE INDEX touches_by_whom ON touches (touched);',
-  // not_run: names of the hooks that a failure kept from running, as JSON. refreshes: what became of the lists of minions for Salt.
+  // not_run: the names of the hooks that were skipped after a failure, as JSON. refreshes: the outcome of each Salt
+  // refresh.
   `
   ALTER TABLE runs ADD COLUMN not_run TEXT NOT NULL DEFAULT '[]';
   CREATE TABLE refreshes (generation TEXT NOT NULL PRIMARY KEY, outcome TEXT NOT NULL, at_ms INTEGER NOT NULL) STRICT;
   `,
-  // Events of services whose hooks failed, as the stream had them. since_ms: the first failure. due_ms: when they come again.
+  // Events from outside services whose hooks failed, as stored in the stream. since_ms: the first failure. due_ms: the
+  // next retry.
   `
   CREATE TABLE retries (
     run TEXT NOT NULL PRIMARY KEY,
@@ -70,17 +73,18 @@ export const MIGRATIONS: readonly string[] = [
   ) STRICT;
   CREATE INDEX retries_by_time ON retries (due_ms);
   `,
-  // cause: the change behind a touch. unpublished: generations whose event the stream does not have yet.
+  // cause: the change behind a touch. unpublished: generations whose event has not reached the stream yet.
   `
   ALTER TABLE touches ADD COLUMN cause TEXT;
   CREATE TABLE unpublished (generation TEXT NOT NULL PRIMARY KEY REFERENCES generations (id) ON DELETE CASCADE) STRICT;
   `,
-  // event_id: the id that a service gave its event. is_asked: an admin has asked for this retry.
+  // event_id: the ID that a service gave its event. is_asked: whether an admin requested this retry.
   `
   ALTER TABLE runs ADD COLUMN event_id TEXT;
   ALTER TABLE retries ADD COLUMN is_asked INTEGER NOT NULL DEFAULT 0;
   `,
-  // For standbys; see shared-policies.ts and lineage.ts. An id names one minion for ever, because it is a subject of the copy.
+  // For standbys; see shared-policies.ts and lineage.ts. IDs are never reused, because each is part of a subject in the
+  // copy.
   `
   CREATE TABLE accepted (id INTEGER PRIMARY KEY AUTOINCREMENT, minion TEXT NOT NULL UNIQUE, packed BLOB NOT NULL) STRICT;
   CREATE TABLE reported (id INTEGER PRIMARY KEY AUTOINCREMENT, minion TEXT NOT NULL UNIQUE, digest TEXT NOT NULL) STRICT;

@@ -1,16 +1,22 @@
 import type { Database, Durability, Write } from './database.ts';
 import { type MinionName, nameOf } from './touches.ts';
 
-/** The leader's link to its copy. `policyBytes` is the space for accepted policies, and is absent without standbys. */
+/**
+ * The leader's link to its copy. `policyBytes` returns the space for accepted policies, and is undefined if there are
+ * no standbys.
+ */
 export type CopyLink = { flush(): Promise<void>; policyBytes: (() => number) | undefined };
 
-/** Without `packed`, the minion's master serves no generations. */
+/** `packed` is undefined if the minion's master does not serve generations. */
 export type Acceptance = { minion: MinionName; packed: Uint8Array | undefined };
 
-/** What a standby cannot compute: the policies that hooks have accepted, and the digests that generations have reported. */
+/**
+ * The data that a standby cannot recompute: the policies that hooks accepted, and the digests that generations
+ * reported.
+ */
 export type SharedPolicies = ReturnType<typeof createSharedPolicies>;
 
-/** What the stream needs for a row besides its policies, roughly. */
+/** The approximate overhead of a row in the stream, on top of its policies. */
 const ROW_BYTES = 200;
 
 export function createSharedPolicies(db: Database, write: Write, link: () => CopyLink | undefined) {
@@ -20,7 +26,7 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
       `SELECT total(length(packed) + ${ROW_BYTES}) AS n FROM accepted ${where}`,
       ...params,
     )?.n ?? 0;
-  /** Of all accepted policies; undefined until they are counted. */
+  /** The total size of the accepted policies, or undefined until they are counted. */
   let usedBytes: number | undefined;
   const acceptOne = ({ minion, packed }: Acceptance, used: number): number | undefined => {
     const name = nameOf(minion);
@@ -56,7 +62,10 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
       usedBytes = used;
       return refused;
     },
-    /** Drops what was shared. With standbys, the digests in force that no generation has still to report take its place. */
+    /**
+     * Discards everything that was shared. If there are standbys, it then shares the active digests, except for those
+     * that a generation has yet to report.
+     */
     restart(): void {
       usedBytes = undefined;
       write(() => {
@@ -64,10 +73,12 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
         if (isOn()) report('minion NOT IN (SELECT minion FROM swapped)');
       });
     },
-    /** The digest that the last leader has reported, until this one has looked at the minion. */
+    /**
+     * Returns the digest that the previous leader reported, as long as this leader has not processed the minion yet.
+     */
     inherited: (minion: MinionName): string | undefined =>
       db.get<{ digest: string }>('SELECT digest FROM inherited WHERE minion = ?', nameOf(minion))?.digest,
-    /** These policies are in force, and were reported by the last leader. */
+    /** Records that these policies, which the previous leader already reported, are now active. */
     noteRebuilt: (all: readonly { minion: MinionName; digest: string }[]): void =>
       write(() => {
         for (const { minion, digest } of all) {
@@ -75,7 +86,10 @@ export function createSharedPolicies(db: Database, write: Write, link: () => Cop
           db.run('DELETE FROM inherited WHERE minion = ?', nameOf(minion));
         }
       }, 'unsynced'),
-    /** Runs in the transaction that ends a generation. @param everybody all minions, if the generation has covered them */
+    /**
+     * Runs in the transaction that ends a generation.
+     * @param everybody all minions, if the generation covered the whole estate
+     */
     report(everybody: readonly MinionName[] | undefined): void {
       if (isOn()) report('minion IN (SELECT minion FROM swapped)');
       if (everybody === undefined || !db.get('SELECT 1 FROM inherited')) return;

@@ -20,7 +20,7 @@ async function startStore() {
   return { store, count, [Symbol.asyncDispose]: () => owned.disposeAsync() };
 }
 
-test('what is touched again and again, while no generation comes to its end, is noted once of each kind', async () => {
+test('stores each kind of repeated touch only once while no generation finishes', async () => {
   await using world = await startStore();
   for (let i = 0; i < 5; i += 1) {
     world.store.touch([minion('a'), minion('b'), { kind: 'all' }]);
@@ -35,7 +35,7 @@ test('what is touched again and again, while no generation comes to its end, is 
   );
 });
 
-test('what is touched again while a generation works on it is not done with that one', async () => {
+test('a minion touched again during a generation stays pending after it', async () => {
   await using world = await startStore();
   world.store.touch([minion('a'), minion('b')]);
   const pending = world.store.pending();
@@ -45,7 +45,7 @@ test('what is touched again while a generation works on it is not done with that
   assert.deepEqual(world.store.pending()?.touched, [minion('a')]);
 });
 
-test('a minion that waits to be tried again is noted beside its change, and goes when it was looked at', async () => {
+test("a minion's retry is stored alongside its change, and removed once the minion is processed", async () => {
   await using world = await startStore();
   const record = { id: '2026-01-31T12:00:00.000Z', endedAt: '2026-01-31T12:00:01.000Z', reason: undefined };
   const again = { minion: { master: 'east', id: 'a' }, inMs: 60_000, tries: 1, gone: false };

@@ -3,35 +3,42 @@ import type { Database } from './database.ts';
 
 export type MinionName = { master: string; id: string };
 
-/** As it stands in the tables, in records and in failures. */
+/** A minion's name as it appears in tables, records and failures. */
 export const nameOf = ({ master, id }: MinionName) => `${master}/${id}`;
-/** Neither id can hold a slash. */
+/** The inverse of `nameOf`. Neither ID can contain a slash. */
 export const minionNamed = (name: string): MinionName => {
   const [master = '', id = ''] = name.split('/');
   return { master, id };
 };
 
-/** The minions that a change touches, and that change in words. */
+/** The minions that a change touches, with a description of the change. */
 export type Touch = Touched & { cause?: string };
 
 export type Pending = {
-  /** `end` removes the touches up to here. Later changes join the next generation. */
+  /** `end` removes touches up to this row ID. Later changes go into the next generation. */
   upTo: number;
   atMs: number;
   touched: readonly Touched[];
-  /** Policies are written whether they changed or not. */
+  /** Whether to write policies even if they have not changed. */
   rewrite: boolean;
-  /** Minions that are told to be gone, and whose last hooks have ended: their folders may go. */
+  /**
+   * Minions that were reported deleted or moved and whose last hooks have finished, so their folders can be removed.
+   */
   gone: readonly MinionName[];
-  /** How often each minion that waits for a retry has failed, by name. It includes those that are not due. */
+  /** The failure count of each minion that is waiting for a retry, by name, including those that are not due yet. */
   tries: ReadonlyMap<string, number>;
 };
 
-/** @property inMs due after that, at once unless given @property tries how often the minion has failed @property gone it may lose its folder */
+/**
+ * `inMs` delays the touch, which is otherwise due immediately. `tries` is the minion's failure count, and `gone` allows
+ * its folder to be removed.
+ */
 type How = { rewrite?: boolean; gone?: boolean; tries?: number; inMs?: number };
 type Row = { id: number; touched: string; rewrite: number; tries: number; gone: number; due: number };
 
-/** A clock that was set back must not keep a minion waiting: nobody waits longer than this. */
+/**
+ * A retry further away than this is treated as due, so that setting the clock back cannot delay a minion indefinitely.
+ */
 const LONGEST_WAIT_MS = 3_600_000;
 const IS_DUE = `(due_ms <= ?1 OR due_ms > ?1 + ${LONGEST_WAIT_MS})`;
 const CAUSES = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why FROM touches
@@ -45,8 +52,8 @@ export function createTouches(db: Database, nowMs: () => number) {
   return {
     add({ cause, ...touched }: Touch, { rewrite = false, gone = false, tries = 0, inMs }: How = {}): void {
       const dueMs = inMs === undefined ? 0 : Math.ceil(nowMs() + inMs);
-      // A repeated touch replaces its row, behind what a generation has taken meanwhile. So it stays one row while no
-      // generation finishes.
+      // A repeated touch replaces its row with a new one, which sorts after the rows that a running generation has
+      // taken. This keeps the table from growing while no generation finishes.
       if (inMs === undefined) {
         db.run(
           'DELETE FROM touches WHERE touched = ? AND rewrite = ? AND gone = ? AND tries = 0 AND due_ms = 0',
@@ -69,7 +76,7 @@ export function createTouches(db: Database, nowMs: () => number) {
       const due = db.get<{ due: number | null }>(sql, nowMs())?.due ?? undefined;
       return due === undefined ? undefined : due - nowMs();
     },
-    /** Drops the touches that a generation has taken, and the retries of the minions that it has looked at. */
+    /** Removes the touches that a generation handled, and the retries of the minions that it processed. */
     drop({ upTo, atMs }: Pending, lookedAt: readonly MinionName[]): void {
       const texts = JSON.stringify(lookedAt.map((one) => JSON.stringify(touchOf(one))));
       db.run(
@@ -81,7 +88,7 @@ export function createTouches(db: Database, nowMs: () => number) {
   };
 }
 
-/** Drops the touches that a later one would replace in the table. */
+/** Keeps only the last of each set of duplicates, since it would replace the others in the table anyway. */
 export function lastOfEach(touches: readonly Touch[]): Iterable<Touch> {
   const last = new Map<string, Touch>();
   for (const touch of touches) {
@@ -92,7 +99,7 @@ export function lastOfEach(touches: readonly Touch[]): Iterable<Touch> {
   return last.values();
 }
 
-/** As it stands in the table. */
+/** Builds a minion's touch with its keys in stored order, because the table compares touches as JSON text. */
 export function touchOf({ master, id }: MinionName): Touched {
   return { kind: 'minion', master, id };
 }

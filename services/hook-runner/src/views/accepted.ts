@@ -17,10 +17,13 @@ import { comparePillars } from './diff-policies.ts';
 
 const TRIES = 50;
 const PAUSE_MS = 10;
-/** Generations that are searched for the reason why a minion waits. */
+/** How many recent generations to search for the reason why a minion's changes are still waiting. */
 const RECENT = 50;
 
-/** What the hooks of a minion have accepted: for masters with `serve: generation`, and for compliance. */
+/**
+ * Routes that return the policies that a minion's hooks accepted, for masters with `serve: generation` and for
+ * compliance.
+ */
 export function acceptedRoutes(
   stateDir: string,
   bus: Pick<Bus, 'request'>,
@@ -29,11 +32,11 @@ export function acceptedRoutes(
   return [
     route(hooksAccepted, async ({ master, minion_id }) => {
       const accepted = await readAccepted(policyFolders(stateDir, master, minion_id));
-      // A merger's nkey reads no other minions than those whose master serves generations.
+      // A merger's nkey must only be able to read minions whose master serves generations.
       if (accepted?.sources !== undefined) return accepted;
       throw new ColonnadeError(
         'not_found',
-        'the hooks have accepted no generation of this minion since serve was set',
+        'no generation has been accepted for this minion since serve was set',
       );
     }),
     route(hooksMinionPolicies, async (minion, call) => {
@@ -49,7 +52,7 @@ export function acceptedRoutes(
   ];
 }
 
-/** Both files from one generation, although the next may be swapping the folder. */
+/** Reads both files from the same generation, even if the next one is swapping the folder. */
 async function readAccepted({
   current,
   archive,
@@ -62,7 +65,7 @@ async function readAccepted({
     if (pillar !== undefined && inode === (await inodeOf(current))) return { ...origin, pillar };
     await sleep(PAUSE_MS);
   }
-  throw new ColonnadeError('unavailable', 'the policies of this minion cannot be read');
+  throw new ColonnadeError('unavailable', "cannot read this minion's policies");
 }
 
 function findFailure(store: GenerationStore, minion: string, since = ''): string | undefined {

@@ -21,12 +21,12 @@ const viewOf = (updated: readonly string[], failed: GenerationRecord['failed']) 
 };
 const names = (count: number, id = 'web') => Array.from({ length: count }, (_, i) => `east/${id}-${i}`);
 
-test('of a generation with few minions all names are shown, and none is left out', () => {
+test('shows every name for a generation with few minions', () => {
   const view = viewOf(names(3), [{ minion: 'east/db-1', reason: 'too_large: x' }]);
   assert.deepEqual([view.updated.length, view.failed.length, view.names_left_out], [3, 1, 0]);
 });
 
-test('of one with more than are shown the view says how many are left out; the counts are of all', () => {
+test('says how many names were omitted from a large generation, and still counts them all', () => {
   const failed = names(LIMITS.generationMinions + 1, 'db').map((minion) => ({ minion, reason: 'no' }));
   const view = viewOf(names(10_000), failed);
   const most = LIMITS.generationMinions;
@@ -35,7 +35,7 @@ test('of one with more than are shown the view says how many are left out; the c
   assert.equal(view.names_left_out, 10_000 - most + 1);
 });
 
-test('the longest names and reasons there can be fit one message', () => {
+test('the longest possible names and reasons fit in one message', () => {
   const long = 'x'.repeat(LIMITS.idBytes - 6);
   const failed = names(10_000, long).map((minion) => ({ minion, reason: 'é'.repeat(2000) }));
   const view = viewOf(names(10_000, long), failed);
@@ -44,7 +44,7 @@ test('the longest names and reasons there can be fit one message', () => {
   assert.equal(view.names_left_out, 20_000 - view.updated.length - view.failed.length);
 });
 
-test('runs of many hooks that wrote much come in pages that fit one message, each once', async () => {
+test('pages runs with large output so that each page fits in one message and no run is repeated', async () => {
   await using dir = await tempDir('history');
   using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
   const text = 'x'.repeat(1000);
@@ -82,7 +82,7 @@ test('runs of many hooks that wrote much come in pages that fit one message, eac
   assert.ok(pages > 1);
 });
 
-test('a hook that took longer than its warn time is shown as slow', async () => {
+test('shows a hook as slow if it exceeded its warning timeout', async () => {
   await using dir = await tempDir('history');
   using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
   const run = { id: 'r', event: 'pillar-changed', subject: '/pillars/1' };
@@ -97,7 +97,7 @@ test('a hook that took longer than its warn time is shown as slow', async () => 
   );
 });
 
-test('generations are listed by how many minions they updated, not by their names', async () => {
+test('lists generations with minion counts instead of names', async () => {
   await using dir = await tempDir('history');
   using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
   const { generations } = store;
@@ -118,7 +118,7 @@ test('generations are listed by how many minions they updated, not by their name
   assert.deepEqual(generations.find(ID), record);
 });
 
-test('a finished generation names a last hook that failed, with what it wrote', () => {
+test('a finished generation reports a failed end hook and its output', () => {
   const record: GenerationRecord = {
     id: ID,
     endedAt: ID,

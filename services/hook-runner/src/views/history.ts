@@ -13,7 +13,7 @@ import type { RunRecord, RunStore } from '../store/run-store.ts';
 import { minionNamed } from '../store/touches.ts';
 import { eventNamed } from './list-folders.ts';
 
-/** The name of a hook, how it ended, and what it said. */
+/** Enough for a hook's name, exit status and output. */
 const REASON_CHARACTERS = 600;
 
 /** @throws ColonnadeError `bad_request`, `unavailable` */
@@ -23,7 +23,7 @@ export function viewRuns(
 ): z.output<typeof hooksHistory.response> {
   const known = event === undefined ? undefined : eventNamed(event);
   const rows = store.history(limit + 1, known, placeOf(after));
-  // At least one run is shown, or a caller who pages would never get past it.
+  // Always include at least one run, or a paging caller could never get past an oversized one.
   const runs = fitting(
     rows.slice(0, limit).map((row) => viewRun(row, withIds ? row.eventId : undefined)),
     1,
@@ -82,14 +82,14 @@ export function viewGenerationDetail(
   findRun: RunStore['ended'] = () => undefined,
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
-  if (record === undefined) throw new ColonnadeError('not_found', 'there was no generation of this name');
+  if (record === undefined) throw new ColonnadeError('not_found', 'no generation has this ID');
   const updated = fitting(record.updated.map(refOf));
   const failed = fitting(
     record.failed.map(({ minion, reason }) => {
       return { ...refOf(minion), reason: clipText(reason, REASON_CHARACTERS), refresh: 'withheld' as const };
     }),
   );
-  // The last hooks cannot change the status of their generation, so the record does not know of them.
+  // End hooks cannot change their generation's status, so their failures are not in its record.
   const event = `policy-generation-${record.status}` as const;
   const failures = (findRun(runIdOf(id, event))?.results ?? [])
     .filter(({ status }) => status !== 'ok' && status !== 'warning')
@@ -111,8 +111,8 @@ export function viewGenerationDetail(
 }
 
 /**
- * The first items, up to the limit and up to half the size of an answer.
- * @param least so many are kept, whatever their size
+ * Returns as many leading items as fit within the item limit and half of a response's size.
+ * @param least how many items to keep regardless of size
  */
 function fitting<T>(items: readonly T[], least = 0): T[] {
   let left = LIMITS.generationListBytes;
@@ -133,7 +133,6 @@ function viewGeneration({ id, endedAt, status, reason, updatedCount, failedCount
   };
 }
 
-/** From `master/minion`; neither has a slash. */
 function refOf(name: string): { master: string; minion_id: string } {
   const { master, id } = minionNamed(name);
   return { master, minion_id: id };

@@ -11,10 +11,10 @@ type Config = Pick<HookRunnerConfig, 'hooksDir' | 'ignoredSuffixes' | 'allowedEn
 export function eventNamed(name: string): HookEventName {
   const known = HOOK_EVENT_NAMES.find((one) => one === name);
   if (known !== undefined) return known;
-  throw new ColonnadeError('bad_request', `there are no hooks of this event: ${name}`, { field: 'event' });
+  throw new ColonnadeError('bad_request', `unknown hook event: ${name}`, { field: 'event' });
 }
 
-/** What would run for each event, in which order, and what is in the folders besides. */
+/** Lists each event's hooks in run order, along with the folder entries that are ignored. */
 export async function listHookFolders(config: Config, event: string | undefined): Promise<HookFolder[]> {
   const names = event === undefined ? HOOK_EVENT_NAMES : [eventNamed(event)];
   return await Promise.all(names.map((name) => viewFolder(config, name)));

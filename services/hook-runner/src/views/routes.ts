@@ -16,7 +16,7 @@ import { viewGenerationDetail, viewGenerations, viewRuns } from './history.ts';
 import { listHookFolders } from './list-folders.ts';
 import { tryHooks } from './try-hooks.ts';
 
-/** What people see of hooks and generations, and hooks they run by hand. */
+/** Routes for inspecting hooks and generations, and for running hooks manually. */
 export function viewRoutes(
   config: HookRunnerConfig,
   deps: { store: RunStore; runner: Runner; env: Readonly<Record<string, string | undefined>> },

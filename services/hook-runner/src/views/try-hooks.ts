@@ -15,12 +15,12 @@ import { eventNamed } from './list-folders.ts';
 type Request = z.output<typeof hooksTry.request>;
 type Answer = z.output<typeof hooksTry.response>;
 
-/** Shown in place of a variable from the runner's own environment, which may hold anything. */
+/** Masks variables from the runner's own environment, which may contain secrets. */
 const HIDDEN = '*******';
 
 /**
- * Runs the hooks of an event by hand, with the caller's parameters. The event itself does not happen. A dry run only
- * says what would run.
+ * Runs an event's hooks manually with the caller's parameters, without triggering the event itself. A dry run only
+ * reports what would run.
  * @throws ColonnadeError `bad_request`, `unavailable`
  */
 export async function tryHooks(
@@ -57,7 +57,7 @@ function completeParameters(
 ): Record<string, string> {
   const wanted = Object.keys(HOOK_EVENTS[event].parameters);
   const strange = Object.keys(given).filter((one) => !wanted.includes(one));
-  if (strange.length > 0) throw fault(`not parameters of ${event}: ${strange.join(', ')}`);
+  if (strange.length > 0) throw fault(`unknown parameters for ${event}: ${strange.join(', ')}`);
   const implied = event === 'external-event' ? impliedByEvent(given) : {};
   const all = { ...knownParameters(event, given, config), ...implied, ...given };
   const missing = wanted.filter((one) => !Object.hasOwn(all, one));
@@ -65,7 +65,7 @@ function completeParameters(
   return Object.fromEntries(wanted.map((one) => [one, all[one] ?? '']));
 }
 
-/** The source and the service follow from each other, and the whole event from its parts. */
+/** Derives the source from the service or the reverse, and builds the whole event from its parts. */
 function impliedByEvent(given: Readonly<Record<string, string>>): Record<string, string> {
   const { COLONNADE_EVENT_SERVICE: service, COLONNADE_EVENT_DATA: data } = given;
   const source = given.COLONNADE_EVENT_SOURCE ?? (service && serviceSource(service));
@@ -86,7 +86,9 @@ function impliedByEvent(given: Readonly<Record<string, string>>): Record<string,
   };
 }
 
-/** The paths that only the runner knows. There are no next policies, so those in force stand in for them. */
+/**
+ * Returns the paths that only the runner knows. A manual run has no new policies, so the active ones are used instead.
+ */
 function knownParameters(
   event: HookEventName,
   { RUDDER_NODE_ID: id, RUDDER_NODE_POLICY_SERVER_ID: master }: Readonly<Record<string, string>>,
@@ -110,7 +112,7 @@ function knownParameters(
   return Object.fromEntries(Object.entries(known).filter(([name]) => Object.hasOwn(own, name)));
 }
 
-/** Whether a text is a plain name that cannot lead to another folder. */
+/** Whether a string is a plain file name that cannot escape its folder. */
 function isPlain(text: string): boolean {
   return text !== '' && text !== '.' && text !== '..' && !/[/\\]/u.test(text);
 }

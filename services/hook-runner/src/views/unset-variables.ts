@@ -2,10 +2,13 @@ import { open } from 'node:fs/promises';
 
 const SCRIPT_BYTES = 64 * 1024;
 const NAMED_MOST = 10;
-/** Defined by the file that `RUDDER_NODE_IDS_PATH` names. */
+/** The arrays that the file at `RUDDER_NODE_IDS_PATH` defines. */
 const ARRAYS = ['RUDDER_NODE_IDS', 'RUDDER_UPDATED_NODE_IDS', 'RUDDER_UPDATED_POLICY_SERVER_IDS'];
 
-/** A warning for each `RUDDER_…` variable that a hook's first 64 KiB use, and that neither `given` nor the hook sets. */
+/**
+ * Returns a warning for each `RUDDER_…` variable that is used in a hook's first 64 KiB but is neither in `given` nor
+ * set by the hook.
+ */
 export async function warnOfUnsetVariables(file: string, given: readonly string[]): Promise<string[]> {
   const script = (await readScript(file).catch(() => '')).replaceAll(/^[ \t]*#.*$/gmu, '');
   const used = new Set(script.match(/\bRUDDER_\w{1,64}/gu));
