@@ -16,7 +16,7 @@ import {
 import type { NextRound } from '@colonnade/service-kit/jobs';
 import type { z } from 'zod';
 import type { HookRunnerConfig } from './config.ts';
-import { forEachAtOnce } from './generation/for-each.ts';
+import { forEachAtOnce } from './for-each.ts';
 import { retryInMs } from './generation/retry-delays.ts';
 import { planExternalRun } from './plan-run.ts';
 import { explainFailure } from './run/run-hooks.ts';

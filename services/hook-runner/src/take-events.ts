@@ -8,7 +8,7 @@ import {
   zServiceEvent,
 } from '@colonnade/contracts';
 import { inSpan } from '@colonnade/service-kit/spans';
-import { forEachAtOnce } from './generation/for-each.ts';
+import { forEachAtOnce } from './for-each.ts';
 import { causeOf, EVERYBODY, goneBy, touchedBy } from './generation/touch.ts';
 import type { PlannedRun } from './plan-run.ts';
 import type { HookEventName } from './run/hook-events.ts';

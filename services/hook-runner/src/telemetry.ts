@@ -204,6 +204,11 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
         { minions },
         'no standby can take over, because the accepted policies do not fit in the history stream: raise streams.hook_history_mib and restart hook-runner',
       ),
+    policiesNotRead: (minion: string, error: unknown) =>
+      logger.error(
+        { minion, err: error },
+        "no standby can take over, because this minion's accepted policies cannot be read: repair or remove its folder, and restart hook-runner",
+      ),
     leadFailed: (error: unknown) => logger.error({ err: error }, 'cannot become the leader; trying again'),
     historyRestored: (rows: number) => logger.info({ rows }, 'history restored from its copy'),
     copyFailed: (error: unknown) => logger.warn({ err: error }, 'cannot copy the history; trying again'),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { cp } from 'node:fs/promises';
+import { cp, mkdir, rm } from 'node:fs/promises';
 import { test } from 'node:test';
 import { serialize } from 'node:v8';
 import { deflateRawSync } from 'node:zlib';
@@ -13,9 +13,13 @@ import {
   startCall,
 } from '@colonnade/contracts';
 import { waitFor } from '../../../test/support/wait-for.ts';
+import { POLICY_FILE, policyFolders } from '../src/generation/policy-folders.ts';
 import { readRows } from '../src/lead/copy.ts';
 import { claimLease, readLease } from '../src/lead/lease.ts';
 import { PATIENT, prepareHosts } from './hosts.ts';
+
+const UNREADABLE =
+  "no standby can take over, because this minion's accepted policies cannot be read: repair or remove its folder, and restart hook-runner";
 
 test('NATS rejects single and batched rows from a leader whose lease was taken over', async () => {
   await using hosts = await prepareHosts(new Map());
@@ -63,6 +67,27 @@ test('runners with a copied configuration or state folder do not take over, and 
   await hosts.start(hosts.envOf('a'));
   await hosts.untilRoles({ a: 'leader', empty: 'standby', clone: 'standby' });
   assert.equal(await hosts.served('served-0'), 'first');
+});
+
+test('no standby can lead until the leader has read every accepted policy', async () => {
+  await using hosts = await prepareHosts(new Map([['served-0', 'first']]));
+  const alone = await hosts.start(hosts.envOf('a'));
+  await hosts.change();
+  await alone[Symbol.asyncDispose]();
+  const file = `${policyFolders(`${hosts.dir}/a`, 'east', 'served-0').current}/${POLICY_FILE}`;
+  await rm(file);
+  await mkdir(file);
+  const first = await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
+  await hosts.start(hosts.envOf('b', { HOOKS_FAILOVER: 'standby' }));
+  await hosts.untilRoles({ a: 'leader', b: 'unfit' });
+  assert.equal(hosts.logged(UNREADABLE).length, 1);
+  // A generation repairs the folder.
+  await hosts.change();
+
+  await first[Symbol.asyncDispose]();
+  await hosts.start(hosts.envOf('a', { HOOKS_FAILOVER: 'first' }));
+  await hosts.untilRoles({ a: 'leader', b: 'standby' });
+  await waitFor('its policies', async () => (await hosts.onDisk('b', 'served-0')) === 'first', PATIENT);
 });
 
 test('a full copy loses its oldest history, never an accepted policy', async () => {

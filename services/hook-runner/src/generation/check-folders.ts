@@ -1,8 +1,8 @@
 import type { HookRunnerConfig } from '../config.ts';
+import { forEachAtOnce } from '../for-each.ts';
 import type { GenerationStore } from '../store/generation-store.ts';
 import { minionNamed, nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
-import { forEachAtOnce } from './for-each.ts';
 import { listFolders, policyFolders, readDigest, repairFolders } from './policy-folders.ts';
 
 /** How many folders are checked at once, and how many are checked between progress lines in the log. */

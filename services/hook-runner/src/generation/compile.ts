@@ -11,8 +11,8 @@ import {
   type TouchedMinion,
 } from '@colonnade/contracts';
 import type { z } from 'zod';
+import { forEachAtOnce } from '../for-each.ts';
 import { nameOf } from '../store/touches.ts';
-import { forEachAtOnce } from './for-each.ts';
 import type { CompiledPillar } from './policy-text.ts';
 
 type Asker = Pick<Bus, 'request'>;

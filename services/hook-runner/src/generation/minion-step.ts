@@ -1,9 +1,9 @@
 import { ColonnadeError, LIMITS, POLICIES_KEY } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
+import { createForEach } from '../for-each.ts';
 import { nameOf } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
 import type { Compiled } from './compile.ts';
-import { createForEach } from './for-each.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { policyOf } from './policy-text.ts';
 import {

@@ -4,9 +4,10 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { decode, encodeOrdered } from '@colonnade/contracts';
 import {
   dropUnsealed,
+  ORIGIN_FILE,
   POLICY_FILE,
   type PolicyFolders,
-  readOrigin,
+  parseOrigin,
   swapFolders,
   writeNext,
   zOrigin,
@@ -16,12 +17,18 @@ import {
  * Packs a policy folder for the stream that standbys read. The result is deflated, with `generation.json` on the first
  * line and `pillar.json` after it.
  * @returns undefined unless the minion's master serves generations, because other policies can be recompiled
+ * @throws Error if a file exists but cannot be read
  */
 export async function packPolicy(folder: string): Promise<Uint8Array | undefined> {
-  const origin = await readOrigin(folder);
+  const origin = parseOrigin(await readIfThere(path.join(folder, ORIGIN_FILE)));
   if (origin.sources === undefined) return undefined;
-  return deflateRawSync(
-    `${encodeOrdered(zOrigin, origin)}\n${await readFile(path.join(folder, POLICY_FILE), 'utf8')}`,
+  const pillar = await readIfThere(path.join(folder, POLICY_FILE));
+  return pillar && deflateRawSync(`${encodeOrdered(zOrigin, origin)}\n${pillar}`);
+}
+
+function readIfThere(file: string): Promise<Buffer | undefined> {
+  return readFile(file).catch((error: NodeJS.ErrnoException) =>
+    error.code === 'ENOENT' || error.code === 'ENOTDIR' ? undefined : Promise.reject(error),
   );
 }
 

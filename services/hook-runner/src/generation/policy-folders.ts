@@ -29,7 +29,7 @@ export async function readPolicy(folder: string): Promise<{ readonly [name: stri
 }
 
 /** Stored next to the pillar if the minion has rules or its master serves generations. */
-const ORIGIN_FILE = 'generation.json';
+export const ORIGIN_FILE = 'generation.json';
 export const zOrigin = hooksAccepted.response.omit({ pillar: true });
 export type Origin = Omit<Accepted, 'pillar'>;
 
@@ -38,9 +38,16 @@ export type Origin = Omit<Accepted, 'pillar'>;
  * recorded.
  */
 export async function readOrigin(folder: string): Promise<Origin> {
-  return await readFile(path.join(folder, ORIGIN_FILE))
-    .then((text) => decode(zOrigin, text))
-    .catch(() => ({}));
+  return parseOrigin(await readFile(path.join(folder, ORIGIN_FILE)).catch(() => undefined));
+}
+
+/** Empty for a missing or damaged file. */
+export function parseOrigin(text: Uint8Array | undefined): Origin {
+  try {
+    return text === undefined ? {} : decode(zOrigin, text);
+  } catch {
+    return {};
+  }
 }
 
 /** Returns the `policyOf` digest of the policies in a folder, or undefined if they are missing or unreadable. */

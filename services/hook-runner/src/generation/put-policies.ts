@@ -1,9 +1,9 @@
 import { rm } from 'node:fs/promises';
 import type { TouchedMinion } from '@colonnade/contracts';
+import { forEachAtOnce } from '../for-each.ts';
 import type { GenerationStore, Swapped } from '../store/generation-store.ts';
 import type { Acceptance } from '../store/shared-policies.ts';
 import type { MinionName } from '../store/touches.ts';
-import { forEachAtOnce } from './for-each.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { packPolicy } from './packed-policy.ts';
 import {

@@ -2,7 +2,7 @@ import { rm } from 'node:fs/promises';
 import path from 'node:path';
 import type { Bus } from '@colonnade/bus';
 import { zMasterId, zMinionId } from '@colonnade/contracts';
-import { forEachAtOnce } from '../generation/for-each.ts';
+import { forEachAtOnce } from '../for-each.ts';
 import { unpackPolicy } from '../generation/packed-policy.ts';
 import { policyFolders, removeFolders } from '../generation/policy-folders.ts';
 import { refreshFolder } from '../refresh-queue.ts';

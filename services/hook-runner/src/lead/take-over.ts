@@ -1,7 +1,7 @@
 import type { Bus } from '@colonnade/bus';
 import { HOOK_HISTORY_STREAM } from '@colonnade/contracts';
 import type { HookRunnerConfig } from '../config.ts';
-import { forEachAtOnce } from '../generation/for-each.ts';
+import { forEachAtOnce } from '../for-each.ts';
 import { packPolicy } from '../generation/packed-policy.ts';
 import { listFolders, policyFolders, repairFolders } from '../generation/policy-folders.ts';
 import { queueRefresh } from '../refresh-queue.ts';
@@ -50,17 +50,20 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
   const { shared } = store.generations;
   shared.restart();
   if (config.failover === undefined) return;
-  const tooLarge: string[] = [];
+  let [tooLarge, unreadable] = [0, 0];
   await forEachAtOnce(await listFolders(config.stateDir), FOLDERS_AT_ONCE, async (minion) => {
     const folders = policyFolders(config.stateDir, minion.master, minion.id);
-    // A folder that cannot be used fails its minion in the next generation.
     const packed = await repairFolders(folders)
       .then(() => packPolicy(folders.current))
-      .catch(() => undefined);
-    if (packed !== undefined && shared.accept([{ minion, packed }], 'unsynced').length > 0)
-      tooLarge.push(nameOf(minion));
+      .catch((error) => {
+        unreadable += 1;
+        telemetry.policiesNotRead(nameOf(minion), error);
+        return undefined;
+      });
+    if (packed !== undefined) tooLarge += shared.accept([{ minion, packed }], 'unsynced').length;
   });
-  if (tooLarge.length > 0) return telemetry.policiesNotShared(tooLarge.length);
+  if (tooLarge > 0) telemetry.policiesNotShared(tooLarge);
+  if (tooLarge > 0 || unreadable > 0) return;
   await store.copied();
   claim.lease.amend({ has_policies: true });
 }
