@@ -5,6 +5,7 @@ import type { ColonnadeError } from '@colonnade/contracts';
 import { type EstateStore, openMongoReader, openMongoStore } from '@colonnade/estate-store';
 import { nameDatabase, skipWithoutMongod } from '../../../test/support/mongo.ts';
 import { type ReplicaSet, startReplicaSet } from '../../../test/support/replica-set.ts';
+import { soakTest } from '../../../test/support/soak-test.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 
 const ELECTION_TIMEOUT_MS = 2000;
@@ -78,6 +79,40 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     assert.deepEqual([...acked().difference(there)], []);
     assert.equal(clock.tick, there.size, 'one tick for each write that is there');
   });
+
+  soakTest(
+    'reads and writes go on when the primary falls silent and closes nothing',
+    async (t) => {
+      // As `colonnade deploy` sets it.
+      await using store = await start(4000);
+      await using reader = await openMongoReader(options);
+      const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };
+      const lanes = ['a', 'b', 'c'].map((name) => writeOn(store, name));
+      const stopLanes = () => Promise.all(lanes.map((lane) => lane.stop()));
+      await using _stopped = { [Symbol.asyncDispose]: async () => void (await stopLanes()) };
+      await waitFor('writes', () => lanes.every(({ acked }) => acked.size > 3), WAIT);
+      await reader.snapshot(look);
+      const primary = await set.primary();
+      await primary.kill('SIGSTOP');
+      await using _ended = { [Symbol.asyncDispose]: () => primary.kill('SIGKILL') };
+      const silentSinceMs = performance.now();
+      const timed = (what: string, isDone: () => unknown) =>
+        waitFor(what, isDone, WAIT).then(() => Math.round(performance.now() - silentSinceMs));
+      const counts = lanes.map(({ acked }) => acked.size);
+      const tookMs = await Promise.all([
+        timed('a read', () => reader.snapshot(look)),
+        timed('writes', () => lanes.every(({ acked }, i) => acked.size > (counts[i] ?? 0) + 1)),
+      ]);
+      t.diagnostic(`reads and writes went on after ${tookMs.join(' and ')} ms`);
+      assert.ok(tookMs[0] < 20_000 && tookMs[1] < 30_000, tookMs.join());
+      await stopLanes();
+      const there = new Set((await reader.snapshot(look)).scopes.get('base')?.map(({ pid }) => pid));
+      for (const { acked, codes } of lanes) {
+        assert.deepEqual([...acked.difference(there)], []);
+        assert.deepEqual([...codes.difference(new Set(['ok', 'unavailable']))], []);
+      }
+    },
+  );
 
   test('without a majority refuses a write and the one behind it, and goes on with a majority', async () => {
     await using store = await start();

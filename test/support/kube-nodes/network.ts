@@ -57,6 +57,8 @@ export async function startNetwork(nodes: number): Promise<Network> {
       await ip('netns', 'add', name);
       undo.push(['netns', 'del', name]);
       await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
+      // A deleted namespace keeps its link until its last socket has timed out.
+      undo.push(['link', 'del', link]);
       await ip('link', 'set', link, 'master', bridge, 'up');
       await ip('-n', name, 'addr', 'add', `${address(number)}/24`, 'dev', 'eth0');
       await ip('-n', name, 'link', 'set', 'eth0', 'up');

@@ -7,6 +7,11 @@ import type { Files } from '../text.ts';
 const DIR = configDir('proxy');
 /** HAProxy verifies host names but not IP addresses, so all proxies share this name. */
 const PEER = 'colonnade-proxy';
+/**
+ * Ends the requests to a peer that has acknowledged nothing for this long. Keepalives alone miss an upload, because TCP
+ * sends none while it retransmits. A peer that reads nothing of an upload also counts as silent, so this is not shorter.
+ */
+const SILENT_PEER = '15s';
 
 /**
  * HAProxy terminates TLS for the local pillar-api, and falls back to the other hosts if that one is down or not
@@ -28,7 +33,7 @@ export function proxyFiles(site: Installation, host: string): Files {
     .map((other) => {
       // Otherwise a name that does not resolve keeps the proxy from starting.
       const lookUp = isIP(other) ? '' : ' init-addr libc,none';
-      return `  server ${other} ${other}:${site.ports.proxyPeers} backup ${mutual} verifyhost ${PEER}${lookUp}\n`;
+      return `  server ${other} ${other}:${site.ports.proxyPeers} backup tcp-ut ${SILENT_PEER} ${mutual} verifyhost ${PEER}${lookUp}\n`;
     });
   return {
     ...certificates,

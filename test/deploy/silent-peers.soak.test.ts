@@ -1,0 +1,192 @@
+// The proxy and the exchange, with the files that `deploy` writes, when the packets to one of three hosts vanish.
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import https from 'node:https';
+import path from 'node:path';
+import { text } from 'node:stream/consumers';
+import { type TestContext, test } from 'node:test';
+import { connectExchange } from '@colonnade/bus';
+import { findNatsServer, startChild } from '@colonnade/embedded/servers';
+import { connect } from '@nats-io/transport-node';
+import { filesOf } from '../../packages/deploy/src/config/files.ts';
+import { natsUrl } from '../../packages/deploy/src/config/nats.ts';
+import { openInstallation } from '../../packages/deploy/src/index.ts';
+import { configDir, STATE_ROOT } from '../../packages/deploy/src/parts.ts';
+import { skipWithoutNodes, startNetwork } from '../support/kube-nodes/network.ts';
+import { shIn } from '../support/protectors.ts';
+import { tempDir } from '../support/temp.ts';
+import { waitFor } from '../support/wait-for.ts';
+import { skipWithoutProxy } from './programs.ts';
+
+const PATIENTLY = { limitMs: 60_000, everyMs: 250 };
+/** What docs/operate/outages.md promises. */
+const IN_TIME = { limitMs: 20_000, everyMs: 250 };
+const OPTIONS = { skip: skipWithoutNodes() || skipWithoutProxy(), timeout: 300_000 };
+
+/** Stands in for a peer with an API. It answers with its address, and never ends an answer to /held. */
+const PEER = `const [, file, address, port] = process.argv;
+const pem = require('node:fs').readFileSync(file);
+require('node:https').createServer({ key: pem, cert: pem }, (request, response) => {
+  request.resume();
+  if (request.url === '/held') response.write(address);
+  else response.end(address);
+}).listen(port, address);`;
+
+/** An outside service that only stays connected. */
+const CLIENT = `const [, servers, caFile] = process.argv;
+require('@nats-io/transport-node').connect({ servers, tls: { caFile }, user: 'shop', pass: 'key' })
+  .then(() => console.log('logged in'));`;
+
+/** Three network namespaces, numbered from 1. Only the last two have an API. */
+async function startPeers(t: TestContext) {
+  const owned = new AsyncDisposableStack();
+  t.after(() => owned.disposeAsync());
+  const dir = owned.use(await tempDir('peers')).path;
+  const network = owned.use(await startNetwork(3));
+  for (const number of [1, 2, 3]) await shIn(dir, `ip -n ${network.namespace(number)} link set lo up`);
+  const hosts = [1, 2, 3].map(network.address);
+  const file = path.join(dir, 'colonnade.yaml');
+  await writeFile(
+    file,
+    JSON.stringify({ hosts, exchange: true, instances: { 'pillar-api': hosts.slice(1) } }),
+  );
+  const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
+  return {
+    owned,
+    network,
+    site,
+    caFile: site.secrets.path('ca.crt'),
+    /** @returns the folder with the part's files */
+    async write(part: 'proxy' | 'exchange', number: number): Promise<string> {
+      const folder = path.join(dir, String(number));
+      await mkdir(folder);
+      for (const [name, content] of Object.entries(filesOf(site, { part, host: network.address(number) }))) {
+        const moved = String(content).replaceAll(configDir(part), folder).replaceAll(STATE_ROOT, folder);
+        await writeFile(path.join(folder, name), moved);
+      }
+      return folder;
+    },
+    /** @returns the file with its output */
+    async start(number: number, ...command: string[]): Promise<string> {
+      const logFile = path.join(dir, `${crypto.randomUUID()}.log`);
+      const args = ['netns', 'exec', network.namespace(number), ...command];
+      const child = await startChild({ command: 'ip', args, logFile, cwd: import.meta.dirname });
+      owned.defer(async () => {
+        child.signal('SIGKILL');
+        await child.exited;
+      });
+      return logFile;
+    },
+  };
+}
+
+test(
+  'the proxy ends the requests to a silent peer, also uploads, and keeps those to the other',
+  OPTIONS,
+  async (t) => {
+    const { owned, network, site, caFile, write, start } = await startPeers(t);
+    for (const number of [2, 3]) {
+      const pem = `${await write('proxy', number)}/tls.pem`;
+      await start(
+        number,
+        process.execPath,
+        '-e',
+        PEER,
+        pem,
+        network.address(number),
+        `${site.ports.proxyPeers}`,
+      );
+    }
+    await start(1, 'haproxy', '-db', '-f', `${await write('proxy', 1)}/haproxy.cfg`);
+    const ca = await readFile(caFile);
+    const send = async (method: string, route: string) => {
+      const request = https.request(`https://${network.address(1)}:${site.ports.proxy}${route}`, {
+        method,
+        ca,
+        agent: false,
+      });
+      owned.defer(() => void request.destroy());
+      request.on('error', () => {});
+      if (method === 'GET') request.end();
+      else request.write('first part');
+      const [response] = (await once(request, 'response')) as [IncomingMessage];
+      return { request, response: response.on('error', () => {}) };
+    };
+    const ask = async () => text((await send('GET', '/')).response);
+    const holdOn = (method: string, number: number) =>
+      waitFor(
+        `a ${method} on host ${number}`,
+        async () => {
+          const held = await send(method, '/held');
+          return String(await once(held.response, 'data')) === network.address(number) ? held : undefined;
+        },
+        PATIENTLY,
+      );
+    const [waiting, upload] = [await holdOn('GET', 2), await holdOn('POST', 2)];
+    const others = [await holdOn('GET', 3), await holdOn('POST', 3)];
+
+    await network.setLink(2, 'down');
+    // TCP sends no keepalive while data is unacknowledged.
+    upload.request.write('second part');
+    assert.deepEqual(await Promise.all([ask(), ask()]), Array(2).fill(network.address(3)));
+    await Promise.all(
+      Object.entries({ waiting, upload }).map(([name, { response }]) =>
+        waitFor(`the end of the request "${name}"`, () => response.destroyed, IN_TIME),
+      ),
+    );
+    assert.ok(others.every(({ response }) => !response.destroyed));
+  },
+);
+
+test(
+  'the exchange works without a silent server, and drops the routes and clients of its host',
+  OPTIONS,
+  async (t) => {
+    const { owned, network, site, caFile, write, start } = await startPeers(t);
+    const program = (await findNatsServer({ report() {} })).path;
+    for (const number of [1, 2, 3])
+      await start(number, program, '-c', `${await write('exchange', number)}/nats.conf`);
+    const [lost, survivor] = [network.address(1), `tls://${network.address(2)}:${site.ports.exchange}`];
+    // pillar-api's connections go to the server that will be lost.
+    const connectApi = () =>
+      connectExchange({
+        servers: natsUrl(site, 'exchange'),
+        hostName: lost,
+        caFile,
+        key: site.secrets.get('exchange-key'),
+        replicas: 3,
+        attemptsS: [60, 60],
+        logger: { info() {}, warn() {}, error() {} },
+        admit: async (service) => ({ service, enrolment: 'host' }),
+        take: ({ accept }) => accept({ seq: 1, duplicate: false }),
+      });
+    const peersOf = (port: number) =>
+      shIn(
+        '/',
+        `ip netns exec ${network.namespace(2)} ss -Htn state established 'dst ${lost} and ( sport = :${port} or dport = :${port} )'`,
+      );
+    const routed = async () => (await peersOf(site.ports.exchangeRoutes)) !== '';
+    await waitFor('the routes', routed, PATIENTLY);
+    const inbox = owned.use(await waitFor('the exchange', connectApi, PATIENTLY)).inboxOf('shop');
+    await waitFor('the inbox', () => inbox.prepare('first').then(() => true), PATIENTLY);
+    const log = await start(1, process.execPath, '-e', CLIENT, survivor, caFile);
+    await waitFor('its login', async () => (await readFile(log, 'utf8')).includes('logged in'), PATIENTLY);
+    assert.notEqual(await peersOf(site.ports.exchange), '');
+
+    await network.setLink(1, 'down');
+    const publish = async () => {
+      const login = { user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', timeout: 2000 };
+      const nats = await connect({ servers: survivor, tls: { caFile }, ...login });
+      return await nats.request('colonnade.publish.v1.shop', '{}').finally(() => nats.close());
+    };
+    const hasNoClient = async () => (await peersOf(site.ports.exchange)) === '';
+    await Promise.all([
+      waitFor('the routes to end', async () => !(await routed()), IN_TIME),
+      waitFor('a login and a publication', publish, IN_TIME),
+      waitFor('the inbox to store', () => inbox.put([{ id: 'a', payload: 'a' }]).then(() => true), IN_TIME),
+      waitFor('the client to be dropped', hasNoClient, PATIENTLY),
+    ]);
+  },
+);
