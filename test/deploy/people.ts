@@ -15,7 +15,11 @@ export const peopleOf = ({ url }: OidcIssuer) => ({
 });
 
 /** Runs `colonnade login`, and plays the browser. */
-export async function signInAs(operator: Operator, issuer: OidcIssuer, role: string): Promise<void> {
+export async function signInAs(
+  operator: Pick<Operator, 'at' | 'run'>,
+  issuer: OidcIssuer,
+  role: string,
+): Promise<void> {
   await rm(operator.at('address'), { force: true });
   await writeFile(operator.at('browser'), '#!/bin/sh\necho "$1" >address.new; mv address.new address\n', {
     mode: 0o755,

@@ -1,16 +1,16 @@
-// An installation of release 0.2, in the hands of this one. Each test goes on from the one before.
+// This version takes over an installation of the last release. Each test goes on from the one before.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import https from 'node:https';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { installRelease, RELEASES } from '../upgrade/release.ts';
+import { installRelease, LAST_RELEASE } from '../upgrade/release.ts';
 import type { Host } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 
-describe('four hosts that release 0.2 installed', {
+describe('four hosts that the last release installed', {
   skip: await skipWithoutSite(),
   timeout: 5_400_000,
 }, () => {
@@ -23,9 +23,9 @@ describe('four hosts that release 0.2 installed', {
     site = await startSite(4);
     ({ operator } = site);
     [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
-    const release = await installRelease(RELEASES['0.2']);
+    const release = await installRelease(LAST_RELEASE);
     await describeAs({ release: 'last.tar.gz' });
-    await operator.run(`last() { '${process.execPath}' '${release}/.colonnade/cli/colonnade.cjs' "$@"; }
+    await operator.run(`last() { '${process.execPath}' '${release}/lib/colonnade.cjs' "$@"; }
 export COLONNADE_CACHE='${release}/..' HOME='${process.env.HOME}'
 '${process.execPath}' '${release}/scripts/release.ts' --archive last.tar.gz
 last deploy apply; . ./cli.env; last deploy master salt-east
@@ -58,15 +58,13 @@ printf first | last pillar create password --root --secret`);
     assert.ok(failed.length < statuses.length / 10);
   });
 
-  test('its master stays plain, also beside a bridge key, until its configuration is written anew', async () => {
-    const conf = 'secrets/masters/salt-east/colonnade.conf';
-    await operator.run(`[ ! -e secrets/bridge-key ]
-colonnade bridge-key secrets/bridge-key; colonnade deploy apply; colonnade deploy master salt-east
-[ -z "$(grep bridge_key ${conf})" ]`);
+  test('its master keeps its bridge key when its configuration is written again', async () => {
+    const readKey = () => operator.run('grep bridge_key secrets/masters/salt-east/colonnade.conf');
+    const key = await readKey();
+    await operator.run('colonnade deploy master salt-east');
+    assert.equal(await readKey(), key);
     await site.untilSaltGets('first');
-    assert.match(await site.untilRuns('colonnade doctor'), /^WARN +sealed bridge +salt-east sends/mu);
-    await operator.run(`rm ${conf}; colonnade deploy master salt-east; grep bridge_key ${conf}`);
-    await site.untilSaltGets('first');
+    await site.untilRuns('colonnade doctor');
   });
 
   test('a host that leaves the description is stopped and wiped, after a question', async () => {

@@ -95,7 +95,8 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
       test('no run without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
     }
     if (cases.includes('others')) {
-      test('two sealed hosts of one master get the pillar', () => checkTwoSealedHosts(scene));
+      test("two sealed hosts of one master get the pillar, one with the last release's module", () =>
+        checkTwoSealedHosts(scene));
       test("release 0.2's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
       test('an orchestration registers no minion', () => checkOrchestration(scene, listMinions));
       test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));

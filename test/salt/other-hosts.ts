@@ -4,7 +4,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { CHECKOUT } from '../faults/cluster/replicas.ts';
 import { compilePillar } from '../support/compile-pillar.ts';
-import { installRelease, RELEASES } from '../upgrade/release.ts';
+import { installRelease, LAST_RELEASE, RELEASES } from '../upgrade/release.ts';
 import { MINION, type Scene, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };
@@ -21,9 +21,12 @@ async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Hos
   );
 }
 
-/** Both have the same token and the same `bridge_key`, and each agrees on keys of its own. */
+/** Both have the same token and the same `bridge_key`, and each agrees on keys of its own. One has the last release's module. */
 export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
-  const compiled = ['first', 'second'].map((id) => compileOn(scene, { id, isSealed: true }));
+  const releases = { first: CHECKOUT, second: await installRelease(LAST_RELEASE) };
+  const compiled = Object.entries(releases).map(([id, release]) =>
+    compileOn(scene, { id, release, isSealed: true }),
+  );
   for (const pillar of await Promise.all(compiled))
     assert.equal(pillar.db_password, SECRET, String(pillar._errors));
 }

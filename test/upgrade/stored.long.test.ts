@@ -1,7 +1,10 @@
 // One data folder passes from the last release to this checkout and back. Each test continues from the one before.
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { type OidcIssuer, startOidcIssuer } from '../../services/pillar-api/test/oidc-issuer.ts';
+import { peopleOf, signInAs } from '../deploy/people.ts';
 import { startAsUser } from '../newcomer/start-as-user.ts';
 import { cliProgram } from '../support/bundles.ts';
 import { skipWithout } from '../support/servers.ts';
@@ -10,9 +13,10 @@ import { installRelease, LAST_RELEASE } from './release.ts';
 
 const released = path.join(await installRelease(LAST_RELEASE), 'lib/colonnade.cjs');
 
-/** Shell functions: `old` is the released CLI, and `as_lead` runs a command with the approver's token. */
+/** Shell functions: `old` is the released CLI, `as_lead` runs a command with an API token, and `as_ann` with the approver's sign-in. */
 const PRELUDE = `old() { '${process.execPath}' '${released}' "$@"; }
 as_lead() { (export COLONNADE_TOKEN_FILE=lead/token; "$@"); }
+as_ann() { (unset COLONNADE_TOKEN_FILE; export COLONNADE_TOKEN="$(jq -r '.profiles[].token' ann/colonnade/*.json)"; "$@"); }
 commit() { git add estate; git -c user.name=test -c user.email=test@example.com commit --quiet --message "$1"; }`;
 
 const FILL = `old master create east >/dev/null
@@ -29,22 +33,23 @@ tls: !generate {type: certificate, ca: internal, names: [app.svc.example]}
 END
 old pillar create app --collection web --value-file app.yaml
 old pillar create db --collection prod --as yaml --value '{port: 5432}'
-old token create lead --role viewer --save lead
+old token create token/lead --role viewer --save lead
 old review enable
 echo '{type: object, properties: {workers: {type: integer}}}' > schema.yaml
 old schema set app --collection web --schema schema.yaml
 old repository create main --collection web
 git init --quiet .; old pull estate --repository main; commit 'Pull the estate'; old apply estate
-old protection set prod --collection prod --approver lead
+old protection set prod --collection prod --approver ann
 old pillar set db --collection prod --field port --value 5433 --propose --reason 'Move the port' || [ $? = 9 ]
 old proposal list --json | jq -r '.items[0].id' > proposal
-as_lead old proposal approve "$(cat proposal)" --yes`;
+as_ann old proposal approve "$(cat proposal)" --yes`;
 
-/** Reads the secrets, the CA, the schema and the protection that `FILL` stored. */
+/** Reads the secrets, the CA, the schema and the protection that `FILL` stored, and one secret with a stored sign-in. */
 const readAll = (cli: string) => `for field in password admin tls; do
   ${cli} pillar reveal app --collection web --field $field
 done
-${cli} ca list --json | jq -c '.items[] | [.name, .bundle]'
+as_ann ${cli} pillar reveal app --collection web --field password
+as_lead ${cli} ca list --json | jq -c '.items[] | [.name, .bundle]'
 ${cli} schema list --json | jq -c '.items[].schema'
 ${cli} protection list --json | jq -c '.items[] | [.name, .approvers]'`;
 
@@ -53,20 +58,30 @@ describe(`a data folder of ${LAST_RELEASE}`, {
   timeout: 900_000,
 }, () => {
   let dir: Awaited<ReturnType<typeof tempDir>>;
+  let issuer: OidcIssuer;
   let stored: string;
+  const at = (name: string) => path.join(dir.path, name);
 
   async function start(program: string) {
-    const started = await startAsUser(program, dir.path, ['--empty']);
+    const started = await startAsUser(program, dir.path, ['--empty'], { SIGN_IN_FILE: at('sign-in.json') });
     return { ...started, shell: (lines: string) => started.shell(`${PRELUDE}\n${lines}`) };
   }
 
   before(async () => {
     dir = await tempDir('stored');
+    issuer = await startOidcIssuer('colonnade');
+    await writeFile(
+      at('sign-in.json'),
+      JSON.stringify({ url: 'http://127.0.0.1', people: peopleOf(issuer) }),
+    );
     await using earlier = await start(released);
+    const run = (line: string) => earlier.shell(`export XDG_CONFIG_HOME="$PWD/ann"; ${line}`);
+    await signInAs({ at, run }, issuer, 'admin');
     await earlier.shell(FILL);
     stored = await earlier.shell(readAll('old'));
-    assert.match(stored, /correct horse.*BEGIN CERTIFICATE.*integer.*lead/su);
+    assert.match(stored, /correct horse.*BEGIN CERTIFICATE.*correct horse.*integer.*ann/su);
   });
+  after(() => issuer?.stop());
   after(() => dir?.[Symbol.asyncDispose]());
 
   test('opens intact in this version, and the released CLI still works with it', async () => {
@@ -92,7 +107,7 @@ commit 'Add workers'; old plan estate; old apply estate`);
     await using earlier = await start(released);
     assert.equal(await earlier.shell(readAll('old')), stored);
     await earlier.shell(
-      'old plan estate --check; as_lead old proposal approve "$(cat proposal)" --apply --yes',
+      'old plan estate --check; as_ann old proposal approve "$(cat proposal)" --apply --yes',
     );
     assert.match(await earlier.shell('old pillar get db --collection prod'), /5434/u);
   });
