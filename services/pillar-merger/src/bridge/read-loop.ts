@@ -28,13 +28,20 @@ const STUCK_MS = BLOCK_MS + 2000;
 const PAUSE_MS = 100;
 /** Between two looks at the other masters' streams while one has all it may have. */
 const CROWDED_MS = 20;
+/**
+ * Redis looks at every stream in each read, and each read starts another round trip to crypto-kms. So with more streams
+ * than this, the loop makes fewer and larger reads.
+ */
+const MANY_STREAMS = 16;
+/** With many streams, requests may gather for `GATHER_MS` while more than `BUSY_ENTRIES` are being answered. */
+const [BUSY_ENTRIES, GATHER_MS] = [32, 3];
 
 /**
  * Reads all masters' streams in one blocking call, as much as there is room for. Disposing waits for the read under
  * way, so that nothing handed out is lost.
  */
 export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
-  const { inFlight, budget } = options;
+  const { inFlight, budget, streams } = options;
   let stopping = false;
   const loop = async (): Promise<void> => {
     while (!stopping) {
@@ -51,6 +58,7 @@ export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
       // These merges read the store in the next turn, then ask crypto-kms. The next read follows while they wait.
       await nextTurn();
       await nextTurn();
+      if (streams.masters.length > MANY_STREAMS && inFlight.size > BUSY_ENTRIES) await delay(GATHER_MS);
     }
   };
   const running = loop();
@@ -96,7 +104,9 @@ async function readOnce(
 ): Promise<readonly Entry[]> {
   // COUNT applies to each stream. Every master gets an equal share, at least one. The share is small enough that huge
   // entries, written past the bridge's function, cannot fill this process.
-  const share = Math.floor(inFlight.free() / masters.length);
+  // Of many streams, most are empty at any moment, so they share all places and not only the free ones.
+  const places = inFlight.free() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
+  const share = Math.min(Math.floor(places / masters.length), inFlight.free());
   const count = Math.min(Math.max(1, share), LIMITS.bridgeReadEntries);
   const reply = await within(
     reader.callBuffer(
