@@ -15,25 +15,29 @@ import { type HeldLease, leaseLost } from './lease.ts';
 import { createSpace } from './space.ts';
 
 const ROWS_AT_ONCE = 256;
-/** The note of a deletion replaces the row, and expires after this long. */
+/** A deleted row is replaced by a tombstone, which expires after this many seconds. */
 export const DELETION_KEEP_S = 60;
 const HEADER_BYTES = 1024;
-/** A stopping leader waits this long for NATS to take its last rows. */
+/** How long a stopping leader waits for NATS to accept its last rows. */
 const RELEASE_MS = 2000;
 
 /** The leader's copy of its store in HOOK_HISTORY. */
 export type Copy = AsyncDisposable & {
-  /** Resolves when the stream has every change made so far. @throws ColonnadeError `unavailable` if the lead ends first */
+  /**
+   * Resolves when the stream has every change made so far.
+   * @throws ColonnadeError `unavailable` if leadership ends first
+   */
   flush(): Promise<void>;
-  /** The space that accepted policies may take, bytes. */
+  /** The space available for accepted policies. */
   policyBytes(): number;
 };
 
 type CopyParts = { bus: Bus; store: RunStore; lease: HeldLease; telemetry: Telemetry };
 
 /**
- * Renews the lease and copies changed rows. Disposing copies the rest, and releases the lease.
- * @param options.stopWaiting ends the wait of `flush`
+ * Keeps renewing the lease and copying changed rows. Disposing of the copy sends the remaining rows and releases the
+ * lease.
+ * @param options.stopWaiting aborts a pending `flush`
  */
 export function startCopy(
   { bus, store, lease, telemetry }: CopyParts,
@@ -56,7 +60,7 @@ export function startCopy(
   const ended = AbortSignal.any([lease.lost, options.stopWaiting]);
   ended.addEventListener('abort', endRound);
   const send = async (all: HistoryRow[]) => {
-    // A row that no message can hold must not keep the others waiting.
+    // Skip any row that is too large for a message, so that it does not block the others.
     const mostBytes = Math.min(LIMITS.natsPayloadBytes, space.policyBytes()) - HEADER_BYTES;
     const rows = all.filter(({ payload }) => payload.length < mostBytes);
     if (options.hasStandbys) await space.makeRoomFor(rows);
@@ -91,7 +95,7 @@ export function startCopy(
     policyBytes: space.policyBytes,
     async [Symbol.asyncDispose]() {
       void jobs.readLimit.stop();
-      // A lease that cannot be released runs out.
+      // If the lease cannot be released, it simply expires.
       await Promise.race([release().catch(telemetry.copyFailed), pause(RELEASE_MS, lease.lost)]);
       lease[Symbol.dispose]();
     },
@@ -103,7 +107,10 @@ function entryOf({ table, id, payload }: HistoryRow): Entry {
   return { subject: `${HOOK_HISTORY_PREFIX}.${table}.${id}`, payload, ttlS };
 }
 
-/** The next rows of the copy, and where they end. @returns undefined if there are no more */
+/**
+ * Reads the next page of rows from the copy, with the last sequence number.
+ * @returns undefined if there are no more
+ */
 export async function readRows(
   bus: Bus,
   afterSeq: number,
@@ -121,8 +128,8 @@ function rowOf({ subject, payload }: StoredMessage): HistoryRow {
 }
 
 /**
- * Has the store note its changes from now on. A store that has never been copied first takes the rows that the stream has.
- * @throws ColonnadeError `bus_unavailable` or `unavailable` if those cannot be read
+ * Starts tracking the store's changes. A store that has never been copied first imports the rows in the stream.
+ * @throws ColonnadeError `bus_unavailable` or `unavailable` if those rows cannot be read
  */
 export async function trackChanges({ bus, store, lease, telemetry }: CopyParts): Promise<void> {
   await store.rows.track(async function* () {
@@ -134,13 +141,13 @@ export async function trackChanges({ bus, store, lease, telemetry }: CopyParts):
     }
     if (afterSeq < lease.claimSeq) throw serverLags();
     if (count === 0) return;
-    // The policies went with the old folder.
+    // The policies were lost with the old folder, so regenerate them.
     store.generations.touch([{ kind: 'all', cause: 'a new state folder' }], {});
     telemetry.historyRestored(count);
   });
 }
 
-/** Any server answers a read, even one that is still catching up. */
+/** Any NATS server can answer a read, even one that is still catching up. */
 export function serverLags(): ColonnadeError {
-  return new ColonnadeError('unavailable', `a NATS server has only a part of ${HOOK_HISTORY_STREAM}`);
+  return new ColonnadeError('unavailable', `a NATS server has not caught up on ${HOOK_HISTORY_STREAM} yet`);
 }

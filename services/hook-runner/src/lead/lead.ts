@@ -22,11 +22,17 @@ import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { standBy } from './stand-by.ts';
 import { sharePolicies, takeOver } from './take-over.ts';
 
-/** A busy kernel takes a moment to end a killed process, and cannot end one that waits for a dead disk. */
+/**
+ * How long to wait for a killed process to exit. A busy kernel takes a moment, and a process stuck on a dead disk never
+ * exits.
+ */
 const DYING_MS = 5000;
 const DYING_LOOK_MS = 5;
 
-/** `lost` aborts when another process may lead, or the lock or the store was moved. `isHeld` checks that now. */
+/**
+ * `lost` is aborted when another process may be the leader, or when the lock file or database has been moved. `isHeld`
+ * checks this immediately.
+ */
 export type Lead = Pick<Hold, 'lost' | 'isHeld'> & { store: RunStore };
 
 export type LeadParts = {
@@ -34,14 +40,14 @@ export type LeadParts = {
   bus: Bus;
   telemetry: Telemetry;
   readStandbyVitals(canLead: boolean): Promise<OwnVitals>;
-  /** Aborted when a stopping runner ends its last hooks. */
+  /** Aborted when a stopping runner terminates its remaining hooks. */
   stopHooks: AbortSignal;
   work(lead: Lead): Promise<void>;
 };
 
 /**
- * Waits until this process leads, and then does the work. Within a state folder, the lead is a lock of the operating system,
- * and a number that each write of the store checks. Between state folders, it is a lease in HOOK_HISTORY.
+ * Waits until this process is the leader, and then does the work. Within one state folder, leadership is an OS file
+ * lock plus a fence number that every store write checks. Across state folders, it is a lease in HOOK_HISTORY.
  */
 export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<void> {
   const { config, bus, telemetry } = parts;
@@ -80,7 +86,7 @@ export async function leadOnce(parts: LeadParts, signal: AbortSignal): Promise<v
   await parts.work(lead);
 }
 
-/** Without the stream there is no lease. A runner can only see that another one is at work already. */
+/** Without the stream there is no lease, so the best a runner can do is wait while another one is consuming events. */
 async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortSignal): Promise<void> {
   const readers = watchReaders(bus);
   for (let isTold = false; !signal.aborted; isTold = true) {
@@ -90,7 +96,10 @@ async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortS
   }
 }
 
-/** The same only for the same file under the same running kernel, so a copy of the folder or of the machine has another name. */
+/**
+ * Identifies the lock by its file and the running kernel, so that a copy of the folder or of the machine gets a
+ * different name.
+ */
 function nameLock(file: string): string {
   try {
     return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()}:${fileMark(file)}`;
@@ -122,7 +131,10 @@ function openLead(
   };
 }
 
-/** A lost lease ends the lead at once. Whatever their grace, its hooks are killed before another host starts any. */
+/**
+ * Gives up leadership as soon as the lease is lost. Running hooks are killed before another host can start any,
+ * whatever their grace period.
+ */
 function endHooksWith(lease: HeldLease, lead: Lead & Pick<Hold, 'giveUp'>, telemetry: Telemetry): Disposable {
   const watching = new DisposableStack();
   const kill = () => endOrphans(lead.store, 0, telemetry).catch(telemetry.leadFailed);
@@ -135,7 +147,10 @@ function endHooksWith(lease: HeldLease, lead: Lead & Pick<Hold, 'giveUp'>, telem
   return watching;
 }
 
-/** Ends the hooks that an ended lead has left running. Their progress is unknown, and no other hook may run beside them. */
+/**
+ * Terminates hooks that a previous leader left running. Their progress is unknown, and they must not overlap with new
+ * hooks.
+ */
 async function endOrphans(store: RunStore, graceMs: number, telemetry: Telemetry): Promise<void> {
   const orphans = store.underWay().filter(({ pid, birth }) => processBirth(pid) === birth);
   await Promise.all(

@@ -10,56 +10,65 @@ import { z } from 'zod';
 
 // All times are on each process's own monotonic clock, so the hosts' clocks need not agree.
 const RENEW_MS = 2000;
-/** The leader stops this long after it sent its last confirmed renewal. An election in NATS fits into that. */
+/**
+ * The leader steps down this long after sending its last confirmed renewal. That is long enough to ride out a NATS
+ * election.
+ */
 const HOLD_MS = 15_000;
-/** Then its hooks have this long to end. */
+/** How long a leader's hooks have to exit after it loses the lease. */
 export const LAST_GRACE_MS = 3000;
 /** Another runner takes over when it has seen no renewal for this long. */
 export const TAKEOVER_MS = 20_000;
 
 /** Unknown fields are ignored, so that later versions can add some. */
 const zLease = z.object({
-  /** New for each time that a process takes the lead. */
+  /** A new ID each time a process becomes the leader. */
   term: z.string(),
-  /** For the log. */
+  /** Used only in log messages. */
   host: z.string(),
-  /** The lock that the leader holds. A process with the same lock knows that the leader has ended. */
+  /** The lock that the leader holds. A process that acquires the same lock knows that the leader has exited. */
   lock: z.string(),
   /** The state folder that the stream is a copy of. */
   folder: z.string(),
   /** Whether the stream has the accepted policies and the reported digests, which a standby needs. */
   has_policies: z.boolean(),
-  /** The leader has stopped, and its hooks have ended. */
+  /** Whether the leader has stopped and its hooks have finished. */
   is_released: z.boolean(),
 });
 export type LeaseRecord = z.infer<typeof zLease>;
 export type SeenLease = LeaseRecord & { seq: number };
 
-/** Any server answers, so the answer may be out of date. Only a conditional write proves that it was not. */
+/**
+ * Any NATS server can answer, so the result may be stale. Only a successful conditional write proves that it was
+ * current.
+ */
 export async function readLease(bus: Bus): Promise<SeenLease | undefined> {
   const range = { from: { afterSeq: 0 }, limit: 1, subject: HOOK_LEASE_SUBJECT };
   const [found] = await bus.readStream(HOOK_HISTORY_STREAM, range);
   return found && { ...decode(zLease, found.payload), seq: found.seq };
 }
 
-/** The lease in its holder's hands. Its writes must not overlap. They throw a ColonnadeError unless they are known to be stored. */
+/**
+ * A lease that this process holds. Its writes must not overlap, and they throw a ColonnadeError unless NATS confirms
+ * them.
+ */
 export type HeldLease = Disposable & {
-  /** Where the claim is in the stream. Everything that earlier leaders stored lies before it. */
+  /** The stream sequence of the claim. Everything that earlier leaders stored comes before it. */
   claimSeq: number;
-  /** Aborted once another runner may be about to lead. */
+  /** Aborted once another runner may be about to take over. */
   lost: AbortSignal;
-  /** Also right after a stall of the process, before any timer has fired. */
+  /** Accurate even right after the process has stalled, before any timer has fired. */
   isHeld(): boolean;
   renewIfDue(): Promise<void>;
-  /** Changes the record with the next renewal, which is then due. */
+  /** Changes the record, which makes the next renewal due immediately. */
   amend(changes: Partial<LeaseRecord>): void;
-  /** Stores entries in their order. NATS refuses them once another runner has claimed the lease. */
+  /** Stores entries in order. NATS rejects them once another runner has claimed the lease. */
   write(entries: readonly Entry[]): Promise<void>;
 };
 
 /**
- * Takes the lease, if nobody has written it since `afterSeq` (0: there is none).
- * @returns undefined if somebody has
+ * Claims the lease, provided that nobody has written it since `afterSeq` (0 if there is no lease yet).
+ * @returns undefined if another runner wrote it first
  */
 export async function claimLease(
   bus: Bus,
@@ -81,7 +90,10 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
     if (remainingMs() <= 0) lost.abort();
     return !lost.signal.aborted;
   };
-  /** @param send writes the record, if the lease is still at `seq` @returns whether it was stored */
+  /**
+   * @param send writes the record if the lease is still at `seq`
+   * @returns whether it was stored
+   */
   const renewWith = async (send: (payload: Uint8Array) => Promise<number | undefined>): Promise<boolean> => {
     if (!isHeld()) throw leaseLost();
     const [sent, sentMs] = [record, performance.now()];
@@ -92,16 +104,14 @@ function holdLease(bus: Bus, claim: LeaseRecord, claimSeq: number, claimedMs: nu
     expiry = expire();
     return true;
   };
-  /** The lease has moved on: by another runner, or by a write of ours whose answer was lost. */
+  /** Finds out who changed the lease: another runner, or one of our own writes whose acknowledgment was lost. */
   const explainRefusal = async (): Promise<never> => {
     const seen = await readLease(bus);
     if (seen !== undefined && seen.seq > seq) {
       if (seen.term === claim.term) seq = seen.seq;
       else lost.abort();
     }
-    throw isHeld()
-      ? new ColonnadeError('unavailable', 'NATS has refused a write under the lease')
-      : leaseLost();
+    throw isHeld() ? new ColonnadeError('unavailable', 'NATS rejected a write under the lease') : leaseLost();
   };
   const renewIfDue = async () => {
     if (record === stored && performance.now() - renewedMs < RENEW_MS) return;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { watchReaders } from './readers.ts';
 
-/** @param looks a character for each look: `r` finds a reader, `-` finds none, and `!` gets no answer from NATS */
+/** @param looks one character per poll: `r` finds a reader, `-` finds none, and `!` gets no response from NATS */
 async function lastOf(looks: string) {
   let look = '';
   const readers = watchReaders({
@@ -13,7 +13,7 @@ async function lastOf(looks: string) {
   return found;
 }
 
-test('a runner without a lease is not taken for gone between two pulls, or after an outage of NATS', async () => {
+test('a runner without a lease is not considered gone between two pulls or after a NATS outage', async () => {
   const long = 'r'.repeat(100);
   assert.equal(await lastOf(long), 'now');
   assert.equal(await lastOf(`${long}-`), 'lately');
@@ -22,7 +22,7 @@ test('a runner without a lease is not taken for gone between two pulls, or after
   assert.equal(await lastOf(`${long}${'-'.repeat(41)}`), 'none');
 });
 
-test("a runner that is alone leads at once, and the last leader's leftover pull delays it only briefly", async () => {
+test("a lone runner becomes the leader immediately, and the previous leader's leftover pull delays it only briefly", async () => {
   assert.equal(await lastOf('-'), 'none');
   assert.equal(await lastOf('r--'), 'none');
   await assert.rejects(lastOf('!'), /no NATS/u);

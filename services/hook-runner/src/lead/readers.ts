@@ -2,22 +2,25 @@ import type { Bus } from '@colonnade/bus';
 import { hooksConsumer, touchesConsumer } from '@colonnade/contracts';
 import { TAKEOVER_MS } from './lease.ts';
 
-/** How often a waiting runner looks at the leader. */
+/** How often a waiting runner checks on the leader. */
 export const LOOK_EVERY_MS = 500;
 const MOST_LOOKS = TAKEOVER_MS / LOOK_EVERY_MS;
 
-/** `lately`: no runner takes events right now, but it is too early to say that the last one is gone. */
+/**
+ * `lately` means that no runner is consuming events right now, but it is too early to conclude that the last one is
+ * gone.
+ */
 export type Readers = 'now' | 'lately' | 'none';
 
 /**
- * Watches whether another runner takes events. That shows the ones that hold no lease: earlier releases, and those without
- * the copy. Such a runner has no pull open between two batches, or while it reconnects. So it counts as gone only after
- * it has been missing for as many looks in a row as it was seen, up to the time of a takeover.
+ * Watches for another runner consuming events, to detect those that hold no lease: earlier releases, and runners
+ * without the history copy. Such a runner has no open pull between batches or while it reconnects, so it counts as gone
+ * only after it has been missing for as many consecutive polls as it was seen, up to TAKEOVER_MS.
  */
 export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
   let [sightings, misses] = [0, 0];
   return {
-    /** @throws ColonnadeError if NATS cannot tell, and no reader has been seen */
+    /** @throws ColonnadeError if NATS does not respond and no reader has been seen yet */
     async look(): Promise<Readers> {
       try {
         const pulls = await Promise.all([hooksConsumer, touchesConsumer].map(bus.countPulls));
@@ -32,7 +35,7 @@ export function watchReaders(bus: Pick<Bus, 'countPulls'>) {
       }
       return misses > sightings ? 'none' : 'lately';
     },
-    /** The reader has turned out to hold the lease, which tells more. */
+    /** Call this when the reader turns out to hold the lease, which is the more reliable signal. */
     forget(): void {
       sightings = 0;
     },

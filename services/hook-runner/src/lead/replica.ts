@@ -10,23 +10,23 @@ import type { RunStore } from '../store/run-store.ts';
 import { minionNamed } from '../store/touches.ts';
 import { DELETION_KEEP_S, readRows } from './copy.ts';
 
-/** A replica that was this far behind may have missed the note of a deletion. */
+/** A replica that falls this far behind may have missed a tombstone. */
 const LONGEST_LAG_MS = (DELETION_KEEP_S - 15) * 1000;
 const FOLDERS_AT_ONCE = 8;
 
 /** A state folder that follows the leader's copy. */
 export type Replica = {
-  /** The sequence up to which it has the stream. */
+  /** The last stream sequence that the replica has applied. */
   position(): number;
   /**
-   * Applies the next page of the stream, after starting afresh if need be.
-   * @param hasPolicies as the lease says
-   * @returns false if there was nothing more
+   * Applies the next page of the stream, starting over first if necessary.
+   * @param hasPolicies the lease's `has_policies`
+   * @returns false if there was nothing left to apply
    */
   advance(hasPolicies: boolean): Promise<boolean>;
-  /** Whether it has been up to date lately. */
+  /** Whether the replica was recently up to date. */
   isCurrent(): boolean;
-  /** The next `advance` starts afresh. */
+  /** Makes the next `advance` start over. */
   forget(): void;
 };
 
@@ -61,8 +61,9 @@ export function createReplica(bus: Bus, store: RunStore, stateDir: string): Repl
 }
 
 /**
- * Old policies must not be served again, and may hold values that have been sealed since. They stay only in a folder that
- * has lost its database: there they may be the newest, and without standbys nothing else has them.
+ * Empties the state folder. Old policies must not be served again, and may contain values that have since been
+ * encrypted. They are kept only if the folder has lost its database, because they may then be the newest, and without
+ * standbys there is no other copy.
  */
 async function empty(store: RunStore, stateDir: string, isShared: boolean): Promise<void> {
   const isSuperseded = isShared || store.lineage.read().folder !== '';
@@ -77,7 +78,7 @@ function writePolicies(
 ): Promise<void> {
   return forEachAtOnce([...changed], FOLDERS_AT_ONCE, async ([name, packed]) => {
     const { master, id } = minionNamed(name);
-    // The name comes from the stream, and must not lead out of `share`.
+    // The name comes from the stream, so make sure that it cannot escape `share`.
     if (!zMasterId.safeParse(master).success || !zMinionId.safeParse(id).success) return;
     const folders = policyFolders(stateDir, master, id);
     await (packed === undefined ? removeFolders(folders) : unpackPolicy(packed, folders));

@@ -1,32 +1,38 @@
 import type { HistoryRow } from '../store/history-rows.ts';
 
-/** The history is pruned before the stream gets fuller than this. A full stream drops its oldest messages, whatever they are. */
+/**
+ * Prune the history before the stream gets fuller than this, because a full stream drops its oldest messages regardless
+ * of what they hold.
+ */
 const FULL_SHARE = 0.8;
-/** Pruning frees this much more, so that it is rare. */
+/** Pruning frees this much extra space, so that it rarely has to run. */
 const SPARE_SHARE = 0.05;
 const POLICIES_SHARE = 0.6;
 const ROUND_SHARE = 0.1;
 const ROUND_BYTES = 1024 * 1024;
-/** What NATS stores with each row, at most. */
+/** The maximum overhead that NATS adds to each row. */
 const MESSAGE_BYTES = 300;
 
 type Stream = {
   readSize(): Promise<{ bytes: number; maxBytes: number }>;
-  /** Removes about so many bytes of the oldest history. @returns false if there is none */
+  /**
+   * Removes about `bytes` of the oldest history.
+   * @returns false if there is none
+   */
   dropHistory(bytes: number): Promise<boolean>;
 };
 
-/** How the space of HOOK_HISTORY is shared out. */
+/** Manages how the space in HOOK_HISTORY is divided. */
 export function createSpace(firstMaxBytes: number, stream: Stream) {
   let maxBytes = firstMaxBytes;
-  /** Never below the truth. NATS is asked only when this says that the stream may be full. */
+  /** An upper bound on the stream's size. NATS is queried only when this suggests that the stream may be full. */
   let usedBytes = Number.POSITIVE_INFINITY;
   return {
-    /** For all accepted policies together. */
+    /** The limit for all accepted policies combined. */
     policyBytes: () => maxBytes * POLICIES_SHARE,
-    /** For the rows that are sent together. */
+    /** The limit for one batch of rows. */
     roundBytes: () => Math.min(ROUND_BYTES, maxBytes * ROUND_SHARE),
-    /** An operator may raise the limit at any time. */
+    /** Rereads the limit, which an operator can raise at any time. */
     async readLimit(): Promise<void> {
       ({ maxBytes } = await stream.readSize());
     },

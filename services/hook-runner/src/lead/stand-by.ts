@@ -10,11 +10,11 @@ import { claimLease, type HeldLease, readLease, type SeenLease, TAKEOVER_MS } fr
 import { LOOK_EVERY_MS, watchReaders } from './readers.ts';
 import { createReplica, type Replica } from './replica.ts';
 
-/** A longer gap between two looks is a stall of this process, during which the leader may have been stalled too. */
+/** A longer gap between two polls means that this process stalled, and the leader may have stalled with it. */
 const LONGEST_GAP_MS = 4000;
-/** After an outage of NATS, the last leader gets this many looks to resume. */
+/** After a NATS outage, the previous leader gets this many polls to resume. */
 const CALM_LOOKS = 5;
-/** A runner that still reads events this long after the last renewal leads without the lease. */
+/** A runner that is still reading events this long after the last renewal must be leading without the lease. */
 const UNLEASED_MS = TAKEOVER_MS + 10_000;
 
 export type StandbyParts = {
@@ -24,22 +24,25 @@ export type StandbyParts = {
   telemetry: Telemetry;
   /** Identifies the lock of the state folder, which this process holds. */
   lock: string;
-  /** Told after each look whether this runner could take over. */
+  /** Called after each poll with whether this runner could take over. */
   onLook(canLead: boolean): void;
 };
 
 export type Claim = {
   lease: HeldLease;
   folder: string;
-  /** Whether the stream has the policies already. */
+  /** Whether the stream already has the policies. */
   hasPolicies: boolean;
-  /** Present if the last leader had another state folder. It still has to catch up with the claim. */
+  /** Set if the previous leader used a different state folder. The replica still has to catch up to the claim. */
   replica: (Replica & { hasPolicies: boolean }) | undefined;
-  /** There was no lease. */
+  /** Whether there was no lease before this claim. */
   isFirst: boolean;
 };
 
-/** Follows the leader's copy until this runner has claimed the lease. @returns undefined at the signal */
+/**
+ * Follows the leader's copy until this runner has claimed the lease.
+ * @returns undefined if `signal` is aborted first
+ */
 export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise<Claim | undefined> {
   let claim: Claim | undefined;
   const look = createLook(parts);
@@ -77,12 +80,12 @@ function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
   return async () => {
     const calmLooks = watch.beginLook();
     const seen = watch.note(await readLease(bus));
-    // Without a lease, the stream is new, and its sequences have started again.
+    // If there is no lease, the stream is new and its sequence numbers have restarted.
     if (seen === undefined) replica.forget();
     const { folder, hasLedAlone } = store.lineage.read();
     const isOwn = !watch.isAlive() && (seen?.folder === folder || (hasLedAlone && !isStandby));
     if (seen !== undefined && !isOwn && (await replica.advance(seen.has_policies))) {
-      // A renewal alone is a page too, so only the next, empty one ends the look.
+      // Even a lone renewal counts as a page, so keep reading until a page is empty.
       watch.endLook(calmLooks);
       return 'more';
     }
@@ -114,7 +117,7 @@ async function claim(
 ): Promise<Claim | undefined> {
   const own = store.lineage.read();
   const replica = seen && followed && { ...followed, hasPolicies: seen.has_policies };
-  // A replica gets its name only when it has caught up. Until then, a restart builds it again.
+  // A replica takes this name only once it has caught up. Until then, a restart rebuilds it.
   const folder = replica === undefined ? store.lineage.name() : randomUUID();
   const hasPolicies = config.failover !== undefined && seen?.has_policies === true && !own.hasLedAlone;
   const record = { term: randomUUID(), host: hostname(), lock, folder, has_policies: hasPolicies };
@@ -122,13 +125,16 @@ async function claim(
   return lease && { lease, folder, hasPolicies, replica, isFirst: seen === undefined };
 }
 
-/** What a runner has learned from watching the lease. */
+/** Tracks what a runner has learned from polling the lease. */
 function createWatch(lock: string) {
   let newest: SeenLease | undefined;
   let [silentMs, calmLooks, lookedMs] = [0, 0, performance.now()];
   let [isAlive, isOutdated] = [false, false];
   return {
-    /** A look that fails leaves the count at 0. @returns how many looks in a row have found nobody at work */
+    /**
+     * Resets the count, so that it stays at 0 if this poll fails.
+     * @returns how many consecutive polls have found no active runner
+     */
     beginLook(): number {
       const [count, gapMs] = [calmLooks, performance.now() - lookedMs];
       silentMs += Math.min(gapMs, LONGEST_GAP_MS);
@@ -148,9 +154,9 @@ function createWatch(lock: string) {
       isOutdated ||= silentMs >= UNLEASED_MS;
     },
     silentMs: () => silentMs,
-    /** Another process has written the lease while this one watched. */
+    /** Whether another process has written the lease while this one was watching. */
     isAlive: () => isAlive,
-    /** A runner has led without the lease, so the policies in the stream may be old. */
+    /** Whether a runner has led without the lease, in which case the policies in the stream may be stale. */
     isOutdated: () => isOutdated,
   };
 }

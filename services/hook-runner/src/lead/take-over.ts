@@ -21,8 +21,8 @@ type Parts = {
 };
 
 /**
- * Makes the state folder fit to lead under a claimed lease, and starts its copy.
- * @param stopWaiting ends every wait for the copy
+ * Prepares the state folder for leading under a claimed lease, and starts copying it.
+ * @param stopWaiting aborts every wait for the copy
  */
 export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSignal): Promise<Copy> {
   const { config, bus, store } = parts;
@@ -34,7 +34,7 @@ export async function takeOver(parts: Parts, claim: Claim, stopWaiting: AbortSig
     await requeueRefreshes(parts);
     store.lineage.promote(claim.folder);
   }
-  // The stream is new, and has only the lease.
+  // The stream is new and contains only the lease, so copy the whole history.
   if (claim.isFirst && messages === 1) store.rows.untrack();
   store.lineage.noteLeased();
   await trackChanges({ ...parts, lease });
@@ -68,7 +68,7 @@ export async function sharePolicies({ config, store, telemetry }: Parts, claim: 
   claim.lease.amend({ has_policies: true });
 }
 
-/** The lists of minions to refresh were files on the last leader's host. */
+/** Rebuilds the refresh queue, whose files were on the previous leader's host. */
 async function requeueRefreshes({ config, store }: Parts): Promise<void> {
   const since = new Date(Date.now() - config.refreshKeepMs).toISOString();
   for (const { id, updated } of store.generations.unrefreshed(since))
