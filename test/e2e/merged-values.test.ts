@@ -157,5 +157,8 @@ test('pillars and secrets of an environment reach only the minions that are in i
   await bulk('/import', exported);
   assert.equal(await received('dev_key', 'auto,dev'), '"k"');
   await assert.rejects(write.pillar({ ...ROOT, env: 'dve' }, 'stage', 'x'), /no master lists/u);
-  await assert.rejects(write.pillar({ ...WEB, env: 'dev' }, 'stage', 'x'), /does not belong/u);
+  await assert.rejects(
+    write.pillar({ ...WEB, env: 'dev' }, 'stage', 'x'),
+    /is not allowed for a collection pillar/u,
+  );
 });

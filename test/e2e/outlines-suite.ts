@@ -115,7 +115,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
       /once an hour/u,
     );
     assertAnswer(await put(pid, yaml('new: !secret')), 422, /new: an empty !secret keeps/u);
-    assertAnswer(await put(pid, yaml('a: !sealed 0123456789ab')), 422, /no secret field with this id/u);
+    assertAnswer(await put(pid, yaml('a: !sealed 0123456789ab')), 422, /no longer has a secret field/u);
     for (const [method, action] of [
       ['PUT', ''],
       ['POST', '/replace'],
@@ -294,7 +294,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     const likePort = typed("!secret '3'");
     const again = (text: string) => bulk('/import?replace_secrets=true&dry_run=true', text);
     assert.match((await again(likePort)).text, /"acceptable":true/u);
-    assert.match((await again(likePort.replace('port: 3', 'port: 4'))).text, /is plain in the estate/u);
+    assert.match((await again(likePort.replace('port: 3', 'port: 4'))).text, /already stored in plain text/u);
 
     await world.api.call('POST', '/keys/pillars/rotate');
     const bar = async () => {

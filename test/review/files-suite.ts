@@ -154,9 +154,9 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   test('a hidden secret that was never pulled is kept and not overwritten', async () => {
     await run('pillar create vault --root --hidden --as yaml', 0, { stdin: `{word: !secret ${SECRET}}` });
     git('commit', '--quiet', '--allow-empty', '--message', 'Nothing');
-    assert.match(await run('apply estate'), /No file names 1 hidden pillar/u);
+    assert.match(await run('apply estate'), /The files omit 1 hidden pillar/u);
     edit('estate/base.yaml', /$/u, 'hidden:\n  vault: {port: 1}\n');
-    assert.match(await run('plan estate', 5), /no pull has seen/u);
+    assert.match(await run('plan estate', 5), /has not been pulled yet/u);
     undo();
     await run('pillar delete vault --root --yes');
   });
@@ -352,7 +352,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
 
   test('a repository that owns one tree changes nothing outside it', async () => {
     await run('repository set main --collection web');
-    assert.match(await run('plan estate', 5), /got its scopes after the last pull/u);
+    assert.match(await run('plan estate', 5), /scopes were assigned after the last pull/u);
     await run('pull estate');
     assert.deepEqual(globSync('estate/*/**/*.yaml', { cwd: cli.dir }), [WEB]);
     assert.equal(textOf('estate/base.yaml'), 'pillars: {}\n');

@@ -374,7 +374,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       7,
       'properties: {a: {maximun: 1}}',
     );
-    assert.match(typo, /maximun in #\/properties\/a is no keyword/u);
+    assert.match(typo, /maximun in #\/properties\/a is not a JSON Schema keyword/u);
     const waiting = await addPillar('author', inCollection('web'), 'second', '?propose=true');
     const schema = await ask(
       'author',

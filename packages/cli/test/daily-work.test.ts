@@ -260,7 +260,7 @@ describe("an operator's daily work", () => {
       /^warning: line 7: an unquoted .*\nwarning: line \d: the secret is text, and becomes a number\n/u,
     );
     assert.match(stderr, /\nwarning: line 1: the unquoted value in column 53 becomes a boolean/u);
-    assert.match(stderr, /: 3 more warnings are left out/u);
+    assert.match(stderr, /: 3 more warnings are not shown/u);
     assert.doesNotMatch(stdout + stderr, /12_?345/u);
   });
 

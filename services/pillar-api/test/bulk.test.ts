@@ -174,13 +174,13 @@ describe('import, export and search', () => {
           422,
           'unprocessable',
           new RegExp(
-            `ends after ${kept === 2 ? '1 record' : `${kept - 1} records`},.*it was cut; export again.*nothing was imported`,
+            `ends after ${kept === 2 ? '1 record' : `${kept - 1} records`}, without an end marker; export again.*nothing was imported`,
             'u',
           ),
         );
         const dry = report(await send('POST', '/import?dry_run=true', cut, mediaType));
         assert.equal(dry.acceptable, false);
-        assert.match(dry.problems.at(-1)?.detail ?? '', /it was cut/u);
+        assert.match(dry.problems.at(-1)?.detail ?? '', /is truncated/u);
       }
       const hole = records.toSpliced(2, 1).join('');
       const refused = await send('POST', '/import', hole, mediaType);

@@ -289,7 +289,7 @@ describe('an estate that is exported and imported', () => {
     ] as const) {
       const headers = { authorization: `Bearer ${to.adminToken}`, 'content-type': FORMATS.json };
       const response = await fetch(new URL(path, to.api.url), { method: 'POST', headers, body });
-      assert.match(await response.text(), new RegExp(`1 MiB in line ${line}\\..*IMPORT_MAX_MIB`, 'u'));
+      assert.match(await response.text(), new RegExp(`1 MiB at line ${line}\\..*IMPORT_MAX_MIB`, 'u'));
       assert.equal(response.status, 413);
     }
     await checkSame(from, to, 'yaml');

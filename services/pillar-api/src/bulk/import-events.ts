@@ -2,7 +2,7 @@ import { joinMemberships, type OutboxDraft } from '@colonnade/estate-store';
 import { estateEvent, masterEvent, minionEvent } from '../estate/estate-events.ts';
 import type { Planned } from './planned.ts';
 
-/** The most scopes in one event. Even with the longest names, they fit a hook's parameter. */
+/** The maximum number of scopes per event. This many fit in a hook's parameter even with the longest names. */
 const SCOPES_PER_EVENT = 150;
 
 const COUNTED = {
@@ -12,9 +12,9 @@ const COUNTED = {
 } as const;
 
 /**
- * The events of an import: one for each record that is no pillar, and `estate.imported` for all pillars together, which
- * names the changed scopes in parts. A hundred thousand events of pillars would keep every reader busy for minutes. A
- * reader that needs more compiles those scopes.
+ * Collects an import's events: one for each record other than a pillar, and `estate.imported` for all the pillars
+ * together, which lists the changed scopes and may be split into parts. A hundred thousand pillar events would keep
+ * every consumer busy for minutes. A consumer that needs details can compile those scopes.
  */
 export function createImportEvents(importId: string): {
   add(planned: Planned): void;

@@ -34,7 +34,7 @@ export type ImportAsk = {
   replaceSecrets: boolean;
   confirm: string | undefined;
   showsEffects: boolean;
-  /** Stops the import, unless it is taking effect already. */
+  /** Aborts the import, unless it is already committing. */
   signal: AbortSignal;
 };
 
@@ -44,15 +44,15 @@ type Parts = {
   schemas: Pick<Schemas, 'check' | 'faultsOf' | 'newFaultsOf'>;
   subscriptions: Pick<Subscriptions, 'plan'>;
   newCall: () => Call;
-  /** What one transaction of the store takes, MiB. Undefined: any size. */
+  /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
 
 /**
- * Reads, compares, seals and stages the file piece by piece, and switches to it in one transaction: all of it, or
- * nothing. A dry run only compares, and goes on after what is refused.
- * @throws ColonnadeError for the first record that is refused, naming its line; `precondition_failed` when somebody else
- *   wrote what the file changes; `too_large` at the first record beyond `maxMib`, in a dry run too
+ * Reads, compares, encrypts and stages the file in batches, then commits it all in one transaction. A dry run only
+ * compares, and continues past rejected records.
+ * @throws ColonnadeError for the first rejected record, with its line number; `precondition_failed` if another write
+ * changed the same records; `too_large` at the first record beyond `maxMib`, even in a dry run
  */
 export async function importEstate(
   { estate, kms, schemas, subscriptions, newCall, maxMib }: Parts,
@@ -63,7 +63,8 @@ export async function importEstate(
   const { clock: compared } = await readChanges(store);
   const reporting = createReporting(ask.replaceSecrets);
   const staging = createStaging({ estate, kms, newCall }, principal);
-  // Pillars take the most memory, and only previews and schemas need all of them. Schemas need reviews.
+  // Pillars use the most memory, and only previews and schema checks need all of them. Schemas exist only if reviews
+  // are enabled.
   const keepsPillars = showsEffects || (actor.way !== 'emergency' && (await store.hasReviews()));
   const isKept = (one: ImportChange, { hasRecipes }: Planned) =>
     mayHaveEffects(one) && (keepsPillars || hasRecipes || !one.kind.startsWith('pillar.'));
@@ -76,7 +77,7 @@ export async function importEstate(
           mutations.push(withoutPlaintext(planned.change, planned));
       reporting.warn(await findTypeChanges(kms, steps, newCall()));
       if (!dryRun) await staging.add(steps);
-      // Yields, so that a closed connection is noticed.
+      // Yield so that a closed connection is noticed.
       await setImmediate();
       signal.throwIfAborted();
     });
@@ -97,7 +98,7 @@ export async function importEstate(
   }
 }
 
-/** Several records can break a schema together, so a dry run reports that at the first line. */
+/** A schema violation can involve several records, so a dry run reports it at line 1. */
 function refuseWhole({ detail, error: cause }: Fault, dryRun: boolean, reporting: Reporting): void {
   if (!dryRun) throw new ColonnadeError(cause.code, `${detail}; nothing was imported`, { cause });
   reporting.refuse(1, new ColonnadeError(cause.code, detail, { cause }));
@@ -109,7 +110,7 @@ function withoutPlaintext(change: ImportChange, { seal }: Planned): ImportChange
   return change.kind === 'pillar.update' ? { ...change, value: null } : change;
 }
 
-/** Plans record after record. What is refused ends a real import; a dry run tells of it and goes on. */
+/** Plans each record in turn. A rejected record aborts a real import, while a dry run reports it and continues. */
 async function* plan(
   { store, checkPillar }: Estate,
   checks: Pick<Parts, 'schemas' | 'subscriptions'>,
@@ -150,7 +151,8 @@ async function* plan(
         throw new ColonnadeError('conflict', 'a schema needs reviews; run "colonnade review enable" first');
       const planned = await planRecord(planning, record);
       const identity = identityOf(planned);
-      if (seen.has(identity)) throw new ColonnadeError('unprocessable', 'this record is in the file twice');
+      if (seen.has(identity))
+        throw new ColonnadeError('unprocessable', 'this record appears twice in the file');
       seen.add(identity);
       const { change } = planned;
       if (change?.kind === 'minion.put')
@@ -169,10 +171,13 @@ async function* plan(
   }
 }
 
-/** An import that got no new record for this many milliseconds has lost its process. */
+/** Treat an import as abandoned after this many milliseconds without a new record. */
 const IDLE_MS = 10 * 60_000;
 
-/** Removes the staged rows of imports whose process has ended. @throws ColonnadeError `unavailable` */
+/**
+ * Removes the staged rows of abandoned imports.
+ * @throws ColonnadeError `unavailable`
+ */
 export async function sweepImports(
   store: Pick<EstateStore, 'sweepImports'>,
   events: Pick<Events, 'importsSwept'>,

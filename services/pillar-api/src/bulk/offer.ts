@@ -7,8 +7,8 @@ import type { Planned } from './planned.ts';
 import { auditedChange } from './report.ts';
 
 /**
- * Keeps as many staged changes as a proposal can hold. Memberships by rule and unchanged scopes are left out, because
- * the apply of a proposal finds them anew.
+ * Keeps as many staged changes as a proposal can hold. Rule-based memberships and unchanged scopes are omitted, because
+ * they are recomputed when the proposal is applied.
  */
 export function createOffer(importId: string) {
   const mutations: ImportChange[] = [];
@@ -33,7 +33,7 @@ export function createOffer(importId: string) {
       staged.push(auditedChange(planned));
     },
     read: (door: Door): Offered => ({
-      // Releases before 0.4.0 know no doors, and let an import break references only if it is forced.
+      // Releases before 0.4.0 ignore `door`, and let an import break references only if it is forced.
       content: { mutations, events: events.drafts(), staged, door, isForced: door === 'import' },
       more,
     }),

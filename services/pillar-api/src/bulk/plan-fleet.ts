@@ -25,7 +25,7 @@ export async function planCollection(
   const found = await lookup.getCollection(id);
   const owner = asked.owner ?? parent?.owner ?? found?.owner ?? principal.sub;
   if (parent !== undefined && owner !== parent.owner)
-    throw refuse('owner', 'a child collection must have the owner of its parent');
+    throw refuse('owner', 'a child collection must have the same owner as its parent');
   if (found !== undefined && found.owner !== owner) throw refuse('owner', 'cannot be changed by an import');
   const record = { id, name, parentId, owner };
   const rule = asked.rule === undefined ? (found?.rule ?? null) : ruleText(asked.rule);
@@ -48,7 +48,7 @@ export async function planCollection(
 
 type Collection = { name: string; parentId: string | undefined; owner: string };
 
-/** The rule is kept as it is, because `fromPlain` would turn 1.0 into 1. */
+/** The rule bypasses `fromPlain`, which would turn 1.0 into 1. */
 function collectionOf({ name, parentId, owner }: Collection, rule: string | null): Value {
   const ruled = rule === null ? {} : { rule: parseValue(rule) };
   return Object.assign(fromPlain({ name, parent_id: parentId ?? null, owner }) as ValueObject, ruled);
@@ -83,7 +83,7 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
     throw unknownMaster();
   }
   const found = await lookup.getMinion(master, id);
-  // Memberships by rule cannot be imported.
+  // Rule-based memberships cannot be imported.
   const named = found && { collections: namedCollections(found) };
   const collections = asked.collections ?? named?.collections ?? [];
   for (const [index, collection] of collections.entries()) {
@@ -127,8 +127,9 @@ export async function planInventory(
 }
 
 /**
- * What a service may publish. Enrolments are no part of it: those that are there stay, and a service that is new has none.
- * @throws ColonnadeError unprocessable (a schema that is none) | too_large | forbidden
+ * Plans a service's event types and subscription. Enrolments are not imported: an existing service keeps its own, and a
+ * new one has none.
+ * @throws ColonnadeError unprocessable (invalid schema) | too_large | forbidden
  */
 export async function planService(
   { principal, lookup, schemas, subscriptions }: Planning,
@@ -148,7 +149,7 @@ export async function planService(
   return { ...planned, change: { kind: 'service.put', expect: found?.tick ?? 'absent', record } };
 }
 
-/** Schemas are kept as they are, because `fromPlain` would turn 1.0 into 1. */
+/** Schemas bypass `fromPlain`, which would turn 1.0 into 1. */
 function shownService(types: Value, subscription: object | undefined): Value {
   return Object.assign(fromPlain(subscription ? { subscription } : {}) as ValueObject, { types });
 }

@@ -30,22 +30,22 @@ import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
 import { checkOpenValue, isSealedValue } from '../secrets/pillar-value.ts';
 import type { Of, Planned, Planning } from './planned.ts';
 
-/** What a record of a pillar is to store, and what must happen to it before. */
+/** The value to store for a pillar record, and the steps needed before it can be stored. */
 export type Content = { value: Value; isSecret: boolean; details: Partial<Planned> };
 
-/** Stands in the change until crypto-kms has sealed the fields. */
+/** A placeholder used in the change until crypto-kms has encrypted the fields. */
 const NOT_SEALED = { [ENC_MARKER]: null };
 
-/** A plain value that replaces an outline follows the rules of outlines too. */
+/** The rules for outlines also apply to a plain value that replaces one. */
 export function needsOutline(asked: Of<'pillar'>, found: PillarRecord | undefined): boolean {
   if (asked.outline !== undefined || asked.hidden === true) return true;
   return found !== undefined && hasOutline(found.value) && !asked.is_secret;
 }
 
 /**
- * Plans a record with an outline. An exported one brings its secret fields as `$enc` in `value`. Any other one is
- * compared with the stored outline, as in `PUT /pillars/:pid/outline`.
- * @throws ColonnadeError what is wrong with this record, or not allowed to this caller
+ * Plans a record that has an outline. An exported record carries its secret fields as `$enc` in `value`. Any other
+ * record is compared with the stored outline, as in `PUT /pillars/:pid/outline`.
+ * @throws ColonnadeError if the record is invalid or the caller may not write it
  */
 export async function planOutlineRecord(
   { replaceSecrets }: Planning,
@@ -57,7 +57,7 @@ export async function planOutlineRecord(
   if (found !== undefined && isWholeSecret(found))
     throw refuse(
       'outline',
-      'it is a whole secret in the estate; an import cannot change that, so unseal it first',
+      'the stored pillar is a whole secret; an import cannot change that, so unseal it first',
     );
   const before = found && readOutline(found.value);
   const hidden = asked.hidden ?? before?.hidden ?? false;
@@ -75,7 +75,7 @@ export async function planOutlineRecord(
   if (wasPlain(newlySecret(plan, before?.value ?? null), found))
     throw refuse(
       'outline',
-      'a new secret field is plain in the estate; an import cannot purge that, so seal the field first',
+      'a new secret field is already stored in plain text; an import cannot purge that, so seal the field first',
     );
 
   const plain = hidden ? undefined : plainOf(plan.outline);
@@ -102,7 +102,7 @@ export async function planOutlineRecord(
   return { value: joinOutline(stored ?? NOT_SEALED, outline), isSecret: true, details };
 }
 
-/** The ids of an outline's secret fields, and the names under which minions hold its generated values. */
+/** Returns the IDs of an outline's secret fields, and the names under which minions store its generated values. */
 function secretsIn(outline: Value): { id: string; path: readonly Step[] }[] {
   return markersIn(outline).flatMap(({ tag, marker, path }) => {
     const own = tag === '!generate' ? generatedNameOf(marker) : undefined;
@@ -110,7 +110,10 @@ function secretsIn(outline: Value): { id: string; path: readonly Step[] }[] {
   });
 }
 
-/** Leaves out a field that was secret before, and equals a value that stays plain. No purge would hide that value. */
+/**
+ * Excludes a field that was already secret and whose new value also remains readable elsewhere, since a purge could not
+ * hide that value.
+ */
 function newlySecret({ outline, set }: OutlinePlan, before: Value): OutlinePlan['set'] {
   const wasSealed = new Set(sealedIn(before).map(({ path }) => writePath(path)));
   const replacing = sealedIn(outline).filter(({ path }) => wasSealed.has(writePath(path)));
@@ -125,7 +128,10 @@ function readRecord({ outline, value, is_secret: isSecret }: Of<'pillar'>): { se
   const isExported = outline !== undefined && value !== undefined;
   if (isExported && !isSealedValue(value)) throw refuse('outline', 'give either value or outline');
   if (isSecret && !isExported)
-    throw refuse('is_secret', 'does not go with outline or hidden; mark the secret fields with !secret');
+    throw refuse(
+      'is_secret',
+      'cannot be combined with outline or hidden; mark the secret fields with !secret',
+    );
   checkSent(sent);
   return isExported ? { sent, enc: value } : { sent };
 }
@@ -133,6 +139,6 @@ function readRecord({ outline, value, is_secret: isSecret }: Of<'pillar'>): { se
 export function reservedName(): ColonnadeError {
   return refuse(
     'name',
-    `names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate makes`,
+    `names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate creates`,
   );
 }

@@ -3,7 +3,7 @@ import { refuse } from '../estate/refuse.ts';
 import { draftSchema, schemaForm } from '../estate/schema-form.ts';
 import { may, type Of, type Planned, type Planning } from './planned.ts';
 
-/** @throws ColonnadeError unprocessable (no JSON Schema, no such collection) | forbidden */
+/** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) | forbidden */
 export async function planSchema(
   { principal, lookup, schemas }: Planning,
   asked: Of<'schema'>,

@@ -5,7 +5,7 @@ import { viewTime } from '../estate/view-fields.ts';
 import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
 import { isUnchanged, may, type Of, type Planned, type Planning, shown } from './planned.ts';
 
-/** @throws ColonnadeError unprocessable (no JSON Schema) | forbidden */
+/** @throws ColonnadeError unprocessable (invalid JSON Schema) | forbidden */
 export async function planTemplate(
   { principal, lookup, schemas }: Planning,
   asked: Of<'template'>,
@@ -26,8 +26,9 @@ export async function planTemplate(
 }
 
 /**
- * A new task is taken as it is, even an ended one. An existing task only changes its state, and only forwards.
- * @throws ColonnadeError unprocessable | conflict (no such change of state) | forbidden
+ * A new task is imported as is, even if it has ended. For an existing task, only the state can change, and only
+ * forward.
+ * @throws ColonnadeError unprocessable | conflict (invalid state transition) | forbidden
  */
 export async function planTask({ principal, lookup }: Planning, asked: Of<'task'>): Promise<Planned> {
   const found = await lookup.getTask(asked.id);
@@ -96,14 +97,14 @@ function copyOf(asked: Of<'task'>, found: TaskRecord | undefined): TaskCopy {
 }
 
 function checkOnce(field: string, all: readonly string[]): void {
-  if (new Set(all).size !== all.length) throw refuse(field, 'an entry is named twice in the list');
+  if (new Set(all).size !== all.length) throw refuse(field, 'the list contains a duplicate entry');
 }
 
 function readTime(text: string | null | undefined): number | undefined {
   return text === null || text === undefined ? undefined : Date.parse(text);
 }
 
-/** As in the file. */
+/** Returns the task in the import file's format. */
 function viewOf(task: TaskCopy) {
   return {
     tpl_id: task.templateId,

@@ -25,36 +25,39 @@ import type { Subscriptions } from '../subscriptions/exchange.ts';
 
 export type Kind = Exclude<BulkRecord['kind'], 'estate'>;
 
-/** The plan for one record. `seal`: it is a secret whose value is still plain. `verify`: its value came sealed. */
+/**
+ * The plan for one record. `seal` is set for a secret that still needs encrypting, and `verify` for one that arrived
+ * encrypted.
+ */
 export type Planned = {
-  /** A pillar has recipes with `per: minion`, before or after the change. */
+  /** Whether the pillar has `per: minion` recipes, before or after the change. */
   hasRecipes?: boolean;
   kind: Kind;
   /** The record's name in reports. */
   key: string;
   change: ImportChange | undefined;
-  /** The pillarenv of a pillar. */
+  /** The pillarenv, if the record is a pillar. */
   scope?: string;
-  /** How audit records name a pillar. */
+  /** Identifies the pillar in audit records. */
   objectRef?: ObjectRef;
   isSecret?: boolean;
   before?: Value;
   after?: Value;
   seal?: PillarContext;
   verify?: PillarContext;
-  /** The secret fields and generated values of an outline, which crypto-kms must still make. */
+  /** The outline's secret fields and generated values, which crypto-kms has yet to encrypt or generate. */
   fields?: { context: PillarContext; stored: Value | undefined; plan: OutlinePlan; hidden: boolean };
-  /** An outline without its new secrets. It goes into the digest, but not into the report. */
+  /** The outline without its new secrets. It is included in the digest but not in the report. */
   outline?: Value;
-  /** What the value to seal is, without its content. */
+  /** Describes the secret value without revealing it. */
   holds?: string;
-  /** The stored secret that the value to seal replaces. */
+  /** The stored secret that the new value replaces. */
   replaces?: { context: PillarContext; value: Value; newType: ValueType };
-  /** Its event. For masters, minions and pillars, see `import-events.ts`. */
+  /** The record's event. For masters, minions and pillars, see `import-events.ts`. */
   event?: OutboxDraft;
 };
 
-/** A planned record and the line in which it begins. */
+/** A planned record and the line it starts on. */
 export type Step = { line: number; planned: Planned };
 
 export type Planning = {
@@ -69,7 +72,7 @@ export type Planning = {
 };
 export type Of<K extends Kind> = Extract<BulkRecord, { kind: K }>;
 
-/** What differs, as people are shown it. */
+/** Converts the old and new state to values for the report's diff. */
 export function shown(before: object | undefined, after: object): { before?: Value; after: Value } {
   return { ...(before === undefined ? {} : { before: fromPlain(before) }), after: fromPlain(after) };
 }
@@ -78,7 +81,10 @@ export function isUnchanged({ before, after }: { before?: Value; after: Value })
   return before !== undefined && valuesEqual(before, after);
 }
 
-/** @throws ColonnadeError `forbidden`: an import needs its rights for the whole estate */
+/**
+ * An import needs each permission for the whole estate.
+ * @throws ColonnadeError `forbidden`
+ */
 export function may({ access }: Principal, permission: Permission): void {
   requirePermission(access.whole, permission);
 }
@@ -102,14 +108,14 @@ type Store = Pick<
 /** The estate as it will be after the changes planned so far, so that later records can refer to earlier ones. */
 export type Lookup = Store & {
   note(change: ImportChange): void;
-  /** Reads those of these minions that it does not know yet, all at once. */
+  /** Fetches the minions that are not cached yet, in a single query. */
   readMinions(
     some: readonly { master: string; id: string }[],
     pick: EstateStore['pickMinions'],
   ): Promise<void>;
 };
 
-/** Tick of what is not in the estate yet. */
+/** The tick of a record that is planned but not stored yet. */
 export const PLANNED = -1;
 
 const WRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: PLANNED };

@@ -13,7 +13,7 @@ function createPillar(target: ResolvedTarget, name: string): Mutation {
   return { kind: 'pillar.create', record };
 }
 
-test('what was read ahead needs no query, and anything else is still found', async (t) => {
+test('prefetched records need no further query, and other records are still found', async (t) => {
   await using dir = await tempDir('read-ahead');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const master = { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'refuse' } as const;
@@ -54,7 +54,7 @@ test('what was read ahead needs no query, and anything else is still found', asy
   assert.equal(await pidOf(minionTarget('web-1', 'm1'), 'unnamed'), 'web-1-unnamed');
 });
 
-test('a minion that an earlier group has planned stays known', async () => {
+test('remembers a minion that was planned in an earlier group', async () => {
   await using dir = await tempDir('read-ahead');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const lookup = createLookup(store);

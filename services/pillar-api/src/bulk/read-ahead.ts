@@ -6,10 +6,10 @@ import type { Lookup, Of, Planning } from './planned.ts';
 type Store = Pick<EstateStore, 'findPillar' | 'pickPillars' | 'pickMinions'>;
 
 /**
- * Reads what these records will be compared with, in a few queries instead of one or two for each. The minions go into
- * the lookup.
- * @param user the owner of a template's defaults, unless a record names another
- * @returns finds their pillars without a query, and any other in the store
+ * Prefetches the stored counterparts of these records in a few queries instead of one or two per record. Minions are
+ * cached in the lookup.
+ * @param user the owner of template defaults, unless a record names another
+ * @returns a store that serves the prefetched pillars from memory and queries for any others
  * @throws ColonnadeError `unavailable`
  */
 export async function readAhead(
@@ -42,7 +42,7 @@ function minionOf(record: BulkRecord): { master: string; id: string } | undefine
   return master === undefined || id === undefined ? undefined : { master, id };
 }
 
-/** Undefined if the target is wrong, or an earlier record is still to make it. The plan finds out which. */
+/** Returns undefined if the target is invalid or an earlier record has yet to create it. Planning determines which. */
 async function scopeOf(lookup: Lookup, record: Of<'pillar'>, user: string): Promise<string | undefined> {
   const minion = minionOf(record);
   if (minion !== undefined) return minionEnv(minion.id, minion.master);
@@ -54,7 +54,7 @@ async function scopeOf(lookup: Lookup, record: Of<'pillar'>, user: string): Prom
   }
 }
 
-/** Scopes with the same names share a query, so nothing is read that no record names. */
+/** Scopes that need the same names share a query, so only the requested pillars are read. */
 async function pickWanted(
   store: Store,
   wanted: ReadonlyMap<string, ReadonlySet<string>>,

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { createWholeness, readRecordGroups } from './read-records.ts';
 
 /**
- * `b` begins an export, `o` begins an export of version 1, a digit is an end that counts so many records, and `.` is a
- * record.
+ * In `file`, `b` begins an export, `o` begins a version 1 export, a digit is an end marker with that record count, and
+ * `.` is a record.
  */
 function read(file: string): string {
   const whole = createWholeness();
@@ -24,7 +24,7 @@ function read(file: string): string {
   }
 }
 
-describe('whether an export came whole', () => {
+describe('detecting truncated exports', () => {
   const begins = 'an export begins before the previous export has ended';
   const cases: readonly (readonly [file: string, result: string])[] = [
     ['', 'whole'],
@@ -36,9 +36,9 @@ describe('whether an export came whole', () => {
     ['.b..2', 'whole'],
     ['b..2b.1', 'whole'],
     ['b..2o', 'whole'],
-    ['b', 'the file ends after 0 records, without the end of its export: it was cut'],
-    ['b..', 'the file ends after 2 records, without the end of its export: it was cut'],
-    ['b..2b.', 'the file ends after 1 record, without the end of its export: it was cut'],
+    ['b', 'the export is truncated: the file ends after 0 records, without an end marker'],
+    ['b..', 'the export is truncated: the file ends after 2 records, without an end marker'],
+    ['b..2b.', 'the export is truncated: the file ends after 1 record, without an end marker'],
     ['b.2', 'the export had 2 records, but the file has 1'],
     ['b...2', 'the export had 2 records, but the file has 3'],
     ['b..2.', 'it comes after the end of the export'],
@@ -56,7 +56,7 @@ describe('groups of records', () => {
   const sizesOf = (format: BulkFormat, text: string) =>
     Array.fromAsync(groupsOf(format, Buffer.from(text)), ({ length }) => length);
 
-  test('a group has few records if they are long, or if aliases can make them large', async () => {
+  test('groups are smaller when records are long or may expand through aliases', async () => {
     const rows = LIMITS.importStageRows;
     assert.deepEqual(await sizesOf('json', '"&*"\n'.repeat(rows + 1)), [rows, 1]);
     assert.deepEqual(
@@ -66,7 +66,7 @@ describe('groups of records', () => {
     assert.deepEqual(await sizesOf('yaml', '---\na: &a [x]\nb: *a\n'.repeat(3)), [1, 1, 1]);
   });
 
-  test('the records before an unreadable rest come first', async () => {
+  test('yields the readable records before failing on the rest', async () => {
     const groups = groupsOf('json', Buffer.from('"a"\n\n"b"\n'), Buffer.from([0xff]));
     const { value } = await groups.next();
     assert.deepEqual(

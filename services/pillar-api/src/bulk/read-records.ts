@@ -25,22 +25,22 @@ import {
 import { plainOf, showPath } from '@colonnade/value/outline';
 import type { z } from 'zod';
 
-/** What the reader found in one record, with the lines of the whole file. */
+/** The reader's findings for one record. Line numbers refer to the whole file. */
 export type Findings = Partial<Pick<Typed, 'respellings' | 'omissions'>>;
 
-/** A record, or what is wrong with it; `line` is where it begins, from 1. */
+/** A record or its error. `line` is the 1-based line it starts on. */
 export type ReadRecord<R = BulkRecord> = { line: number } & (
   | ({ record: R } & Findings)
   | { fault: ColonnadeError }
 );
 
-/** Reading for so long without a break would keep others waiting. Milliseconds. */
+/** Yield after this many milliseconds of reading so that other requests are not starved. */
 const TURN_MS = 10;
 
 /**
- * Reads a stream of records, one at a time: YAML documents between `---`, or JSON texts, one to a line. A document may also be
- * a list of records. What is wrong with one record is given in its place, and the next is read.
- * @throws ColonnadeError `too_large` | `bad_request` (not UTF-8): the rest cannot be read
+ * Reads a stream of records: YAML documents separated by `---`, or one JSON value per line. A document may also be a
+ * list of records. An invalid record yields its error, and reading continues.
+ * @throws ColonnadeError `too_large` | `bad_request` (not UTF-8) if the rest of the stream cannot be read
  */
 export async function* readRecords<R>(
   stream: AsyncIterable<Uint8Array>,
@@ -50,7 +50,7 @@ export async function* readRecords<R>(
   for await (const group of readRecordGroups(stream, format, schema)) yield* group;
 }
 
-/** Like `readRecords`, in groups: as many as are staged at a time, or fewer large ones. */
+/** Like `readRecords`, but yields groups of up to one staging batch. Groups of large records are smaller. */
 export async function* readRecordGroups<R>(
   stream: AsyncIterable<Uint8Array>,
   format: BulkFormat,
@@ -77,12 +77,12 @@ export async function* readRecordGroups<R>(
       turnStartMs = performance.now();
     }
   } finally {
-    // What was read before a failure counts first.
+    // Yield the records read so far before any error propagates.
     if (group.length > 0) yield group;
   }
 }
 
-/** With aliases, a short text can be as large in memory as the longest. */
+/** Aliases can make a short document use as much memory as the largest one allowed. */
 function mayHaveAliases(text: string, format: BulkFormat): boolean {
   return format === 'yaml' && text.includes('&') && text.includes('*');
 }
@@ -115,14 +115,14 @@ function decode(decoder: TextDecoder, line: number, chunk?: Uint8Array): string 
   }
 }
 
-/** A line that begins with `---` begins a document, whatever stands before it; YAML allows it nowhere else. */
+/** A line that starts with `---` always starts a new document, because YAML allows it nowhere else. */
 async function* documentsOf(lines: AsyncIterable<Piece>): AsyncGenerator<Piece> {
   let document: string[] = [];
   let chars = 0;
   let first = 1;
   for await (const { text, line } of lines) {
     if (/^---(?:\s|$)/u.test(text) && document.length > 0) {
-      // With its last line end: a text in block style may end in it.
+      // Keep the final newline, which may be part of a block scalar.
       yield { text: `${document.join('\n')}\n`, line: first };
       document = [];
       chars = 0;
@@ -156,10 +156,10 @@ function* readText<R>(
     return;
   }
   const tree = typed.value;
-  // A YAML stream may have an empty document: comments before the first `---`.
+  // Comments before the first `---` form an empty YAML document.
   if (tree === null && format === 'yaml') return;
   const isList = Array.isArray(tree);
-  // JSON has no paths, so the first record of a line gets all its respellings.
+  // Respellings in JSON have no path, so they all go to the first record on the line.
   const byRecord = <T extends Omission | Respelling>(found: readonly T[]) =>
     Map.groupBy(
       found.map((one) => ({ ...one, line: line + one.line - 1 })),
@@ -178,7 +178,10 @@ function* readText<R>(
   }
 }
 
-/** In YAML, only the field `outline` may have tags and number keys. @throws ColonnadeError */
+/**
+ * In YAML, only the `outline` field may contain tags and numeric keys.
+ * @throws ColonnadeError
+ */
 function fromYaml(record: Value): Value {
   if (!isMapping(record)) return record;
   return objectOf(
@@ -215,22 +218,31 @@ function tooLarge(why: string): ColonnadeError {
 
 type Mark = Extract<BulkRecord, { kind: 'estate' }>;
 
-/** Since this version an export ends with the number of its records. */
+/** Starting with this version, an export ends with its record count. */
 export const MARKED_VERSION = 2;
 
-/** Detects an export that was cut between two records, which would otherwise look whole. */
+/** Detects an export that was truncated between two records, which would otherwise look complete. */
 export type Wholeness = {
-  /** A record that is no mark, readable or not. @throws ColonnadeError `unprocessable` */
+  /**
+   * Counts a record other than a marker, even if it is unreadable.
+   * @throws ColonnadeError `unprocessable`
+   */
   count(): void;
-  /** A record of kind `estate`. @throws ColonnadeError `unprocessable` */
+  /**
+   * Handles a marker, which is a record of kind `estate`.
+   * @throws ColonnadeError `unprocessable`
+   */
   mark(record: Mark): void;
-  /** The end of the file. @throws ColonnadeError `unprocessable` */
+  /**
+   * Call this at the end of the file.
+   * @throws ColonnadeError `unprocessable`
+   */
   end(): void;
 };
 
 /**
- * An export's last mark counts the records since its first mark. Handwritten files have no marks, and an export of
- * version 1 has none at its end, so neither is checked. One export may follow another.
+ * An export's closing marker counts the records since its opening marker. Handwritten files have no markers, and
+ * version 1 exports have no closing one, so neither is checked. A file may contain several exports in a row.
  */
 export function createWholeness(): Wholeness {
   let state: 'free' | 'open' | 'closed' = 'free';
@@ -259,7 +271,7 @@ export function createWholeness(): Wholeness {
     end() {
       if (state !== 'open') return;
       throw refuse(
-        `the file ends after ${quantity(records, 'record')}, without the end of its export: it was cut`,
+        `the export is truncated: the file ends after ${quantity(records, 'record')}, without an end marker`,
       );
     },
   };

@@ -15,15 +15,15 @@ import { asValueFault } from '../secrets/seal.ts';
 import { atLine } from './plan.ts';
 import type { Planned, Step } from './planned.ts';
 
-/** Bytes of plaintext in one request to the KMS. Sealing adds a third, and their places add more. */
+/** The maximum plaintext per KMS request, in bytes. Encryption adds a third, and each item's context adds more. */
 const BATCH_BYTES = LIMITS.kmsBatchBytes / 3;
-/** Requests that ask whether a sealed value opens, at the same time. */
+/** The maximum number of concurrent requests to verify or encrypt individual values. */
 const VERIFY_AT_ONCE = 16;
 
 /**
- * Seals what is to be secret and still plain, before it is staged: no plaintext of a secret reaches the store. What came
- * sealed must open as exactly its pillar.
- * @throws ColonnadeError value_invalid, naming the line | kms_unavailable | key_not_configured …
+ * Encrypts new secrets before they are staged, so that their plaintext never reaches the store. A value that arrived
+ * encrypted must decrypt in the context of its own pillar.
+ * @throws ColonnadeError value_invalid, with the line number | kms_unavailable | key_not_configured …
  */
 export async function sealPlanned(
   kms: Kms,

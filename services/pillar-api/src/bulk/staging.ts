@@ -14,7 +14,7 @@ import { auditedChange } from './report.ts';
 import { sealPlanned } from './seal-batch.ts';
 
 const MIB = 1024 * 1024;
-/** Bytes of changes that are held before they are staged. */
+/** Stage the buffered changes once they reach this many bytes. */
 const STAGE_BYTES = 2 * MIB;
 
 type Parts = { estate: Estate; kms: Kms; newCall: () => Call };
@@ -27,12 +27,12 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
   const offer = createOffer(stage.id);
   return {
     drop: stage.drop,
-    /** For changes that have no event and no audit record of their own. */
+    /** Stages changes that have no event or audit record of their own. */
     async addQuiet(some: readonly ImportChange[]): Promise<void> {
       await stage.add(some);
       offer.addQuiet(some);
     },
-    /** Seals and stages one batch of `forEachBatch`. */
+    /** Encrypts and stages one batch from `forEachBatch`. */
     async add(steps: readonly Step[]): Promise<void> {
       const some = steps.filter(({ planned }) => planned.change !== undefined);
       await sealPlanned(kms, principal, some, newCall);
@@ -43,7 +43,10 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
         audited.push(auditedChange(planned));
       }
     },
-    /** @returns the clock after the write; undefined: nothing was staged @throws as `Estate.submit` */
+    /**
+     * @returns the clock after the write, or undefined if nothing was staged
+     * @throws the same errors as `Estate.submit`
+     */
     async submit(
       change: Change,
       previewed: Outcome,
@@ -59,7 +62,10 @@ export function createStaging({ estate, kms, newCall }: Parts, principal: Princi
   };
 }
 
-/** Cuts steps into batches for staging. @throws ColonnadeError `too_large` at the first step beyond `maxMib` */
+/**
+ * Splits steps into batches for staging.
+ * @throws ColonnadeError `too_large` at the first step beyond `maxMib`
+ */
 export async function forEachBatch(
   steps: AsyncIterable<Step> | Iterable<Step>,
   maxMib: number | undefined,
@@ -82,7 +88,7 @@ export async function forEachBatch(
   if (batch.length > 0) await take(batch);
 }
 
-/** Bytes that a record adds to the transaction. */
+/** Estimates how many bytes a record adds to the transaction. */
 function sizeOf({ change }: Planned): number {
   if (change === undefined) return 0;
   return LIMITS.importChangeBytes + canonicalBytes(contentOf(change)).length;
@@ -97,7 +103,7 @@ function contentOf(change: ImportChange): Value {
 }
 
 function tooLarge(line: number, maxMib: number): ColonnadeError {
-  const why = `the import is too large for one transaction of MongoDB: its changes pass ${maxMib} MiB in line ${line}`;
+  const why = `the import is too large for one MongoDB transaction: its changes exceed ${maxMib} MiB at line ${line}`;
   const fix = "split the file before that line, or raise MongoDB's cache and MONGODB_IMPORT_MAX_MIB";
   return new ColonnadeError('too_large', `${why}. Nothing was imported: ${fix}`);
 }

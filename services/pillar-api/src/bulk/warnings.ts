@@ -17,7 +17,10 @@ import type { Findings } from './read-records.ts';
 
 export type Warning = ImportReport['warnings'][number] & { isOfSecret: boolean };
 
-/** What in a record may not be stored as it was meant. Audit records hold the report, so no warning repeats a value. */
+/**
+ * Warns about parts of a record that may not be stored as intended. The report goes into the audit log, so warnings
+ * never quote a value.
+ */
 export function warningsOf(
   line: number,
   record: BulkRecord,
@@ -54,13 +57,13 @@ export function warningsOf(
   ];
 }
 
-/** A record that was written as JSON, but sent as YAML, would store its secrets in the clear. */
+/** A record written as JSON but sent as YAML would store its secrets in plain text. */
 function doubtQuotedTag(outline: Value = null): string | undefined {
   if (!canonicalText(outline).includes('{"!!secret":')) return undefined;
   return 'a quoted "!secret" is an ordinary key in YAML, so its value is not encrypted; write the tag !secret, or send JSON';
 }
 
-/** A warning for each secret that gets a value of another type. */
+/** Warns about each secret whose new value has a different type. */
 export async function findTypeChanges(
   kms: Pick<Kms, 'types'>,
   steps: readonly Step[],

@@ -1,4 +1,4 @@
-// Says which concurrent changes conflict. The store compares the claims inside its transaction.
+// Determines which concurrent changes conflict. The store compares their claims inside its transaction.
 import { minionEnv } from '@colonnade/contracts';
 import { type Basis, CLAIM_ALL, type Clock, LINK, type Mutation } from '@colonnade/estate-store';
 import type { Dependencies } from '../effects/dependencies.ts';
@@ -13,30 +13,32 @@ type Checked = {
   pillars: readonly PillarChange[] | undefined;
   verdicts: Verdicts;
   clock: Clock;
-  /** Undefined if the change needed no walk over the minions. */
+  /** Undefined if the change did not need a pass over the minions. */
   dependencies: Dependencies | undefined;
 };
 
 /** The scope of one minion, or undefined for something that minions share. */
 type Owner = string | undefined;
 
-/** A minion's scopes change: its memberships, the tree, or a master's environments. */
+/** Claimed when a minion's scopes change through its memberships, the collection tree or its master's environments. */
 const MEMBERS = 'members';
-/** A value changes that a schema applies to. */
+/** Claimed when a value covered by a schema changes. */
 const SCHEMA_VALUE = 'schema-value';
-/** A grain changes that a pillar refers to. Only inventories depend on it, so they hold up no other change. */
+/** Claimed when a referenced grain changes. Only inventories depend on it, so they never delay other changes. */
 const GRAIN_VALUE = 'grain-value';
-/** A schema is set, or a reference that leads into one. No pillar has an empty name. */
+/**
+ * Claimed when a schema is set, or a reference that feeds into one. It cannot clash, since no pillar has an empty name.
+ */
 const SCHEMA_LINK = LINK;
-/** A change of more minions is treated like a change of all. */
+/** A change to more minions than this is treated as a change to all of them. */
 const MAX_OWNERS = 50;
 
 const ofValue = (name: string) => `value:${name}`;
 const ofLink = (name: string) => LINK + name;
 
 /**
- * A change that can be refused for neither references nor schemas needs no basis: whichever commit comes first, the result
- * is the same as if it had come last, when it would have passed too. So registrations and jobs never hold up a change.
+ * A change that neither the reference check nor the schema check can reject needs no basis: it would also have passed
+ * had it committed last, so the order does not matter. As a result, registrations and jobs never delay other changes.
  */
 export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: Checked): Basis | undefined {
   if (verdicts.references !== 'refuse' && verdicts.schemas !== 'refuse') return undefined;
@@ -51,7 +53,7 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
 
   const owners = [...writers, ...movers, ...(setsSchema ? [undefined] : [])];
   const read = checked.map(ofValue);
-  // A membership may break a reference, so only schemas depend on memberships.
+  // Membership changes are allowed to break references, so only schemas depend on them.
   if (hasSchemas) read.push(MEMBERS);
   // Values that reach no minion yet pass every schema, until a minion joins their scope.
   if (dependencies !== undefined && movers.length > 0) read.push(MEMBERS, SCHEMA_VALUE);
@@ -70,16 +72,16 @@ export function basisOf({ mutations, pillars, verdicts, clock, dependencies }: C
 }
 
 /**
- * Whether an inventory changes a pillar depends on the inventory before it, on references, and on memberships.
- * @param sent the scopes of the minions that send one
- * @param changed those whose pillars change
+ * Whether an inventory changes a pillar depends on the previous inventory, on references and on memberships.
+ * @param sent the scopes of the minions that sent an inventory
+ * @param changed the scopes of the minions whose pillars change
  */
 export function basisOfGrains(clock: Clock, sent: readonly string[], changed: readonly string[]): Basis {
   const dependsOn = [ofLink(GRAINS), ...dependOn([GRAIN_VALUE, MEMBERS], sent)];
   return { clock, dependsOn, claims: changed.flatMap((owner) => claim(GRAIN_VALUE, owner)) };
 }
 
-/** Whether a commit of the first change would make the store refuse the second. */
+/** Whether committing the first change would make the store reject the second. */
 export function outdates({ claims }: Basis, { dependsOn }: Basis): boolean {
   return dependsOn.length > 0 && !new Set(claims).isDisjointFrom(new Set([CLAIM_ALL, ...dependsOn]));
 }
@@ -91,7 +93,10 @@ function moversOf(mutation: Mutation): Owner[] {
   return isShared && mutation.expect !== 'absent' ? [undefined] : [];
 }
 
-/** A claim for one minion has two forms, so that it meets changes of this minion and of all, but not of another. */
+/**
+ * A claim for one minion has two forms, so that it conflicts with changes to that minion or to all minions, but not to
+ * a different one.
+ */
 function claim(subject: string, owner: Owner): string[] {
   return owner === undefined ? [subject] : [`${subject}\n`, `${subject}\n${owner}`];
 }

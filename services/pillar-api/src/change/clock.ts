@@ -1,7 +1,9 @@
 import type { Clock, EstateStore } from '@colonnade/estate-store';
 import { readChanges } from '../estate/read-snapshot.ts';
 
-/** The store's clock, as far as this process has seen it. An old reading is a safe basis: at worst it costs a retry. */
+/**
+ * The latest store clock that this process has seen. A stale reading is a safe basis, since at worst it costs a retry.
+ */
 export type KnownClock = {
   /** Reads the store only the first time. */
   recall(): Promise<Clock>;

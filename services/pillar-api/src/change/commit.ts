@@ -30,7 +30,7 @@ export async function commit(
   const events = [...withRuledEvents(change, outcome), ...(also.events ?? [])];
   const head = { by: actor.name, events, clearance, basis: clearance.isTrial ? undefined : outcome.basis };
   if (bulk === undefined && ruled.mutations.length <= LIMITS.batchPillars) {
-    // A trial must not be answered like an earlier request.
+    // A trial must not replay the response to an earlier request.
     const kept = idempotency === undefined || clearance.isTrial ? {} : { idempotency };
     const all = [...also.mutations, ...mutations, ...ruled.mutations];
     return await writeBatch(store, { ...head, ...kept, mutations: all });
@@ -39,7 +39,7 @@ export async function commit(
   const isOwn = stage !== bulk?.stage;
   try {
     if (isOwn) await stage.add([...also.mutations, ...mutations]);
-    // What may differ in the next try stays out of the caller's stage.
+    // Keep mutations that may differ on a retry out of the caller's stage.
     const last = [isOwn ? [] : also.mutations, ruled.mutations, mutations.filter(deletesCollection)];
     const batch = stamped({ ...head, changes: stage.count(), last: last.flat() as ImportChange[] });
     return { replayed: false, clock: (await store.applyImport(stage.id, batch)).clock, atMs: batch.atMs };
@@ -53,7 +53,7 @@ export async function commit(
 export async function writeBatch(store: EstateStore, draft: Omit<WriteBatch, 'atMs'>): Promise<Written> {
   try {
     return await inSpan('store write', { kind: 'client' }, async () => {
-      // Stamped here, so that its events continue the trace below this span.
+      // Stamp the batch here so that its events continue the trace under this span.
       const batch = stamped(draft);
       return { ...(await store.write(batch)), atMs: batch.atMs };
     });
@@ -67,8 +67,8 @@ function stamped<T extends Pick<WriteBatch, 'events'>>(batch: T) {
 }
 
 /**
- * Renames fields: `parentId` → `parent_id`. A missing record that the body names is refused content (422), not a
- * missing page (404).
+ * Converts field names (`parentId` → `parent_id`). If the body refers to a missing record, the status is 422 rather
+ * than 404.
  */
 function asHttpError(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;

@@ -1,6 +1,6 @@
 import type { Actor, Check, Door } from '../estate/change.ts';
 
-/** `report` lets a fault through. Only previews look for it. */
+/** `report` allows the change despite the problem, so only previews run the check. */
 export type Verdict = 'refuse' | 'report' | 'skip';
 export type Verdicts = Readonly<Record<Check, Verdict>>;
 
@@ -13,7 +13,7 @@ export const DOORS: Readonly<Record<Door, Verdicts & { changes: string }>> = {
   pillar: { ...REFUSE, changes: 'writing, deleting, renaming, moving or restoring pillars' },
   schema: { ...REFUSE, changes: 'setting a schema' },
   git: { ...REFUSE, changes: '`plan` and `apply`' },
-  // Exports must import again, even from an estate with faults.
+  // An export must always import again, even if its estate had problems.
   import: { ...REPORT, schemas: 'refuse', changes: 'an import' },
   // Scripts add a minion first and its pillars second.
   membership: {
@@ -25,7 +25,7 @@ export const DOORS: Readonly<Record<Door, Verdicts & { changes: string }>> = {
   inventory: { ...REPORT, changes: 'an inventory' },
   minion: { ...REPORT, changes: 'moving, renaming or deleting a minion' },
   task: { ...SKIP, changes: 'tasks, templates and their defaults' },
-  // A new value has the shape of the old one.
+  // A rotated value has the same shape as the old one.
   rotation: { ...SKIP, changes: 'rotating a generated value or a CA' },
   settings: { ...SKIP, changes: "protections, repositories, services, a master's tokens, purging a history" },
   automatic: {
@@ -34,7 +34,9 @@ export const DOORS: Readonly<Record<Door, Verdicts & { changes: string }>> = {
   },
 };
 
-/** `force` lets references and certificates through. An emergency adds schemas. Neither applies to git. */
+/**
+ * `force` waives the reference and certificate checks, and an emergency also waives schemas. Neither applies to git.
+ */
 export function verdictsOf(door: Door, { way, force }: Pick<Actor, 'way' | 'force'>): Verdicts {
   const { references, schemas, certificates } = DOORS[door];
   const waive = (verdict: Verdict, isWaived: boolean) =>

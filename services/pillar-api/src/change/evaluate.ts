@@ -1,4 +1,4 @@
-// The first half of the pipeline: everything up to the gate. It writes nothing.
+// The first half of the write pipeline, up to the gate. It writes nothing.
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Mutation, PillarRecord } from '@colonnade/estate-store';
 import type { Principal } from '../auth/authenticate.ts';
@@ -34,7 +34,7 @@ export async function evaluateRecords(parts: EvaluateParts, change: Change): Pro
   const { minions, ...completed } = await completeMemberships(store, asked, change);
   const isPlanned = bulk !== undefined && proposal === undefined;
   const pillars = isPlanned ? [] : await comparePillars(store, asked, change.known);
-  // The planners of imports and applies check directives against the stored techniques, so their proposals do too.
+  // Imports and applies check directives against the stored techniques, so their proposals do too.
   const estate = bulk === undefined ? { findPillar: findAfter(store, pillars) } : store;
   const principal = isNew ? actor.request?.principal : undefined;
   if (principal !== undefined) {
@@ -44,16 +44,19 @@ export async function evaluateRecords(parts: EvaluateParts, change: Change): Pro
   const faults = proposal
     ? await findInvalid(parts, { door, caller: `user:${actor.name}`, estate }, pillars)
     : [];
-  // These two doors only write again what is already stored.
+  // These two doors only rewrite syntax that is already stored.
   if (door !== 'automatic' && door !== 'rotation') await parts.checkSyntax(asked);
   const derived = isNew ? deriveEvents(completed, pillars, minions) : [];
   const grains = await completeGrains(parts, completed.mutations);
-  // A minion whose memberships change too has a later event, which names the new ones.
+  // If a minion's memberships also change, a later event lists the new ones.
   const events = [...grains.events, ...derived];
   return { ...completed, ...grains, events, pillars, effects: undefined, faults, skipped: [], held: [] };
 }
 
-/** Adds what the change does to minions, and its faults. @throws ColonnadeError as `findEffects` */
+/**
+ * Adds the change's effects on minions, and any problems it causes.
+ * @throws ColonnadeError as for `findEffects`
+ */
 export async function evaluateMinions(
   parts: EvaluateParts,
   change: Change,
@@ -82,7 +85,7 @@ export function withRuled({ mutations, ruled }: Outcome): readonly Mutation[] {
   return ruled.mutations.length === 0 ? mutations : [...mutations, ...ruled.mutations];
 }
 
-/** A failed merge takes away a minion's whole pillar, including the names that a narrow role may not write. */
+/** A failed merge costs a minion its whole pillar, including names that a restricted role may not write. */
 async function mayBreakMerges(principal: Principal, pillars: readonly PillarChange[]): Promise<boolean> {
   const mayWrite = await selectOn(principal, 'pillar:write');
   const written = pillars.flatMap(({ before, after }) => [before ?? [], after ?? []].flat());
@@ -99,7 +102,10 @@ function asDenied(fault: Fault): Fault {
   return { ...fault, error };
 }
 
-/** A directive is checked against the technique that the same change writes. */
+/**
+ * Finds pillars as they will be after the change, so that a directive is checked against a technique written along with
+ * it.
+ */
 function findAfter(store: Estate['store'], pillars: readonly PillarChange[]): Estate['store']['findPillar'] {
   return async (tgtType, tgtId, name, pillarenv) => {
     const written = pillars.find(({ after }) => after?.name === name && after.pillarenv === pillarenv)?.after;

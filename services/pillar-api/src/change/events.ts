@@ -3,14 +3,17 @@ import type { Change, Outcome, PillarChange } from '../estate/change.ts';
 import { minionEvent, minionMovedEvent, pillarEvent, pillarMovedEvent } from '../estate/estate-events.ts';
 import type { MinionChange } from './memberships.ts';
 
-/** The entry point's events and the derived ones. A task is announced before its pillars, and deleted after them. */
+/**
+ * Combines the entry point's events with the derived ones. A task is announced before its pillars and deleted after
+ * them.
+ */
 export function eventsOf({ events = [] }: Change, outcome: Outcome): OutboxDraft[] {
   return startsWithPillar(outcome) ? [...outcome.events, ...events] : [...events, ...outcome.events];
 }
 
 /**
- * Adds the events of memberships by rule, which come last. Only an apply announces them earlier, before its deleted
- * collections and its pillars. Subscribers may rely on either order.
+ * Appends the events for rule-based memberships. An apply is the exception: it emits them before its collection
+ * deletions and pillar changes. Subscribers may rely on both orderings.
  */
 export function withRuledEvents({ door, proposal }: Change, { events, ruled }: Outcome): OutboxDraft[] {
   const isApply = door === 'git' && proposal === undefined;
@@ -19,7 +22,6 @@ export function withRuledEvents({ door, proposal }: Change, { events, ruled }: O
   return [...events.slice(0, cut), ...ruled.events, ...events.slice(cut)];
 }
 
-/** The events that follow from the changed pillars and minions. */
 export function deriveEvents(
   write: Pick<Outcome, 'mutations'>,
   pillars: readonly PillarChange[],
@@ -41,7 +43,7 @@ function pillarEvents({ before, after, isRestored }: PillarChange): OutboxDraft[
   return [pillarMovedEvent(before.name === after.name ? 'pillar.moved' : 'pillar.renamed', after, before)];
 }
 
-/** Salt and the hooks know a minion by its id, so a rename is a deletion and a registration to them. */
+/** Salt and hooks identify a minion by its ID, so they see a rename as a deletion followed by a registration. */
 function minionEvents(minions: readonly MinionChange[]): OutboxDraft[] {
   const gone = minions.find(({ after }) => after === undefined);
   const moved = minions.find(({ after }) => after !== undefined && after.id === gone?.before?.id)?.after;

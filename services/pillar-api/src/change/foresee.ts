@@ -5,7 +5,9 @@ import { readChange } from '../effects/read-change.ts';
 import type { Fault, Outcome } from '../estate/change.ts';
 import type { Estate } from '../estate/estate.ts';
 
-/** The protections that would hold a change, or that rule it out. Unlike a trial, this keeps no writer waiting. */
+/**
+ * Predicts which protections would hold or forbid a change. Unlike a trial write, this does not block other writers.
+ */
 export async function foreseeHeld(
   store: Estate['store'],
   mutations: readonly Mutation[],

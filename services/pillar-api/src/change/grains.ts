@@ -21,8 +21,8 @@ import { basisOfGrains } from './claims.ts';
 type Store = EffectParts['store'] & Pick<EstateStore, 'pickInventories' | 'listCollections'>;
 
 /**
- * Finds the inventories that change a grain which a pillar of their minion refers to. Protections hold them, and their
- * minions get a `minion.updated`, which makes hooks and subscribers refresh them.
+ * Finds inventories that change a grain referenced by one of their minion's pillars. Protections apply to these
+ * inventories, and their minions get a `minion.updated` event so that hooks and subscribers refresh them.
  */
 export async function completeGrains(
   parts: EffectParts & { store: Store },
@@ -58,8 +58,8 @@ export async function completeGrains(
 }
 
 /**
- * Gives a function that finds the grains which a minion's scopes refer to. Overridden references count too, because the
- * minion gets them when it asks for a single scope.
+ * Returns a function that lists the grains referenced in a minion's scopes. Overridden references count too, because
+ * the minion receives them when it asks for a single scope.
  */
 function createPathReader(store: Store) {
   const byScope = new Map<string, (readonly string[])[]>();

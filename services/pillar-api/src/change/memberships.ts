@@ -19,7 +19,7 @@ import { deletesCollection } from './stage.ts';
 type Store = Estate['store'];
 type Facts = Pick<InventoryRecord, 'facts'>;
 
-/** A minion that a batch writes or deletes. A side is undefined where it does not exist. */
+/** A minion that a batch writes or deletes. `before` is undefined for a new minion, and `after` for a deleted one. */
 export type MinionChange = {
   before: MinionRecord | undefined;
   after: MinionRecord | undefined;
@@ -28,14 +28,14 @@ export type MinionChange = {
 
 type Completed = Pick<Outcome, 'mutations' | 'ruled' | 'changesRules'> & { minions: MinionChange[] };
 
-/** Whether a mutation can change which rules hold for a minion. */
+/** Whether a mutation can change which rules match a minion. */
 export function mayChangeMemberships({ kind }: Mutation): boolean {
   return /^(?:minion\.(?:put|delete)|inventory\.put|collection\.)/u.test(kind);
 }
 
 /**
- * Adds the memberships that the rules give after these mutations, so that they commit together. A batch cannot change
- * a minion twice, so there they become part of the minion's own mutation.
+ * Adds the rule-based memberships that result from these mutations, so that both commit together. A batch cannot change
+ * a minion twice, so if it already writes the minion, the memberships are folded into that mutation.
  */
 export async function completeMemberships(
   store: Store,
@@ -44,7 +44,8 @@ export async function completeMemberships(
 ): Promise<Completed> {
   const unchanged = { mutations, ruled: writeRuled([]), changesRules: false, minions: [] };
   if (!mutations.some(mayChangeMemberships)) return unchanged;
-  // Only files can delete a collection together with its rule. Otherwise the store refuses while it has members.
+  // Only a bulk change can delete a collection along with its rule. Otherwise the store refuses while the collection
+  // has members.
   if (!bulk && mutations.some(deletesCollection)) return unchanged;
   const before = new Map((await store.listCollections()).map((one) => [one.id, one]));
   const after = mutateFleet(mutations, { collections: before, envs: new Map() }).collections;
@@ -76,12 +77,12 @@ export async function completeMemberships(
     return { before: stored.get(key), after: (joined as MinionRecord | undefined) ?? minion, facts };
   });
   const ruled = writeRuled(changes.filter(({ minion }) => !written.has(keyOf(minion))));
-  // The stored events of a proposal name the memberships as they were when it was made.
+  // A proposal's stored events list the memberships as they were when it was created.
   if (proposal !== undefined) ruled.events = writeRuled(changes).events;
   return { mutations: mutations.map(complete), ruled, changesRules, minions };
 }
 
-/** The minions that the mutations write, with the tick 0. A deleted one is undefined. */
+/** Returns the minions that the mutations write, each with tick 0. Deleted minions map to undefined. */
 function afterWrite(mutations: readonly Mutation[], stored: ReadonlyMap<string, MinionRecord | undefined>) {
   const records = mutations.flatMap((one) => (one.kind === 'minion.put' ? one.record : []));
   const registrars = new Map(records.map((record) => [keyOf(record), record.registeredBy]));

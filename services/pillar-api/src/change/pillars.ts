@@ -15,19 +15,19 @@ export async function completeDeletions(
 ): Promise<readonly Mutation[]> {
   const minion = mutations.find((one) => one.kind === 'minion.delete');
   if (minion === undefined) return mutations;
-  // A move announces its deleted pillars before its moved ones.
+  // A move reports its deleted pillars before its moved ones.
   const at = mutations.findIndex((one) => one === minion || pidOf(one) !== undefined);
   const taken = new Set(mutations.map(pidOf));
   const left = (await readOwnPillars(store, minion)).filter((one) => isGenerated(one) && !taken.has(one.pid));
   return mutations.toSpliced(at, 0, ...left.map(deletionOf));
 }
 
-/** The generator may renew a value at any time, so this takes any version. */
+/** Deletes whichever version is current, because the generator may renew a value at any time. */
 export function deletionOf({ pid }: PillarRecord): Mutation {
   return { kind: 'pillar.delete', pid, expectTick: undefined };
 }
 
-/** Each changed pillar as it is and as it would be, in the order of the mutations. */
+/** Returns each changed pillar before and after the change, in mutation order. */
 export async function comparePillars(
   store: Store,
   mutations: readonly Mutation[],

@@ -20,7 +20,7 @@ const schemas = createSchemas({ timeLimitMs: 60_000, waitLimitMs: 60_000 });
 const owned = new AsyncDisposableStack();
 owned.use(schemas);
 after(() => owned.disposeAsync());
-// Each store starts a thread, so the tests share one, and empty it in between.
+// Each store starts a thread, so the tests share one and empty it between tests.
 const real = owned.use(
   await openSqliteStore({ path: `${owned.use(await tempDir('races')).path}/estate.sqlite` }),
 );
@@ -63,7 +63,10 @@ function requireInteger(name: string, collectionId?: string): Change {
   return through('schema', { kind: 'schema.put', expect: 'absent', record });
 }
 
-/** An estate with the empty collection `web` and the minions `a` and `b`. `calls` names the store's methods as they are used. */
+/**
+ * Opens an estate with the empty collection `web` and the minions `a` and `b`. `calls` records the store methods that
+ * are called.
+ */
 async function openEstate(...changes: Change[]) {
   const calls: string[] = [];
   const store = new Proxy({} as EstateStore, {
@@ -169,7 +172,7 @@ for (const [title, { given, rivals, reason }] of Object.entries(RIVALS)) {
   });
 }
 
-test('an import that meets a new schema is checked again without being staged again', async () => {
+test('an import that races with a new schema is rechecked without being staged again', async () => {
   await using estate = await openEstate();
   const race = async (name: string, value: unknown) => {
     const { mutations } = create('a', name, value);
@@ -185,7 +188,7 @@ test('an import that meets a new schema is checked again without being staged ag
   await assert.rejects(race('workers', 'many'), { reason: 'breaks_schema' });
 });
 
-test('an import that changes a rule finds its members again when one of them has changed', async () => {
+test('an import that changes a rule recomputes its members if one of them has changed', async () => {
   await using estate = await openEstate();
   const record = { id: 'web', name: 'web', parentId: undefined, owner: 'ann' };
   const rule = JSON.stringify({ field: 'minion_id', op: 'glob', pattern: '*' });
@@ -206,7 +209,7 @@ test('an import that changes a rule finds its members again when one of them has
   assert.deepEqual([member?.byRule, member?.tick], [['web'], clock.tick]);
 });
 
-test('an apply announces its members by rule before its deleted collections and its pillars', async (t) => {
+test('an apply announces rule-based members before deleted collections and pillars', async (t) => {
   await using estate = await openEstate();
   const applyImport = t.mock.method(real, 'applyImport');
   const rule = JSON.stringify({ field: 'minion_id', op: 'eq', value: 'a' });
@@ -220,7 +223,7 @@ test('an apply announces its members by rule before its deleted collections and 
   );
 });
 
-test('a change is built again when its record has changed, but not when building it fails', async () => {
+test('a change is rebuilt if its record has changed, but not if building it fails', async () => {
   await using estate = await openEstate(create('base', 'count', 0));
   const increment = async () => {
     const { pid, tick, value } = (await estate.store.getPillar('base/count')) ?? assert.fail();
@@ -256,7 +259,7 @@ test('a minion that already has too many recipes can be renamed', async () => {
   );
 });
 
-test('registrations, other names and other minions never make a change repeat its check', async () => {
+test('registrations and writes to other names or minions never force a recheck', async () => {
   await using estate = await openEstate(requireInteger('port'));
   const [shared, own] = [create('base', 'port', 80), create('a', 'port', 81)];
   const cases = [
@@ -279,7 +282,7 @@ test('a plain write does not read the clock', async () => {
   assert.ok(!estate.calls.includes('snapshot') && !estate.calls.includes('openView'), estate.calls.join());
 });
 
-test('many valid changes that all conflict take turns, and all are written', async () => {
+test('many valid but conflicting changes take turns, and all succeed', async () => {
   await using estate = await openEstate(DB);
   const changes = Array.from({ length: 30 }, (_, i) =>
     through('pillar', {
@@ -325,7 +328,7 @@ test('a grain counts as changed if any scope that the minion can ask for refers 
   assert.deepEqual(refreshes(await estate.preview(tell('b', {}))), CHANGED);
 });
 
-test('an inventory that repeats a grain is checked again if another has just changed it', async () => {
+test('an inventory with an unchanged grain is rechecked if another inventory has just changed that grain', async () => {
   await using estate = await openEstate(tell('b', { site: 'fra' }, 'absent'), ...SITE);
   const repeated = tell('a', { site: 'fra' });
   const checked = await estate.preview(repeated);

@@ -19,7 +19,7 @@ export function openStage(store: Pick<EstateStore, 'stageImport' | 'dropImport'>
   };
 }
 
-/** A collection can go only after its members by rule have left, so the commit adds its deletion at the very end. */
+/** A collection can be deleted only after its rule-based members have left, so the commit adds its deletion last. */
 export function deletesCollection({ kind }: Mutation): boolean {
   return kind === 'collection.delete';
 }

@@ -1,4 +1,4 @@
-// The one way into the estate: complete, compare, check, gate, ask the hooks, commit, tell.
+// The pipeline for every change to the estate: complete, compare, check, gate, run hooks, commit, notify.
 import { ColonnadeError, detailsOf } from '@colonnade/contracts';
 import type { Clearance, EstateStore, Mutation } from '@colonnade/estate-store';
 import { noteChange, notePillars } from '../estate/audit-changes.ts';
@@ -21,18 +21,18 @@ type Parts = Omit<EvaluateParts, 'clock'> & {
   store: EstateStore;
   lifecycle: Lifecycle;
   createGate(estate: Pick<Estate, 'store' | 'write'>): Gate;
-  /** How many mutations one transaction of the store takes. */
+  /** The maximum number of mutations in one store transaction. */
   maxMutations: number;
   /** Wakes the jobs. A bulk change does not list all of its mutations. */
   onWritten(mutations: readonly Mutation[], isBulk: boolean): void;
-  /** Asks the job to finish the memberships by rule. */
+  /** Asks the background job to finish updating rule-based memberships. */
   onUnsettled(): void;
 };
 
-/** How often, and for how long, a change is tried while other writes get in between its checks and its commit. */
+/** How many times, and for how long, to try a change when other writes land between its checks and its commit. */
 const TRIES = 20;
 const TRY_MS = 60_000;
-/** From this try on, members by rule that keep changing no longer hold up the commit. */
+/** From this attempt on, rule-based memberships that keep changing no longer delay the commit. */
 const DEFERRING_TRY = 5;
 
 export function createEstate(given: Parts): Estate {
@@ -48,7 +48,7 @@ export function createEstate(given: Parts): Estate {
     return written;
   };
 
-  /** Starts over if another write gets in between the checks and the commit. */
+  /** Starts over if another write lands between the checks and the commit. */
   async function checkAndCommit(wanted: Parameters<Estate['submit']>[0]) {
     const endMs = performance.now() + TRY_MS;
     const isRebuilt = typeof wanted === 'function';
@@ -77,12 +77,12 @@ export function createEstate(given: Parts): Estate {
     }
   }
 
-  /** The outcome with all its events. */
+  /** Returns the outcome, including all of its events. */
   async function evaluate(change: Change, isFresh: boolean): Promise<Outcome> {
     const { previewed, showsEffects } = change;
     let outcome = isFresh ? previewed : undefined;
     if (outcome === undefined) {
-      // Once effects have been shown, their members stay as they are, and only the checks are repeated.
+      // Once the effects have been shown, keep the same memberships and repeat only the checks.
       const records = (showsEffects && previewed) || (await evaluateRecords(parts, change));
       outcome = await evaluateMinions(parts, { ...change, showsEffects: false }, records);
     }
@@ -91,7 +91,7 @@ export function createEstate(given: Parts): Estate {
 
   async function preview(change: Change): Promise<Outcome> {
     const records = await evaluateRecords(parts, change);
-    // Only the store can tell whether the records of a proposal are still as it expects them.
+    // Only the store can tell whether the records that a proposal touches have changed since it was made.
     const tried = change.proposal && (await tryOut(change, records, {})).protections;
     const outcome = await evaluateMinions(parts, change, records);
     if (tried !== undefined)
@@ -101,7 +101,7 @@ export function createEstate(given: Parts): Estate {
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
-  /** Members that do not fit the transaction, or that keep changing, follow their rule right after the commit. */
+  /** Memberships that do not fit in the transaction, or that keep changing, are updated right after the commit. */
   function defersMembers({ bulk }: Change, { mutations, ruled }: Outcome, tried: number): boolean {
     if (ruled.mutations.length === 0 || mutations.some(deletesCollection)) return false;
     const count = (bulk?.stage?.count() ?? mutations.length) + ruled.mutations.length;
@@ -116,10 +116,11 @@ export function createEstate(given: Parts): Estate {
     };
     if (door === 'automatic') return write({ isAutomatic: true });
     if (proposal !== undefined) return write({ passes: proposal.passes ?? [] }, proposal.ending);
-    // Memberships by rule stay out of a proposal, because its apply finds them again.
+    // Leave rule-based memberships out of the proposal, because they are recomputed when it is applied.
     const offer = (): Offered => {
       const { mutations, events } = outcome;
-      // The apply does not know the author's rights, so it may force only what the author could.
+      // The author's permissions are unknown when the proposal is applied, so record now whether the author could force
+      // it.
       const isForced = actor.force && outcome.skipped.includes('references');
       return { content: { mutations, events, door, isForced }, more: 0 };
     };
@@ -130,7 +131,9 @@ export function createEstate(given: Parts): Estate {
     return endOfTrial(commit(store, change, outcome, { ...clearance, isTrial: true }));
   }
 
-  /** A hook may drain a host, so it runs only for a deletion that nothing else stops. A move deletes no host. */
+  /**
+   * A hook may drain a host, so run hooks only for a deletion that would otherwise succeed. A move is not a deletion.
+   */
   async function askHooks(change: Change, outcome: Outcome, clearance: Clearance): Promise<void> {
     const { request } = change.actor;
     const deletion = outcome.mutations.find((one) => one.kind === 'minion.delete');
@@ -151,7 +154,7 @@ export function createEstate(given: Parts): Estate {
     await settle(actor.name, outcome, bulk !== undefined).catch(parts.onUnsettled);
   }
 
-  /** A rule and a minion that were written at the same moment have not seen each other. */
+  /** Reconciles memberships, because a rule and a minion that were written concurrently may have missed each other. */
   async function settle(by: string, { mutations, changesRules }: Outcome, isBulk: boolean): Promise<void> {
     if (changesRules || (isBulk && mutations.some(mayChangeMemberships)))
       return void (await settleAll(estate, by));
@@ -190,9 +193,9 @@ function isOvertaken(thrown: unknown): boolean {
   return thrown.code === 'precondition_failed' || thrown.code === 'already_exists' || isRaced(thrown);
 }
 
-/** Whether the store may take the same mutations once the pipeline has completed and checked them again. */
+/** Whether the same mutations might succeed after the pipeline completes and checks them again. */
 function mayPassUnchanged({ proposal, showsEffects }: Change, { ruled }: Outcome, thrown: unknown): boolean {
-  // A proposal must be planned again, because its approvals bind its effects.
+  // A proposal must be planned again, because its approvals are tied to its effects.
   if (proposal !== undefined) return false;
   return isRaced(thrown) || (!showsEffects && ruled.mutations.length > 0 && isOutdated(thrown));
 }

@@ -2,13 +2,13 @@ import type { Basis } from '@colonnade/estate-store';
 import { outdates } from './claims.ts';
 
 /**
- * Lets a change that lost a race try again undisturbed, since a stream of quick writes would otherwise beat a slow one
- * every time. Only conflicting changes wait, and only within this process; correctness rests on the store alone.
+ * Lets a change that lost a race retry undisturbed, since a stream of fast writes would otherwise starve a slow one.
+ * Only conflicting changes wait, and only within this process. Correctness depends on the store alone.
  */
 export type Turns = {
-  /** Waits for the conflicting turns before this one. Dispose of the result to end the turn. */
+  /** Waits for earlier conflicting turns. Dispose of the result to end the turn. */
   take(basis: Basis): Promise<Disposable>;
-  /** Waits for the turns that a commit with this basis would spoil. */
+  /** Waits for any turns that a commit with this basis would invalidate. */
   giveWay(basis: Basis): Promise<void>;
 };
 

@@ -14,12 +14,14 @@ import { createMerger, type Merging, type Scope } from './merging.ts';
 import { namesOf } from './mutated.ts';
 import { diffName, type Row } from './rows.ts';
 
-// Compares what minions get before and after a change. It reads nothing.
+// Compares the pillars that minions receive before and after a change, without reading the store.
 
-/** Something as it is, and as it would be. */
 export type Both<T> = readonly [before: T, after: T];
 
-/** What all minions share, on one side of a change. `scopes` has only the names that the comparison needs. */
+/**
+ * The state that all minions share, either before or after a change. `scopes` contains only the names that the
+ * comparison needs.
+ */
 export type Side = {
   tree: CollectionTree;
   envs: ReadonlyMap<string, readonly string[]>;
@@ -34,21 +36,21 @@ export type Question = {
   graphs: readonly Graph[];
   /** The scopes whose pillars or schemas change. */
   changed: ReadonlySet<string>;
-  /** Values are not compared. */
+  /** Skips comparing values. */
   onlyBroken: boolean;
 };
 
 /** A merged value that must fit a schema. Minions with the same layers share the object. */
 export type Trial = {
-  /** `before` is undefined if the schema did not hold for these minions, or their value had a broken reference. */
+  /** `before` is undefined if the schema did not apply to these minions, or if their value had a broken reference. */
   schemas: readonly [before: SchemaDraft | undefined, after: SchemaDraft];
-  /** Undefined: the minions do not get the name. */
+  /** A side is undefined if the minions do not receive this name. */
   values: Both<Resolution | undefined>;
   hasMarkers: boolean;
 };
 
 export type Broken = { key: string; path: string; reason: string; isRunaway: boolean };
-/** What changes in one name, for minions that ask for `auto`, or for `env` beside it. */
+/** The changes to one name, for minions that ask for `auto`, or for `auto` plus `env`. */
 export type Outcome = {
   env: string | undefined;
   rows: readonly Row[];
@@ -62,12 +64,12 @@ type ByName = ReadonlyMap<string, Outcome>;
 type Group = {
   env: string | undefined;
   scopes: Both<readonly Scope[]>;
-  /** By the names of their pillars. */
+  /** Keyed by pillar name. */
   schemas: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
   isTouched: boolean;
   outcomes?: ByName;
 };
-/** The groups of one minion. That of `auto` is the first. */
+/** The groups that one minion belongs to, starting with the group for `auto`. */
 export type Groups = readonly Group[];
 
 export function createComparer({ sides, names, graphs, changed, onlyBroken }: Question) {
@@ -101,7 +103,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     return group;
   }
 
-  /** @param master undefined: that of a new minion, which asks only for `auto` */
+  /** @param master undefined for a new minion, which asks only for `auto` */
   function groupsOf(collections: Both<readonly string[]>, master?: string): Groups {
     const key = `${master ?? ''} ${collections[0].join()};${collections[1].join()}`;
     let groups = byMemberships.get(key);
@@ -124,7 +126,8 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     const outcomes = new Map<string, Outcome>();
     for (const name of some) {
       if (!names.has(name)) continue;
-      // A minion's own pillars may mend the faults so far, so these must not hide those of other names.
+      // A minion's own pillars may fix the errors found so far, so start over rather than let them hide errors in other
+      // names.
       if (mergings.some((one) => one.hasGivenUp())) mergings = start();
       const refers = graphs.some(({ targets }) => targets.has(name));
       const held = both(schemas, (byName) => (evenHidden ? undefined : byName.get(name)) ?? []);
@@ -138,7 +141,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     return outcomes;
   }
 
-  /** Only the names that depend on the minion's own pillars or grains are merged for it alone. */
+  /** Merges a name separately for this minion only if it depends on the minion's own pillars or grains. */
   function compareInGroup(
     group: Group,
     own: Both<Scope> | undefined,
@@ -160,7 +163,7 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
     groupsOf,
     /** Whether `compare` needs the grains of each minion. */
     needsGrains: ofGrains.size > 0,
-    /** What changes for one minion. An environment adds only what `auto` does not show. */
+    /** Returns the changes for one minion. An environment adds only the changes that `auto` does not already show. */
     compare(groups: Groups, own?: Both<Scope>, grains?: Both<ValueObject>): Outcome[] {
       const [auto = [], ...others] = groups.map((group) => compareInGroup(group, own, grains));
       if (others.length === 0) return auto;
@@ -171,7 +174,10 @@ export function createComparer({ sides, names, graphs, changed, onlyBroken }: Qu
         .map((one) => ({ ...one, rows: one.rows.filter(isNew), broken: one.broken.filter(isNew) }));
       return [...auto, ...added];
     },
-    /** New cycles and passed limits for a supposed minion, also in hidden pillars. No minion could ever get these. */
+    /**
+     * Finds new cycles and exceeded limits for a hypothetical minion, including in hidden pillars. No minion could ever
+     * receive these values.
+     */
     findRunaways(collections: readonly string[], env?: string): Outcome[] {
       const group = groupOf([collections, collections], env);
       const outcomes = [...compareNames(group, namesIn(group), undefined, true).values()];
@@ -188,14 +194,14 @@ function compareName(
 ): Omit<Outcome, 'env'> {
   const [before, after] = both(mergings, (merging) => merging.resolve(name, evenHidden));
   const known = new Set(before.faults.map(({ path }) => showPath(path, name)));
-  // Beyond its first faults nobody knows which are new, and that merge fails already.
+  // If the earlier merge hit the error limit, we can't tell which errors are new, and it already fails anyway.
   const broken = (mergings[0].hasGivenUp() ? [] : after.faults).flatMap((fault) => {
     const path = showPath(fault.path, name);
     const { reason } = fault;
     return known.has(path) ? [] : { key: `${path}\0${reason}`, path, reason, isRunaway: isRunaway(fault) };
   });
   const fails = after.faults.length > 0 || mergings[1].hasGivenUp();
-  // No minion got a value with a broken reference, and no schema has judged it. So all its faults are new.
+  // A value with a broken reference was never delivered or validated, so all of its schema violations count as new.
   const former = before.faults.length > 0 ? [] : schemas[0];
   const trials = (fails ? [] : schemas[1]).map(
     (schema): Trial => ({

@@ -5,7 +5,7 @@ const PATHS_NAMED = 10;
 const MISFITS_NAMED = 5;
 const SAMPLES = 3;
 
-/** One place that breaks a schema, with the number of its minions and some of them. */
+/** Describes one schema violation, with the number of affected minions and a few examples. */
 export function describeMisfit({ path, reason, scope, env, count, minions, new_minion }: Misfit): string {
   const samples = [...minions.slice(0, SAMPLES), ...(count > SAMPLES ? ['…'] : [])].join(', ');
   const who = [
@@ -16,7 +16,7 @@ export function describeMisfit({ path, reason, scope, env, count, minions, new_m
   return `${path} ${reason}, by the schema in ${scope}, for ${who.join(' and ')}${where}`;
 }
 
-/** The first places that would break a schema, in one line. */
+/** Describes the first few schema violations on one line. */
 export function describeMisfits(misfits: readonly Misfit[]): string {
   const more = misfits.length > MISFITS_NAMED ? [`and ${misfits.length - MISFITS_NAMED} more`] : [];
   return `the merged pillars would not fit: ${[...misfits.slice(0, MISFITS_NAMED).map(describeMisfit), ...more].join('; ')}`;

@@ -26,7 +26,7 @@ import { createReferenceCache } from './reference-cache.ts';
 import { diffName } from './rows.ts';
 
 const NOTHING = { since: undefined, scopes: [], collections: true, masters: [], minions: [] };
-/** Each minion of the master `m` with its collections. `web` is below `eu`, and `idle` has no members. */
+/** The minions of master `m` and their collections. `web` is a child of `eu`, and `idle` has no members. */
 const MINIONS = { a: ['web'], b: ['web', 'db'], c: ['db'], d: [] };
 
 function targetOf(scope: string) {
@@ -74,11 +74,11 @@ const demand = (scope: string, name: string, schema: unknown, required = false):
   };
 };
 
-// A slow machine must not pass the limit with a harmless schema.
+// A generous limit, so that a harmless schema does not time out on a slow machine.
 const schemas = createSchemas({ timeLimitMs: 20_000 });
 after(() => schemas[Symbol.asyncDispose]());
 
-/** Throws what the pipeline refuses of these mutations. */
+/** Returns a function that throws if the pipeline would reject the given mutations. */
 function createWriteCheck(
   store: EffectParts['store'],
   references: EffectParts['references'],
@@ -113,7 +113,7 @@ async function openEstate(...pillars: Mutation[]) {
     write,
     effects,
     check: (...mutations: Mutation[]) => createWriteCheck(store, references)(mutations),
-    /** Each new fault as its path, the scope of its schema, and who has it. */
+    /** Lists each new violation as its path, its schema's scope and the affected minions. */
     misfits: async (...mutations: Mutation[]) =>
       ((await findEffects(store, references, mutations, { schemas })).misfits ?? []).map((row) =>
         [
@@ -122,7 +122,7 @@ async function openEstate(...pillars: Mutation[]) {
           [...row.minions.map((key) => key.slice(2)), ...(row.new_minion ? ['new'] : [])].join(),
         ].join(' | '),
       ),
-    /** Each row as its path, old value, new value, and who gets it. */
+    /** Lists each row as its path, old value, new value and the affected minions. */
     rows: async (...mutations: Mutation[]) =>
       (await effects(...mutations)).changes.map((row) => [
         row.env === undefined ? row.path : `${row.path} in ${row.env}`,
@@ -133,7 +133,7 @@ async function openEstate(...pillars: Mutation[]) {
   };
 }
 
-test('a change shows once for all minions that it reaches, also through references and environments', async () => {
+test('reports a change once for all the minions it reaches, including through references and environments', async () => {
   await using estate = await openEstate(
     create('base', 'db', { host: 'one', ports: [1, 2] }),
     create('a', 'db', { host: 'own' }),
@@ -174,7 +174,7 @@ test('secrets are masked, and so is a value that becomes one', async () => {
   assert.deepEqual(await secretsOf(join('c', [])), ['lost']);
 });
 
-test('the check refuses what newly breaks a minion, or a new one', async () => {
+test('rejects a change that breaks the pillar of an existing or new minion', async () => {
   await using estate = await openEstate(create('base', 'db', { host: 'one' }));
   await estate.check(remove('base/db'));
   await estate.write(create('base', 'motd', ref('db:host')));
@@ -192,7 +192,7 @@ test('the check refuses what newly breaks a minion, or a new one', async () => {
   await estate.check(create('idle', 'x', ref('gone')));
   await estate.check(create('base', 'x', ref('gone'), true));
 
-  // The cache learns of a write that it did not see.
+  // The cache picks up a write made elsewhere.
   await estate.write(create('eu', 'zone', 1), create('web', 'site', [ref('zone'), ref('gone')]));
   await assert.rejects(estate.check(remove('eu/zone')), /references: site:0 for m\/a, m\/b: [^;]*$/u);
   await estate.check(update('eu', 'zone', 2));
@@ -200,7 +200,7 @@ test('the check refuses what newly breaks a minion, or a new one', async () => {
   assert.deepEqual([affected, broken.map((one) => one.path)], [2, ['site:1']]);
 });
 
-test('a cycle, a doubling chain and a long chain are refused, also where no minion is', async () => {
+test('rejects a cycle, an exponential chain and a long chain, even in a scope without minions', async () => {
   await using estate = await openEstate();
   const chain = (length: number, link: (to: object) => unknown) =>
     Object.fromEntries(
@@ -231,7 +231,7 @@ test('a cycle, a doubling chain and a long chain are refused, also where no mini
   }
 });
 
-test('a write that no reference and no schema depends on reads no minion', async () => {
+test('reads no minions for a write that no reference or schema depends on', async () => {
   await using estate = await openEstate(create('base', 'db', 1), create('base', 'ntp', 1));
   const asked: string[] = [];
   const store = new Proxy(estate.store, {
@@ -247,7 +247,7 @@ test('a write that no reference and no schema depends on reads no minion', async
   assert.ok(!asked.includes('openView'));
 });
 
-test('the effects equal the difference of whole merges before and after the write', async () => {
+test('the effects match the difference between full merges before and after the write', async () => {
   await using estate = await openEstate();
   const { store } = estate;
   const mergeWhole = async (id: string) => {
@@ -334,7 +334,7 @@ test('the effects equal the difference of whole merges before and after the writ
 
 const PORT = { properties: { port: { type: 'integer' } } };
 
-test('a schema holds for the merged value, through overrides, references, environments and memberships', async () => {
+test('a schema applies to the merged value, across overrides, references, environments and memberships', async () => {
   await using estate = await openEstate(
     REVIEWS,
     create('base', 'net', { port: 80 }),
@@ -361,7 +361,7 @@ test('a schema holds for the merged value, through overrides, references, enviro
   assert.deepEqual(await misfits(demand('base', 'app', PORT)), ['app:port | base | d']);
 });
 
-test('only new faults refuse, also behind many old ones, and a new minion may lack keys', async () => {
+test('only new violations are rejected, even among many old ones, and a new minion may lack keys', async () => {
   const many = Object.fromEntries(Array.from({ length: 12 }, (_, i) => [`k${i}`, 'old']));
   await using estate = await openEstate(
     REVIEWS,
@@ -388,7 +388,7 @@ test('only new faults refuse, also behind many old ones, and a new minion may la
   );
 });
 
-test('secrets count as text without faults, and facts are those of a real minion', async () => {
+test('secrets count as valid strings, and facts come from the real minion', async () => {
   const secret = { '!secret': null };
   const whole = { ...draft('base', 'licence', { $enc: { ct_b64: 'AA' } }), isSecret: true };
   const pin = { type: 'string', pattern: '^[0-9]{4}$' };
@@ -418,7 +418,7 @@ test('secrets count as text without faults, and facts are those of a real minion
   assert.deepEqual(await estate.misfits(licence, { kind: 'pillar.create', record: whole }), []);
 });
 
-test('a schema refuses a forced write, but no automatic one', async () => {
+test('a schema rejects a forced write, but not an automatic one', async () => {
   await using estate = await openEstate(REVIEWS, demand('web', 'app', PORT, true), create('a', 'app', {}));
   const bad = update('a', 'app', { port: 'x' });
   const message = /app:port must be integer, by the schema in collection web, for 1 minion \(m\/a\)/u;
@@ -438,7 +438,7 @@ test('a schema refuses a forced write, but no automatic one', async () => {
   );
 });
 
-test('a wrong value does not get through behind a broken reference', async () => {
+test('a broken reference cannot be used to slip in an invalid value', async () => {
   await using estate = await openEstate(
     REVIEWS,
     demand('base', 'app', PORT),
@@ -467,13 +467,13 @@ test('a stricter schema, a moved collection and a new environment are checked', 
   await assert.rejects(estate.check(listEnvs(['dev'])), { message: /must be integer.*m\/b/u });
 });
 
-test('values beyond the size of one question are all judged', async () => {
+test('validates all values, even when they exceed one batch', async () => {
   const large = (id: string) => create(id, 'app', { port: 'http', text: id.repeat(100 * 1024) });
   await using estate = await openEstate(REVIEWS, ...Object.keys(MINIONS).map(large));
   assert.deepEqual(await estate.misfits(demand('base', 'app', PORT)), ['app:port | base | a,b,c,d']);
 });
 
-test("grains show with each minion's value, and an inventory changes only its own minion", async () => {
+test("shows each minion's own grain values, and an inventory affects only its own minion", async () => {
   const tell = (id: string, site: string, expect?: 'absent'): Mutation => {
     const facts = { properties: { grains: { site } } };
     return { kind: 'inventory.put', expect, record: { master: 'm', id, facts } };

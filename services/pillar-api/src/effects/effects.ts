@@ -31,27 +31,28 @@ import { createTally, MINIONS_NAMED } from './tally.ts';
 type Store = Pick<EstateStore, 'openView'>;
 
 type Options = {
-  /** Compares no values, and stops when more minions break than a message names. */
+  /** Skips comparing values, and stops once more minions are broken than a message can list. */
   firstBroken?: boolean;
-  /** Runs the schemas of pillars. Without it, they are not checked. */
+  /** Validates pillars against their schemas. If omitted, schemas are not checked. */
   schemas?: SchemaRunner;
-  /** Compares no values, and only the names that have a schema. */
+  /** Skips comparing values, and checks only the names that have a schema. */
   onlyMisfits?: boolean;
-  /** Gets the names that the faults in the result depend on. */
+  /** Called with the names that the reported problems depend on. */
   onDependencies?(dependencies: Dependencies): void;
   signal?: AbortSignal | undefined;
 };
 
-/** MongoDB keeps the moment of a view for a minute. */
+/** MongoDB keeps a view's snapshot for one minute. */
 const LONGEST_MS = 60_000;
-/** How long the comparison may keep other requests waiting, milliseconds. */
+/** The comparison yields to other requests after this many milliseconds. */
 const TURN_MS = 10;
 const NO_SCOPE: Scope = new Map();
 
 /**
- * What some mutations would do to the pillar of every minion, in the estate as it is now. It never decrypts. A minion
- * that they create is compared with one that has no memberships.
- * @throws ColonnadeError `unavailable`, also after a minute; `unprocessable` for a schema that cannot be run
+ * Computes how the mutations would change every minion's pillar in the current estate, without decrypting anything. A
+ * newly created minion is compared with one that has no memberships.
+ * @throws ColonnadeError `unavailable`, including after a one-minute timeout; `unprocessable` for a schema that cannot
+ * be evaluated
  */
 export async function findEffects(
   store: Store,
@@ -70,9 +71,9 @@ export async function findEffects(
 }
 
 /**
- * All references that are broken now.
- * @param among scopes of minions. Other minions are then left out
- * @throws ColonnadeError as `findEffects`
+ * Finds all references that are currently broken.
+ * @param among limits the search to the minions with these scopes
+ * @throws ColonnadeError as for `findEffects`
  */
 export async function findAllBroken(
   store: Store,
@@ -85,7 +86,10 @@ export async function findAllBroken(
   return await compareAll(view, change, [graph], { fromNothing: true, among });
 }
 
-/** All that breaks the wanted schemas now. @throws ColonnadeError as `findEffects` */
+/**
+ * Finds all current violations of the selected schemas.
+ * @throws ColonnadeError as for `findEffects`
+ */
 export async function findAllMisfits(
   store: Store,
   references: ReferenceCache,
@@ -99,7 +103,7 @@ export async function findAllMisfits(
   return (await compareAll(view, change, [await references()], all, held)).misfits ?? [];
 }
 
-/** @param options `fromNothing`: compares with an estate without pillars, so that every fault is new */
+/** @param options `fromNothing` compares against an estate without pillars, so that every problem counts as new */
 async function compareAll(
   view: EstateView,
   change: EstateChange,
@@ -228,7 +232,7 @@ function memberOf(key: string, stored: Minion | undefined, { minions: [, changed
     : [{ minion, collections: [stored?.collections ?? [], minion.collections] }];
 }
 
-/** Gives a function that lets other requests have their turn when it is due. */
+/** Returns a function that periodically yields to other requests, and throws once the time limit is reached. */
 function createPause(signal: AbortSignal | undefined): () => Promise<void> {
   const endMs = performance.now() + LONGEST_MS;
   let turnEndMs = 0;

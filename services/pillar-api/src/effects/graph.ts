@@ -5,11 +5,11 @@ import { isGeneratedName, isGrainReference, markersIn, referencesOf } from '@col
 type Pillar = Pick<PillarRecord, 'pillarenv' | 'name' | 'value'>;
 type Edges = Map<string, Set<string>>;
 
-/** Which names refer to which, in any scope. An edge too many costs time, but changes no result. */
+/** Tracks which names refer to which, across all scopes. An extra edge costs time but never changes a result. */
 export type Graph = {
   targets: Edges;
   referrers: Edges;
-  /** How many recipes with `per: minion` each place has, or last had. */
+  /** The number of `per: minion` recipes that each pillar has, or last had, keyed by scope and name. */
   recipes: Map<string, number>;
 };
 
@@ -20,7 +20,7 @@ export function createGraph(): Graph {
   return { targets: new Map(), referrers: new Map(), recipes: new Map() };
 }
 
-/** The names that a pillar refers to. Undefined: its outline cannot be read. */
+/** Returns the names that a pillar refers to, or undefined if its outline is unreadable. */
 export function targetsOf({ value }: Pick<Pillar, 'value'>): string[] | undefined {
   try {
     const markers = markersIn(readOutline(value)?.value ?? null);
@@ -45,14 +45,14 @@ export function addPillar({ targets, referrers, recipes }: Graph, pillar: Pillar
   }
 }
 
-/** These names, and all that they lead to in any of the graphs. */
+/** Returns these names and every name reachable from them in any of the graphs. */
 export function follow(
   graphs: readonly Graph[],
   way: 'targets' | 'referrers',
   names: Iterable<string>,
 ): Set<string> {
   const found = new Set(names);
-  // A loop over a set also visits the items that it adds.
+  // Iterating over a Set also visits the items added along the way.
   for (const name of found)
     for (const graph of graphs) for (const next of graph[way].get(name) ?? []) found.add(next);
   return found;

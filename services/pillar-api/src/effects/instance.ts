@@ -4,12 +4,12 @@ import { contentOf, readKey, tagOf } from '@colonnade/value/outline';
 import { pointer } from '../schemas/keywords.ts';
 import type { Instance } from '../schemas/new-faults.ts';
 
-/** How `merging.ts` leaves a fact in a text. */
+/** Matches the placeholder that `merging.ts` leaves in a string for a fact. */
 const FACT = /\$\{colonnade:(minion|host|master)\}/gu;
 
 /**
- * A merged value as a schema sees it. Number keys become text, and so do secrets and bytes.
- * @param hasMarkers whether a layer has any; otherwise the value is taken as it is
+ * Converts a merged value for schema validation. Numeric keys, secrets and bytes become strings.
+ * @param hasMarkers whether any layer has markers; if not, the value is used as is
  * @param facts undefined for a minion that does not exist yet
  */
 export function instanceOf(
@@ -18,7 +18,7 @@ export function instanceOf(
   facts: Facts | undefined,
 ): Instance {
   const unknown: string[] = [];
-  // The texts differ, so that a list of secrets has unique items.
+  // Each placeholder is different, so that a list of secrets satisfies `uniqueItems`.
   const standIn = (at: string) => `unknown ${unknown.push(at)}`;
   const convertText = (text: string, at: string) => {
     if (text.includes(GENERATED_TEXT)) return standIn(at);

@@ -20,11 +20,11 @@ export type Merging = {
   find(name: string): LayeredKey | undefined;
   /** `value` is undefined if the minion does not get the name. */
   resolve(name: string, evenHidden: boolean): { value: Resolution | undefined; faults: readonly Fault[] };
-  /** It has so many faults that further ones are not looked for. */
+  /** Whether the merge has hit the error limit and stopped looking for more. */
   hasGivenUp(): boolean;
 };
 
-/** Facts stand for themselves, so that equal minions stay equal. */
+/** Facts stay as placeholders, so that otherwise identical minions compare equal. */
 const FACTS = { minion: factText('minion'), host: factText('host'), master: factText('master') };
 const MOST_FAULTS = 100;
 
@@ -33,8 +33,8 @@ function factText(fact: string): string {
 }
 
 /**
- * Gives a function that starts the merge of a list of scopes. All these merges share what their shared layers give.
- * Without grains, each grain stands for itself, like a fact.
+ * Returns a function that starts merging a list of scopes. The merges reuse the results for layers they have in common.
+ * If no grains are given, they stay as placeholders, like facts.
  */
 export function createMerger(): (scopes: readonly Scope[], grains?: ValueObject) => Merging {
   const mergePlain = createPlainMerger();
@@ -83,11 +83,11 @@ function layersOf(scopes: readonly Scope[], name: string): LayeredKey | undefine
   return layeredKeys(mergeScopes([name], () => records))[0];
 }
 
-/** Merges each distinct list of shared layers once, and puts a minion's own layer on the result. */
+/** Merges each distinct list of shared layers once, then merges the minion's own layer on top. */
 function createPlainMerger(): (key: LayeredKey) => Value {
   const merged = new Map<string, Value>();
   const mergeShared = (layers: readonly PillarRecord[], strategy: LayeredKey['strategy']): Value => {
-    // A stored pillar and its changed form have the same pid.
+    // Key by object identity, because a stored pillar and its changed version have the same pid.
     const key = [strategy, ...layers.map((layer) => numberOf(layer))].join();
     if (!merged.has(key))
       merged.set(

@@ -14,28 +14,28 @@ import { scopeOfSchema } from './read-schemas.ts';
 import { stepsOf } from './rows.ts';
 import type { Tally } from './tally.ts';
 
-// Finds where merged values newly break their schemas. The comparison says which values to try.
+// Finds new schema violations in merged values. The comparison selects the values to validate.
 
 export type SchemaRunner = Pick<Schemas, 'newFaultsOf'>;
 
 export type Found = Pick<Misfit, 'name' | 'path' | 'reason' | 'scope'>;
 type Asked = { trial: Trial; one: Case };
 
-/** One question to the thread has a second, whatever its size. */
+/** Each request to the schema thread gets one second regardless of its size, so batches must stay small. */
 const BATCH_CHARS = 256 * 1024;
 const MISSING: Fault = { path: '', message: 'is required, but missing' };
 
-/** Collects the trials of some minions, and runs them together. */
+/** Collects the trials of several minions and runs them in batches. */
 export function createJudge(runner: SchemaRunner | undefined, tally: Tally, pause: () => Promise<void>) {
   const caller = randomUUID();
   let verdicts = new WeakMap<Trial, readonly Found[]>();
   let waiting: { minion: Minion | undefined; outcomes: readonly Outcome[] }[] = [];
 
-  /** @returns what the thread must judge */
+  /** @returns the case for the schema thread to validate, if any */
   function prepare(trial: Trial, facts: Facts | undefined): Case | undefined {
     const { schemas, values, hasMarkers } = trial;
     const [before, after] = values;
-    // A new minion may get the rest with its own pillars.
+    // A new minion may get the missing keys from its own pillars.
     const isPartial = facts === undefined;
     const wasMissing = before === undefined && schemas[0]?.isRequired === true;
     const isMissing = after === undefined && schemas[1].isRequired && !isPartial && !wasMissing;
@@ -81,7 +81,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     for (const { asked } of batches.values()) await ask(asked);
   }
 
-  /** An environment adds only what `auto` does not show. */
+  /** An environment adds only the violations that `auto` does not already show. */
   function count(minion: Minion | undefined, outcomes: readonly Outcome[]): void {
     const inAuto = new Set<string>();
     for (const { env, trials } of outcomes)
@@ -93,7 +93,10 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
       }
   }
 
-  /** Counts the faults of the minions that were added since the last call. @throws ColonnadeError as `Schemas` */
+  /**
+   * Counts the violations for the minions added since the last call.
+   * @throws ColonnadeError as for `Schemas`
+   */
   async function flush(): Promise<void> {
     await judgeWaiting();
     for (const { minion, outcomes } of waiting) count(minion, outcomes);
@@ -107,7 +110,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
   return {
     add,
     flush,
-    /** A new minion is judged more mildly, so the present ones must not inherit its verdicts. */
+    /** A new minion is validated more leniently, so existing minions must not reuse its results. */
     async judgeNew(outcomes: readonly Outcome[]): Promise<void> {
       add(undefined, outcomes);
       await flush();

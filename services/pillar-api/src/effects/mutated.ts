@@ -11,7 +11,7 @@ import {
 import { isMapping, type Value } from '@colonnade/value';
 import { keyOf } from '../minions/reach.ts';
 
-// What the store would hold after some mutations. The store judges whether they are allowed.
+// Computes what the store would contain after a set of mutations. Only the store decides whether they are allowed.
 
 export type Minion = Pick<MinionRecord, 'master' | 'id' | 'collections' | 'byRule'>;
 
@@ -21,12 +21,12 @@ export type Fleet = {
   envs: ReadonlyMap<string, readonly string[]>;
 };
 
-/** A changed pillar is in both lists. */
+/** An updated pillar appears in both lists. */
 export type PillarChanges = { removed: PillarRecord[]; added: PillarRecord[] };
 
 const UNWRITTEN = { createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 
-/** Whether a mutation can change what a minion gets without a task. */
+/** Whether a mutation can change what a minion receives outside a task. */
 export function mayHaveEffects(mutation: Mutation): boolean {
   if (mutation.kind === 'pillar.create') return reachesMinions(mutation.record);
   return /^(?:pillar|collection|master|minion|inventory|schema)\./u.test(mutation.kind);
@@ -50,7 +50,10 @@ export function minionKeyOf(mutation: Mutation): string | undefined {
   return mutation.kind === 'minion.ruled' || mutation.kind === 'minion.delete' ? keyOf(mutation) : undefined;
 }
 
-/** Leaves out the pillars of tasks and templates, and minions' own generated values. @param stored by pid */
+/**
+ * Excludes task and template pillars, and per-minion generated values.
+ * @param stored keyed by pid
+ */
 export function mutatePillars(
   mutations: readonly Mutation[],
   stored: ReadonlyMap<string, PillarRecord>,
@@ -79,12 +82,12 @@ export function pillarAfter(mutation: Mutation, before: PillarRecord | undefined
   }
 }
 
-/** Whether a user wrote it, for a scope that minions get without a task. */
+/** Whether a user wrote this pillar in a scope that minions receive outside a task. */
 export function reachesMinions({ tgtType, value }: PillarDraft): boolean {
   return tgtType !== 'task' && tgtType !== 'task_tpl' && (!hasOutline(value) || hasWrittenOutline(value));
 }
 
-/** The names whose merged values depend on these pillars without a reference. Merge options stand for their keys. */
+/** Returns the names whose merged values depend directly on these pillars. Merge options affect the names they list. */
 export function namesOf(pillars: Iterable<Pick<PillarRecord, 'name' | 'value'>>): string[] {
   return [...pillars].flatMap(({ name, value }) =>
     name === MERGE_OPTIONS ? Object.keys(isMapping(value) ? value : {}) : name,
@@ -121,7 +124,7 @@ export function collectionAfter(
   return { ...mutation.record, rule, tick: 0 };
 }
 
-/** The changed minions by `master/id`. A deleted one is undefined. */
+/** Returns the changed minions, keyed by `master/id`. Deleted minions map to undefined. */
 export function mutateMinions(
   mutations: readonly Mutation[],
   stored: ReadonlyMap<string, Minion | undefined>,

@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 
-/** The most keys in one query of the store. */
+/** The maximum number of keys in one store query. */
 export const KEYS_AT_ONCE = 200;
 
-/** Cuts keys into pieces for queries. Other requests get their turn between two pieces. */
+/** Splits keys into query-sized batches, yielding to other requests between batches. */
 export async function* inPieces<T>(keys: Iterable<T>): AsyncGenerator<T[]> {
   const all = [...keys];
   for (let at = 0; at < all.length; at += KEYS_AT_ONCE) {

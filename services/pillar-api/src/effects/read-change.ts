@@ -19,21 +19,21 @@ import {
 } from './mutated.ts';
 import { inPieces } from './pieces.ts';
 
-/** What some mutations change in the estate of one moment. */
+/** The changes that a set of mutations makes to one snapshot of the estate. */
 export type EstateChange = {
   pillars: PillarChanges;
   fleets: Both<Fleet>;
-  /** The changed minions as they are and as they would be, by `master/id`. */
+  /** The changed minions before and after, keyed by `master/id`. */
   minions: Both<ReadonlyMap<string, Minion | undefined>>;
   /** The grains of the new inventories, by `master/id`. */
   grains: ReadonlyMap<string, ValueObject>;
-  /** Whether a collection gets other ancestors, or a master other environments. */
+  /** Whether a collection's ancestors or a master's environments change. */
   movesScopes: boolean;
   /** The names of changed pillars, and those in the scopes that minions join or leave. */
   names: readonly string[];
 };
 
-/** With more names, the store would look up more places than the scopes have pillars. */
+/** With more names than this, reading the whole scopes is cheaper than looking up each name. */
 const NAMES_ASKED = 50;
 
 export async function readPillarChanges(
@@ -43,7 +43,10 @@ export async function readPillarChanges(
   return mutatePillars(mutations, await readStored(store, mutations));
 }
 
-/** The stored pillars that some mutations change, by pid. @param known need not be read again */
+/**
+ * Reads the stored pillars that the mutations change, keyed by pid.
+ * @param known pillars that need not be read again
+ */
 export async function readStored(
   store: Pick<PickReads, 'pickPillars'>,
   mutations: readonly Mutation[],
@@ -122,7 +125,7 @@ export async function readGrains(
   return found;
 }
 
-/** `base`, the environments and the collections, on both sides. */
+/** Returns `base`, the environments and the collections, from both before and after the change. */
 export function sharedScopesOf(fleets: Both<Fleet>): Set<string> {
   const others = fleets.flatMap(({ collections, envs }) => [
     ...[...envs.values()].flat(),
@@ -131,7 +134,9 @@ export function sharedScopesOf(fleets: Both<Fleet>): Set<string> {
   return new Set([BASE_ENV, ...others]);
 }
 
-/** Gives a function that reads these names and the merge options in some scopes, before and after the changes. */
+/**
+ * Returns a function that reads these names and the merge options from the given scopes, before and after the changes.
+ */
 export function createScopeReader(
   view: PickReads,
   names: ReadonlySet<string>,

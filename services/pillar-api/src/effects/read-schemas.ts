@@ -5,15 +5,15 @@ import { type Both, both } from './compare.ts';
 import type { Fleet } from './mutated.ts';
 import type { EstateChange } from './read-change.ts';
 
-/** What some mutations mean for the schemas of the estate. */
+/** How a set of mutations affects the estate's schemas. */
 export type SchemaChange = {
-  /** By pillarenv. A schema that stays is the same object on both sides. */
+  /** Keyed by pillarenv. An unchanged schema is the same object on both sides. */
   sides: Both<ReadonlyMap<string, readonly SchemaDraft[]>>;
   /** The pillarenvs with a new or changed schema. */
   changed: readonly string[];
-  /** The names whose schemas may reach other minions than before, or demand something else. */
+  /** The names whose schemas have changed or may now apply to different minions. */
   moved: readonly string[];
-  /** All names that have a schema afterwards. */
+  /** All names that have a schema after the change. */
   names: ReadonlySet<string>;
 };
 

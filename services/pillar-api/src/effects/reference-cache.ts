@@ -8,12 +8,15 @@ import { inPieces } from './pieces.ts';
 type Store = Pick<EstateStore, 'snapshot' | 'listOutlines' | 'pickPillars'>;
 type Known = { clock: Clock; graph: Graph };
 
-/** Gives a graph with all references that are stored now, and perhaps former ones. @throws ColonnadeError `unavailable` */
+/**
+ * Returns a graph of all stored references, possibly with stale edges.
+ * @throws ColonnadeError `unavailable`
+ */
 export type ReferenceCache = () => Promise<Graph>;
 
 /**
- * Reads all outlines once, and then only those of the scopes that any process has changed. Edges are only added, so
- * callers at the same time need no lock.
+ * Reads all outlines once, then rereads only the scopes that any process has changed. Edges are never removed, so
+ * concurrent callers need no lock.
  */
 export function createReferenceCache(store: Store): ReferenceCache {
   let known: Known | undefined;
@@ -30,7 +33,7 @@ export function createReferenceCache(store: Store): ReferenceCache {
       known = own;
       const { clock, changed } = await readChanges(store, own.clock);
       if (changed === 'all') {
-        // A flood of writes must not keep the caller reading for ever.
+        // A flood of writes must not keep the caller reading forever.
         if (isReread) return own.graph;
         if (known === own) known = undefined;
         continue;
@@ -53,7 +56,7 @@ async function readAll(store: Store): Promise<Known> {
   return { clock, graph };
 }
 
-/** One look into an index. */
+/** Costs a single index lookup. */
 export async function hasOutlines(store: Pick<Store, 'listOutlines'>): Promise<boolean> {
   const { rows, next } = await store.listOutlines({ after: undefined, limit: 1 });
   return rows.length > 0 || next !== undefined;

@@ -7,7 +7,7 @@ import { targetsOf } from './graph.ts';
 const OUTLINES_AT_ONCE = 100;
 const REFERENCES_SHOWN = 100;
 
-/** One page of the pillars that refer to a name, in the order of their pids. */
+/** Returns one page of the pillars that refer to a name, ordered by pid. */
 export async function listReferrers(
   store: Pick<EstateStore, 'listOutlines'>,
   name: string,

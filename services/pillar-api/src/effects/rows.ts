@@ -12,10 +12,10 @@ export type Row = {
   shown: Pick<Effects['changes'][number], 'path' | 'before' | 'after' | 'secret'>;
 };
 
-/** A stand-in becomes text with this beginning, so that the diff does not look into it. */
+/** Secret placeholders become strings with this prefix, so that the diff treats them as opaque. */
 const SECRET = '\0secret ';
 
-/** Where two merged values of a name differ. Undefined: the minion does not get the name. */
+/** Diffs two merged values of one name. A side is undefined if the minion does not receive the name. */
 export function diffName(
   name: string,
   before: Resolution | undefined,
@@ -39,11 +39,11 @@ function comparable({ value, isSecret, isMarked }: Resolution): Value {
     : outline;
 }
 
-/** Secrets are masked before rows are compared, so minions with secrets of their own share a row. */
+/** Secrets are masked before rows are compared, so minions with different secrets share a row. */
 function rowOf(path: string, { before, after }: Pick<Change, 'before' | 'after'>): Row {
   const [had, has] = [before, after].map(holdsSecret);
   const shown: Row['shown'] = { path };
-  // The old value may be the one that becomes secret.
+  // Mask the old value too, since it may be the one that is becoming secret.
   if (before !== undefined) shown.before = has ? SECRET_MASK : masked(before);
   if (after !== undefined) shown.after = masked(after);
   if (had || has) shown.secret = had && has ? 'changed' : has ? 'gained' : 'lost';
@@ -73,7 +73,7 @@ function replace(value: Value, by: (part: Value) => Value | undefined): Value {
   return isMapping(value) ? objectOf(entriesOf(value).map(([key, part]) => [key, replace(part, by)])) : value;
 }
 
-/** A JSON pointer does not tell list positions from keys, but the value does. */
+/** A JSON pointer does not distinguish list indexes from keys, so this consults the value. */
 export function stepsOf(pointer: string, whole: Value | undefined): Step[] {
   let at = whole;
   const steps: Step[] = [];

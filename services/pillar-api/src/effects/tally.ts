@@ -9,7 +9,7 @@ type Counted = Pick<Effects['broken'][number], 'env' | 'count' | 'minions' | 'ne
 
 export type Tally = ReturnType<typeof createTally>;
 
-/** Counts the minions of each distinct row. It keeps as many rows as a diff has. */
+/** Counts the minions for each distinct row, up to the size limits of a diff. */
 export function createTally() {
   const changes = new Map<string, Effects['changes'][number]>();
   const broken = new Map<string, Effects['broken'][number]>();

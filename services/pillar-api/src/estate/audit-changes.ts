@@ -3,12 +3,15 @@ import { type Changed, pillarRef } from '@colonnade/audit';
 import { AUDIT_MINION, EVENT_DATA, type Operation, parseEnv } from '@colonnade/contracts';
 import type { OutboxDraft } from '@colonnade/estate-store';
 
-/** Collects what a request changes, so that no handler of a batch can forget the audit. */
+/** Collects a request's changes, so that a batch handler cannot forget to audit them. */
 const collected = new AsyncLocalStorage<Changed[]>();
 
 const VERBS: Readonly<Record<string, string>> = { 'pillar.created': 'create', 'pillar.deleted': 'delete' };
 
-/** Runs a handler, and adds its changes to a list. The record of a request for one pillar names that pillar already. */
+/**
+ * Runs a handler and adds its changes to `into`. Skips single-pillar requests, whose audit record already names the
+ * pillar.
+ */
 export function collectChanges<T>(
   { method, path }: Operation,
   into: Changed[] | undefined,
@@ -18,12 +21,12 @@ export function collectChanges<T>(
   return collected.run(into, handle);
 }
 
-/** Notes a stored change for the audit of the running request. */
+/** Adds a stored change to the current request's audit record. */
 export function noteChange(change: Changed): void {
   collected.getStore()?.push(change);
 }
 
-/** Notes the pillars that the events of a stored write name. */
+/** Audits the pillars named in the events of a stored write. */
 export function notePillars(events: readonly OutboxDraft[]): void {
   for (const { type, data } of events) {
     if (!type.startsWith('pillar.')) continue;
@@ -42,7 +45,9 @@ export function notePillars(events: readonly OutboxDraft[]): void {
   }
 }
 
-/** For a pillar of one minion, the annotation that names the minion. A record's namespace says only `minion`. */
+/**
+ * Returns an annotation naming the minion that owns a pillar, because the audit record's namespace says only `minion`.
+ */
 export function minionNote(pillarenv = ''): Pick<Changed, 'annotations'> {
   const env = parseEnv(pillarenv);
   return env.kind === 'minion' ? { annotations: { [AUDIT_MINION]: `${env.master}/${env.minionId}` } } : {};

@@ -1,4 +1,4 @@
-// What an entry point hands to the pipeline in change/, and what it gets back.
+// The input and output types of the write pipeline in change/.
 import type { Changed } from '@colonnade/audit';
 import type { Call, ColonnadeError, Effects, ProposalView } from '@colonnade/contracts';
 import type {
@@ -23,22 +23,24 @@ export type Door =
 
 export type Check = 'references' | 'schemas' | 'certificates';
 
-/** Who wants a change, and how they want it to get past checks and protections. */
+/** Who is making a change, and how they want checks and protections handled. */
 export type Actor = {
-  /** The author that the history records. */
+  /** The author to record in the history. */
   name: string;
   way: 'write' | 'propose' | 'emergency';
   force: boolean;
-  /** Missing if no user asked for the change. `isReviewable`: the operation takes `propose` and `emergency`. */
+  /**
+   * Missing if no user asked for the change. `isReviewable` means that the operation accepts `propose` and `emergency`.
+   */
   request?: { principal: Principal; call: Call; isReviewable: boolean };
 };
 
-/** The actor of a change that no user's request is waiting for. */
+/** Returns the actor for a change that is not part of a user's request. */
 export function actorNamed(name: string): Actor {
   return { name, way: 'write', force: false };
 }
 
-/** Mutations with their events. The pipeline adds the events of pillars and minions. */
+/** Mutations and their events. The pipeline adds pillar and minion events itself. */
 export type Write = { mutations: readonly Mutation[]; events?: readonly OutboxDraft[] };
 
 export type Change = Write & {
@@ -48,29 +50,32 @@ export type Change = Write & {
   known?: readonly PillarRecord[];
   idempotency?: AnswerDraft | undefined;
   /**
-   * Set for an import or an apply. Its planner has passed each pillar to `checkPillar`, and `events` is complete. With
-   * a `stage`, `mutations` needs to hold only what can affect minions.
+   * Set for an import or an apply, whose planner has already passed each pillar to `checkPillar` and filled in
+   * `events`. With a `stage`, `mutations` only needs the mutations that can affect minions.
    */
   bulk?: { stage?: Stage; audited: readonly Changed[]; offer?(): Offered } | undefined;
-  /** Set for a stored proposal, whose author's rights were checked when it was proposed. `ending` closes it. */
+  /**
+   * Set for a stored proposal, whose author's permissions were checked when it was created. `ending` closes the
+   * proposal.
+   */
   proposal?: { passes?: readonly Pass[]; ending?: Write };
-  /** Asks a preview for the effects on all minions, and for the faults that its door only reports. */
+  /** Makes a preview include the effects on all minions, and the problems that this door reports without rejecting. */
   showsEffects?: boolean;
-  /** Its outcome, if the entry point has just previewed it. */
+  /** The change's outcome, if the entry point has just previewed it. */
   previewed?: Outcome | undefined;
   signal?: AbortSignal;
 };
 
-/** Mutations that nobody sees until they take effect in one transaction. */
+/** Mutations that stay invisible until they are committed in one transaction. */
 export type Stage = {
   id: string;
   add(mutations: readonly Mutation[]): Promise<void>;
   count(): number;
-  /** What cannot be dropped now is swept later. */
+  /** If this fails, a later sweep removes the rows. */
   drop(): Promise<void>;
 };
 
-/** A side is undefined where the pillar does not exist. */
+/** `before` is undefined for a new pillar, and `after` for a deleted one. */
 export type PillarChange = {
   before: PillarDraft | undefined;
   after: PillarDraft | undefined;
@@ -78,7 +83,7 @@ export type PillarChange = {
   isRestored?: boolean;
 };
 
-/** Something that a change would newly break. `detail` describes it without the advice in `error`. */
+/** A problem that a change would introduce. `detail` describes it without the advice that `error` adds. */
 export type Fault = {
   check: Check | 'record' | 'recipes' | 'protection';
   isRefused: boolean;
@@ -86,11 +91,11 @@ export type Fault = {
   error: ColonnadeError;
 };
 
-/** What a change does, computed once for every check, preview and write. */
+/** The result of evaluating a change, computed once and shared by the checks, the preview and the write. */
 export type Outcome = Required<Write> & {
   /** Empty for imports and applies, which may be too large to hold. */
   pillars: readonly PillarChange[];
-  /** The memberships by rule that follow for minions whose own records the change does not write. */
+  /** The resulting rule-based memberships of minions that the change does not write directly. */
   ruled: Required<Write>;
   changesRules: boolean;
   effects: Effects | undefined;
@@ -98,26 +103,33 @@ export type Outcome = Required<Write> & {
   skipped: readonly Check[];
   /** What the checks relied on. The store refuses the commit if that has changed. */
   basis?: Basis | undefined;
-  /** Only a preview of effects or of a proposal looks for these. A write leaves that to the store's guard. */
+  /**
+   * The protections that would hold the change. Only effect and proposal previews fill this in; a write relies on the
+   * store's guard.
+   */
   held: readonly ProtectionRecord[];
 };
 
-/** What an open proposal would write. */
+/** The changes that an open proposal would write. */
 export type Content = Proposed & {
   /** Missing in proposals from before 0.4.0. */
   door?: Door;
-  /** The audit records of an import or an apply, which is staged again. Undefined: it was one batch. */
+  /**
+   * The audit records of an import or an apply, which must be staged again. Undefined if the change was a single batch.
+   */
   staged?: readonly Changed[];
-  /** Its author allowed references to break. */
+  /** Whether the author allowed the change to break references. */
   isForced: boolean;
 };
 
-/** A write, as far as a proposal can hold it. */
+/** As much of a write as fits in a proposal. */
 export type Offered = {
   content: Content;
-  /** How many changes are left out, because there are too many. */
+  /** The number of changes that did not fit. */
   more: number;
-  /** These three are for an apply. `planned` names its plan, and the repository that it met. */
+  /**
+   * These three fields are set for an apply. `planned` identifies its plan and the repository state it was based on.
+   */
   repository?: RepositoryRecord;
   commit?: string;
   planned?: string;
@@ -127,22 +139,22 @@ export type Offered = {
 export type Attempt<R> = {
   actor: Actor;
   offer(): Offered;
-  /** One try, with `also` in its transaction. */
+  /** Makes one commit attempt, with `also` in the same transaction. */
   commit(clearance: Clearance, also?: Write): Promise<R>;
 };
 
 /**
- * Takes a change past the protections in the way that its actor has asked for.
- * @throws Waiting if it became a proposal; ColonnadeError `conflict` if it is held; what the commit throws
+ * Gets a change past the protections in the way that its actor requested.
+ * @throws Waiting if the change became a proposal; ColonnadeError `conflict` if it is held; any error from the commit
  */
 export type Gate = <R>(attempt: Attempt<R>) => Promise<R>;
 
-/** Ends a request whose write has become a proposal. The answer is 202. */
+/** Thrown to end a request with status 202 when its write has become a proposal. */
 export class Waiting extends Error {
   readonly proposal: ProposalView;
 
   constructor(proposal: ProposalView) {
-    super(`the proposal ${proposal.id} waits`);
+    super(`the proposal ${proposal.id} is waiting for approval`);
     this.proposal = proposal;
   }
 }

@@ -1,4 +1,4 @@
-// The events of changes to the estate. None holds a value: a subscriber that needs one asks for it, with its own rights.
+// Events for changes to the estate. They never contain values: a subscriber fetches those with its own permissions.
 import type { EventData, EventType, InventoryFacts } from '@colonnade/contracts';
 import type {
   CollectionRecord,
@@ -13,12 +13,12 @@ import type {
 import { fromPlain } from '@colonnade/value';
 import { serveField } from './view-fields.ts';
 
-/** The events of one kind of thing. */
+/** The event types for one kind of record. */
 type Of<Kind extends string> = Extract<EventType, `${Kind}.${string}`>;
 type Relocation = 'pillar.renamed' | 'pillar.moved';
 type NamedPillar = Pick<PillarRecord, 'pid' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret'>;
 
-/** An event for the outbox, whose data has the type that its schema gives. */
+/** Builds an outbox event whose data is type-checked against the event's schema. */
 export function estateEvent<Type extends EventType>(
   type: Type,
   subject: string,
@@ -31,7 +31,7 @@ export function pillarEvent(type: Exclude<Of<'pillar'>, Relocation>, pillar: Nam
   return estateEvent(type, `/pillars/${pillar.pid}`, pillarData(pillar));
 }
 
-/** @param pillar at its new place */
+/** @param pillar the pillar at its new location */
 export function pillarMovedEvent(type: Relocation, pillar: NamedPillar, from: PillarPlace): OutboxDraft {
   return estateEvent(type, `/pillars/${pillar.pid}`, { ...pillarData(pillar), from: placeData(from) });
 }
@@ -44,7 +44,7 @@ function placeData({ tgtType, tgtId, pillarenv, name }: PillarPlace): EventData<
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }
 
-/** @param before if it had another parent, the event names that parent in `from` */
+/** @param before the previous state; if the parent has changed, the event names the old one in `from` */
 export function collectionEvent(
   type: Of<'collection'>,
   collection: Omit<CollectionRecord, 'tick'>,
@@ -74,7 +74,7 @@ export function minionEvent(
   return estateEvent(type, minionPath(minion), data);
 }
 
-/** @param minion at its new master */
+/** @param minion the minion under its new master */
 export function minionMovedEvent(minion: Omit<MinionRecord, 'tick'>, fromMaster: string): OutboxDraft {
   const data = { ...minionData(minion), from_master: fromMaster };
   return estateEvent('minion.moved', minionPath(minion), data);
@@ -102,7 +102,7 @@ export function minionPath({ master, id }: Pick<MinionRecord, 'master' | 'id'>):
   return `/masters/${master}/minions/${encodeURIComponent(id)}`;
 }
 
-/** The facts that hooks get. The free `properties` of an inventory are left out. */
+/** Returns the facts that hooks receive, which exclude the inventory's free-form `properties`. */
 function factsData({ hostname, os, ips, agent_type, roles }: InventoryFacts) {
   return {
     hostname: hostname ?? '',

@@ -11,21 +11,21 @@ export type Bookkeeping = Extract<
 
 export type Written = WriteResult & { atMs: number };
 
-/** The estate as the routes use it. change/submit.ts implements it. */
+/** The routes' interface to the estate, implemented in change/submit.ts. */
 export type Estate = {
   store: Omit<EstateStore, 'write' | 'stageImport' | 'applyImport' | 'swapSealed' | keyof AsyncDisposable>;
   incarnation(): Promise<string>;
   /**
-   * Takes a change through the whole pipeline, and commits it in one transaction.
-   * @param change a function, if the change should be built again when another write changes a record that it has read
-   * @throws as `Gate`; ColonnadeError for what the checks refuse
+   * Runs a change through the whole pipeline and commits it in one transaction.
+   * @param change pass a function to rebuild the change whenever another write modifies a record that it read
+   * @throws the errors of `Gate`; ColonnadeError if a check rejects the change
    */
   submit(change: Change | (() => Promise<Change>)): Promise<Written>;
-  /** The same pipeline up to the gate. Faults are returned instead of thrown. */
+  /** Runs the pipeline up to the gate, and returns problems instead of throwing them. */
   preview(change: Change): Promise<Outcome>;
-  /** For a bulk change, which is staged piece by piece and then submitted. */
+  /** Opens a stage for a bulk change, which is staged in batches and then submitted. */
   openStage(): Stage;
-  /** The pipeline's checks of one pillar. The planners of bulk changes call it as they read their records. */
+  /** Runs the pipeline's checks on one pillar. Bulk planners call this as they read each record. */
   checkPillar(
     asked: { door: Door; principal: Principal; estate: Pick<EstateStore, 'findPillar'> },
     pillar: PillarChange,
@@ -39,7 +39,7 @@ export type Estate = {
 
 type Page = { after: string | undefined; limit: number };
 
-/** All rows of a list of the store, however many pages they take. The list may change between two pages. */
+/** Yields every row of a paginated store listing. The list may change between pages. */
 export async function* everyRow<T>(
   read: (page: Page) => Promise<{ rows: readonly T[]; next: string | undefined }>,
 ): AsyncGenerator<T> {

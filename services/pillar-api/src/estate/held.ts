@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { HeldError } from '@colonnade/estate-store';
 
-/** The result of a write, or the error that names the protections which hold it. */
+/** Returns the result of a write, or its `HeldError` if protections hold it. */
 export function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
   return write.catch((thrown: unknown) => {
     if (thrown instanceof HeldError) return thrown;
@@ -9,9 +9,12 @@ export function orHeld<R>(write: Promise<R>): Promise<R | HeldError> {
   });
 }
 
-/** The store undoes a trial, and names the protections that would hold it. @throws what else the write would throw */
+/**
+ * Waits for a trial write, which the store rolls back, reporting the protections that would hold it.
+ * @throws any other error from the write
+ */
 export async function endOfTrial(trial: Promise<unknown>): Promise<HeldError> {
   const ended = await orHeld(trial);
   if (ended instanceof HeldError) return ended;
-  throw new ColonnadeError('internal', 'the store has kept a trial');
+  throw new ColonnadeError('internal', 'the store committed a trial write');
 }

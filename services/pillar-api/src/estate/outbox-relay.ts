@@ -26,32 +26,40 @@ type RelayOptions = {
   bus: Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
   events: Pick<Events, 'relayed' | 'relayLeads'>;
   lease: LeaseTerms<Lease>;
-  /** How long `finish` goes on publishing, milliseconds. */
+  /** How many milliseconds `finish` keeps publishing. */
   drainMs?: number;
 };
 
 export type Relay = {
-  /** Publishes one batch, if this process has the lease or can take it. @throws ColonnadeError of the store or the bus */
+  /**
+   * Publishes one batch, if this process holds the lease or can acquire it.
+   * @throws ColonnadeError from the store or the bus
+   */
   publish(signal: AbortSignal): Promise<NextRound>;
-  /** Publishes for two more seconds at most, so that the last writes need not wait for the next start. Gives the lease up. */
+  /**
+   * Publishes for up to two more seconds, so that the last writes need not wait for a restart, then releases the lease.
+   */
   finish(): Promise<void>;
 };
 
 const BATCH_ROWS = 100;
 const MEASURED_ROWS = 1000;
 const DRAIN_MS = 2000;
-/** The pause between two tries to take the lease from another process. Each try is a write on the store. */
+/** The delay between attempts to take the lease from another process. Each attempt writes to the store. */
 const ASK_AGAIN_MS = 1000;
 const PUBLISH_BUDGET_MS = 5000;
 const TOGETHER_BUDGET_MS = 2000;
-/** Each round costs a synced write on the store. So a long run of writes shares rounds, and a few writes do not wait. */
+/**
+ * Each round costs a synced write to the store. This rate limit batches sustained writes without delaying occasional
+ * ones.
+ */
 export const ROUNDS = { perSecond: 20, burst: 100 };
 
 /**
- * Publishes the outbox to the stream EVENTS: in clock order, as one atomic batch or one event after the other, each
- * dropped only after its acknowledgement. Only the process with the lease publishes. A relay that dies between
- * acknowledgement and drop leaves a row that is published again, under the same id: the stream drops the duplicate
- * inside its window, and consumers go by the clock.
+ * Publishes the outbox to the EVENTS stream in clock order, either as one atomic batch or one event at a time. A row is
+ * dropped only after it is acknowledged, and only the lease holder publishes. If a relay dies between those two steps,
+ * the row is published again with the same ID: the stream discards duplicates within its window, and consumers rely on
+ * the clock beyond that.
  */
 export function createRelay(options: RelayOptions): Relay {
   const { store } = options;
@@ -66,7 +74,7 @@ export function createRelay(options: RelayOptions): Relay {
     if ((await store.readOutbox(1)).length === 0) return;
     const fence = await lead.take();
     if (fence === undefined) return;
-    // Read under the lease: the rows that the last holder published and dropped must not come again.
+    // Read again under the lease, so as not to repeat rows that the previous holder published and dropped.
     const rows = await store.readOutbox(BATCH_ROWS);
     const { clock } = await readChanges(store);
     let last: OutboxRow | undefined;
@@ -92,7 +100,7 @@ export function createRelay(options: RelayOptions): Relay {
   return {
     publish: (signal) =>
       publishBatch(signal).catch(async (thrown: unknown) => {
-        // Another process may still reach the stream.
+        // Release the lease, since another process may still be able to reach the stream.
         await lead.giveUp();
         throw thrown;
       }),
@@ -110,12 +118,15 @@ export function createRelay(options: RelayOptions): Relay {
 /** The relay keeps its lease between rounds, and renews it only while there are events. An idle relay writes nothing. */
 function createLead({ lease: terms, events }: RelayOptions) {
   const lease = createLease(terms);
-  // A publish that began in time may take its whole budget, and must still end under the lease.
+  // A publish may use its whole budget, and must still finish before the lease expires.
   const marginMs = Math.min(terms.ttlMs / 2, PUBLISH_BUDGET_MS);
   let held: Lease | undefined;
   let askAgainAtMs = 0;
   return {
-    /** Takes or renews the lease, well before it runs out. @returns undefined while another process has it */
+    /**
+     * Acquires the lease, or renews it well before it expires.
+     * @returns undefined while another process holds it
+     */
     async take(): Promise<Lease | undefined> {
       const nowMs = performance.now();
       if (held === undefined ? nowMs < askAgainAtMs : lease.remainingMs() > marginMs + terms.ttlMs / 4)
@@ -136,7 +147,7 @@ function createLead({ lease: terms, events }: RelayOptions) {
   };
 }
 
-/** Reports the length and the age of the outbox. Every process does, with or without the lease. */
+/** Reports the outbox's length and age. Every process does this, with or without the lease. */
 export async function measureOutbox(
   store: Pick<EstateStore, 'readOutbox'>,
   events: Pick<Events, 'outboxSeen'>,
@@ -147,7 +158,7 @@ export async function measureOutbox(
   events.outboxSeen({ rows: waiting.length, oldestAgeMs });
 }
 
-/** @returns false if the rows must be published singly. Then those before a faulty row are published too. */
+/** @returns false if the rows must be published one at a time, which lets the rows before a bad one get through */
 async function publishTogether(
   { bus, events }: RelayOptions,
   rows: readonly ReturnType<typeof splitTrace>[],
@@ -164,17 +175,18 @@ async function publishTogether(
 }
 
 async function publishRow(options: RelayOptions, row: OutboxRow, incarnation: string): Promise<void> {
-  // The client would keep the message and send it after a reconnect, when another may have gone on long since.
+  // The client would buffer the message and send it after reconnecting, possibly long after another relay has taken
+  // over.
   if (!options.bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
   const { duplicate } = await options.bus.publishDurable(
-    // The acknowledgement of an earlier try may have been lost, with the process that waited for it.
+    // An earlier attempt may have succeeded without its process surviving to see the acknowledgement.
     { ...toMessage(row, incarnation), allowDuplicate: true },
     startCall(PUBLISH_BUDGET_MS),
   );
   options.events.relayed({ duplicate });
 }
 
-/** The CloudEvent of an outbox row: the same, to the byte, every time it is made. */
+/** Builds the CloudEvent for an outbox row. The result is byte-for-byte the same every time. */
 function toMessage(row: OutboxRow, incarnation: string): DurableMessage {
   if (!isEventType(row.type))
     throw new ColonnadeError('internal', 'the outbox holds an event of an unknown type');

@@ -9,7 +9,7 @@ export function pickSnapshot(store: Store, query: Partial<EstateQuery>): Promise
   return store.snapshot({ ...NOTHING, ...query });
 }
 
-/** The present clock, and the keys of what has changed since an earlier one. */
+/** Reads the current clock and the keys that have changed since an earlier one. */
 export function readChanges(store: Store, since?: Clock): Promise<EstateSnapshot> {
   return pickSnapshot(store, { since });
 }

@@ -2,10 +2,13 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { AUDIT_REASON, AUDIT_SUMMARY, ColonnadeError, clipText, LIMITS } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
-/** The annotations that the running request adds to its audit record. Its writes take their reason from here. */
+/** The current request's audit annotations. Its writes take their reason from here. */
 const running = new AsyncLocalStorage<{ notes: Record<string, string> | undefined }>();
 
-/** Runs a handler, and adds its annotations to `notes`. Background work that it wakes outlives them. */
+/**
+ * Runs a handler and collects its annotations in `notes`. They are detached afterward, because background work that the
+ * handler wakes outlives it.
+ */
 export async function collectNotes<T>(notes: Record<string, string>, handle: () => Promise<T>): Promise<T> {
   const held: { notes: typeof notes | undefined } = { notes };
   try {
@@ -19,7 +22,9 @@ export function annotate(annotations: Readonly<Record<string, string>>): void {
   Object.assign(running.getStore()?.notes ?? {}, annotations);
 }
 
-/** Says in the audit record what a write did, where its object does not. The text must hold no value. */
+/**
+ * Adds a summary to the audit record when the object alone doesn't show what a write did. It must not contain values.
+ */
 export function summarise(summary: string): void {
   annotate({ [AUDIT_SUMMARY]: clipText(summary, LIMITS.auditSearchChars) });
 }
@@ -28,7 +33,10 @@ export function presentReason(): string | undefined {
   return running.getStore()?.notes?.[AUDIT_REASON];
 }
 
-/** The annotation for the header `Colonnade-Reason`. @throws ColonnadeError `bad_request` */
+/**
+ * Converts the `Colonnade-Reason` header to an audit annotation.
+ * @throws ColonnadeError `bad_request`
+ */
 export function readReason(header: string | string[] | undefined): Record<string, string> {
   if (header === undefined) return {};
   const reason = decode(String(header))?.trim();
@@ -51,7 +59,7 @@ function refuse(why: string): ColonnadeError {
   return new ColonnadeError('bad_request', `the reason ${why}`, { field: 'Colonnade-Reason' });
 }
 
-/** Adds to each row the reason of its clock, where there is one. */
+/** Adds to each row the reason recorded for its clock, if any. */
 export async function withReasons<T extends { clock: number }>(
   store: Pick<EstateStore, 'readReasons'>,
   rows: readonly T[],

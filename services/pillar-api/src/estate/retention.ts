@@ -6,32 +6,38 @@ import { holdLease, type LeaseTerms } from '@colonnade/service-kit/jobs';
 import type { Events } from '../telemetry.ts';
 
 export type RetentionSettings = {
-  /** Newest versions kept of each pillar; undefined: all. */
+  /** How many recent versions of each pillar to keep, or undefined to keep all. */
   keepVersions: number | undefined;
-  /** Days a version is kept after it was replaced, or its pillar deleted; undefined: for ever. */
+  /** How many days to keep a version after it is replaced or its pillar is deleted, or undefined to keep it forever. */
   keepDays: number | undefined;
-  /** Between two runs, milliseconds; 0: only when asked. */
+  /** The interval between runs. With 0, retention runs only on request. */
   runMs: number;
 };
 
 export type RetentionRun = { removed: number; finished: boolean };
 
-/** Removes the versions that the settings do not keep. A run that uses up its time is continued by the next. */
+/**
+ * Removes the versions that fall outside the retention settings. If a run times out, the next one picks up where it
+ * stopped.
+ */
 export type HistoryRetention = {
   settings: RetentionSettings;
-  /** The pause between two scheduled runs, milliseconds; undefined if there are none. */
+  /** The interval between scheduled runs, or undefined if none are scheduled. */
   everyMs: number | undefined;
-  /** A scheduled run. The job holds the lease. @throws ColonnadeError `unavailable` */
+  /**
+   * Runs on schedule, with the job already holding the lease.
+   * @throws ColonnadeError `unavailable`
+   */
   runScheduled(signal: AbortSignal): Promise<void>;
   /**
-   * A run that a user has asked for. It takes the lease itself.
+   * Runs at a user's request, acquiring the lease itself.
    * @throws ColonnadeError `conflict` during another run | `unavailable`
    */
   run(budgetMs: number, by: string): Promise<RetentionRun>;
 };
 
 const SCHEDULED_BUDGET_MS = 10 * 60_000;
-/** Between two batches: other writes go first. */
+/** The pause between batches, which lets other writes go first. */
 const PAUSE_MS = 20;
 const DAY_MS = 86_400_000;
 
@@ -78,7 +84,7 @@ export function createRetention(settings: RetentionSettings, deps: Deps): Histor
     runScheduled: async (signal) => void (await trimOnRecord(SCHEDULED_BUDGET_MS, 'pillar-api', signal)),
     async run(budgetMs, by) {
       if (isRunning)
-        throw new ColonnadeError('conflict', 'old versions are being removed just now; try again later');
+        throw new ColonnadeError('conflict', 'old versions are already being removed; try again later');
       await using lease = await holdLease(deps.lease);
       if (lease === undefined)
         throw new ColonnadeError('conflict', 'another process is removing old versions; try again later');
@@ -91,7 +97,7 @@ function retentionOf({ keepVersions: keep, keepDays }: RetentionSettings): Reten
   return { keep, beforeMs: keepDays === undefined ? undefined : Date.now() - keepDays * DAY_MS };
 }
 
-/** The audit record of a run, scheduled or not. */
+/** Builds the audit record for a scheduled or requested run. */
 function describe(by: string): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'deletecollection',

@@ -9,17 +9,17 @@ import type { SchemaDraft } from '@colonnade/estate-store';
 import { objectOf, orderedText, parseValue, type Value } from '@colonnade/value';
 import { findUnknownKeyword } from '../schemas/keywords.ts';
 
-// A schema of a pillar as the store keeps it, and as people write it.
+// Converts a pillar schema between its stored form and the form that users write.
 
-/** @throws ColonnadeError `unprocessable` for a misspelled keyword, with which the schema would guard nothing */
+/** @throws ColonnadeError `unprocessable` for a misspelled keyword, which would silently check nothing */
 export function draftSchema(
   place: SchemaPlace,
   { required = false, schema = true }: SchemaDemands,
 ): SchemaDraft {
   const unknown = findUnknownKeyword(schema);
   if (unknown !== undefined) {
-    const why = `${clipText(unknown.keyword, 100)} in #${clipText(unknown.at, 200)} is no keyword of JSON Schema`;
-    throw new ColonnadeError('unprocessable', `schema: ${why}; correct it, or begin it with x-`, {
+    const why = `${clipText(unknown.keyword, 100)} in #${clipText(unknown.at, 200)} is not a JSON Schema keyword`;
+    throw new ColonnadeError('unprocessable', `schema: ${why}; correct it, or prefix it with x-`, {
       field: 'schema',
     });
   }
@@ -31,7 +31,7 @@ export function demandsOf({ isRequired, document }: SchemaDraft): { required: bo
   return { required: isRequired, schema: parseValue(document) };
 }
 
-/** The demands as one value, to compare and to show. */
+/** Combines `required` and `schema` into one value for comparison and display. */
 export function schemaForm(draft: SchemaDraft): Value {
   return objectOf(Object.entries(demandsOf(draft)));
 }

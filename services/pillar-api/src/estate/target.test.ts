@@ -21,7 +21,7 @@ const refusedFor = (asked: Asked, code: string, field: string) =>
   });
 
 describe('resolving a target', () => {
-  test('the canonical form of each target', async () => {
+  test('returns the canonical form of each target', async () => {
     const root = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' };
     assert.deepEqual(await resolveTarget(estate, { tgt_type: 'root' }, 'ann'), root);
     assert.deepEqual(await resolveTarget(estate, { tgt_type: 'root', tgt_id: 'root' }, 'ann'), root);
@@ -38,13 +38,13 @@ describe('resolving a target', () => {
     }
   });
 
-  test('a target that is not in the estate', async () => {
+  test('rejects a target that is not in the estate', async () => {
     await refusedFor({ tgt_type: 'minion', minion_id: 'web-1', master: 'm2' }, 'unknown_master', 'master');
     await refusedFor({ tgt_type: 'minion', minion_id: 'web-2', master: 'm1' }, 'unknown_minion', 'minion_id');
     await refusedFor({ tgt_type: 'collection', collection_id: 'c2' }, 'unprocessable', 'collection_id');
   });
 
-  test('a target that is told by halves, doubly or wrongly', async () => {
+  test('rejects an incomplete, conflicting or malformed target', async () => {
     await refusedFor({ tgt_type: 'minion', minion_id: 'web-1' }, 'unprocessable', 'master');
     await refusedFor({ tgt_type: 'minion', master: 'm1' }, 'unprocessable', 'minion_id');
     await refusedFor(
@@ -71,7 +71,7 @@ describe('resolving a target', () => {
     }
   });
 
-  test('a pillarenv the client sends changes nothing', async () => {
+  test('ignores a pillarenv sent by the client', async () => {
     const asked = zPillarCreate.parse({
       tgt_type: 'root',
       name: 'n',

@@ -19,9 +19,9 @@ type Asked = Pick<PillarCreate, 'tgt_type' | 'tgt_id' | 'minion_id' | 'master' |
 type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate'>;
 
 /**
- * Derives tgt_id and pillarenv from the target in the estate, whatever pillarenv the client sent. An unknown target is
- * refused.
- * @param user the owner of a template's defaults
+ * Derives tgt_id and pillarenv from the target in the estate, ignoring any pillarenv that the client sent. Rejects an
+ * unknown target.
+ * @param user the owner of template defaults
  * @throws ColonnadeError `unprocessable` | `unknown_master` | `unknown_minion`
  */
 export async function resolveTarget(estate: Lookup, asked: Asked, user: string): Promise<ResolvedTarget> {
@@ -48,7 +48,10 @@ function resolveRoot(asked: Asked): ResolvedTarget {
   return { ...rootTarget, pillarenv: asked.env ?? rootTarget.pillarenv };
 }
 
-/** A pillar in an environment that no master lists reaches nobody. @throws ColonnadeError `unprocessable` */
+/**
+ * Rejects an environment that no master lists, since its pillars would reach no minion.
+ * @throws ColonnadeError `unprocessable`
+ */
 export async function requireListed(
   store: Pick<EstateStore, 'listMasters'>,
   env = rootTarget.pillarenv,
@@ -61,7 +64,7 @@ export async function requireListed(
 async function resolveMinion(estate: Lookup, asked: Asked): Promise<ResolvedTarget> {
   refuseFields(asked, ['collection_id']);
   const minionId = oneId(asked, 'minion_id', zMinionId);
-  if (asked.master === undefined) throw refuse('master', 'a minion pillar needs the master of the minion');
+  if (asked.master === undefined) throw refuse('master', 'is required for a minion pillar');
   if ((await estate.getMaster(asked.master)) === undefined) {
     throw new ColonnadeError('unknown_master', 'master: no such master', { field: 'master' });
   }
@@ -87,19 +90,19 @@ async function requireTgtId(
 ): Promise<string> {
   refuseFields(asked, ['minion_id', 'master', 'collection_id']);
   const id = asked.tgt_id;
-  if (id === undefined) throw refuse('tgt_id', `a ${asked.tgt_type} pillar needs it`);
+  if (id === undefined) throw refuse('tgt_id', `is required for a ${asked.tgt_type} pillar`);
   if ((await find(id)) === undefined) throw refuse('tgt_id', `no such ${what}`, missing(what));
   return id;
 }
 
-/** The id comes under its own name or as tgt_id. If both are given, they must agree. */
+/** The ID may be given in its own field or as tgt_id. If both are given, they must match. */
 function oneId(
   asked: Asked,
   field: 'minion_id' | 'collection_id',
   schema: typeof zMinionId | typeof zCollectionId,
 ): string {
   const id = asked[field] ?? asked.tgt_id;
-  if (id === undefined) throw refuse(field, `a ${asked.tgt_type} pillar needs it`);
+  if (id === undefined) throw refuse(field, `is required for a ${asked.tgt_type} pillar`);
   if (asked.tgt_id !== undefined && asked.tgt_id !== id) throw refuse('tgt_id', `does not match ${field}`);
   const checked = schema.safeParse(id);
   if (checked.success) return id;
@@ -111,5 +114,5 @@ function oneId(
 
 function refuseFields(asked: Asked, fields: readonly (keyof Asked)[]): void {
   const found = fields.find((field) => asked[field] !== undefined);
-  if (found !== undefined) throw refuse(found, `does not belong to a ${asked.tgt_type} pillar`);
+  if (found !== undefined) throw refuse(found, `is not allowed for a ${asked.tgt_type} pillar`);
 }

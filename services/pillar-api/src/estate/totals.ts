@@ -2,7 +2,7 @@ import { type Route, route } from '@colonnade/bus';
 import { estateTotals } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
-/** The bus endpoint that counts the estate for the log of a generation. */
+/** The bus endpoint that reports estate totals for a generation's log. */
 export function totalsRoute(store: Pick<EstateStore, 'countMinions' | 'countPillarsNamed'>): Route {
   return route(estateTotals, async () => ({
     nodes: await store.countMinions(),

@@ -7,8 +7,8 @@ type Ability = Awaited<ReturnType<Bus['listServices']>>[number]['abilities'][num
 const OF_THE_STORE = ['pillar-api', 'pillar-merger'];
 
 /**
- * Refuses a write that a running process could not read.
- * @param consequence completes "1 process of an earlier release …"
+ * Rejects a write that an older running process could not read.
+ * @param consequence completes the sentence "1 process of an earlier release …"
  * @throws ColonnadeError `conflict` | `bus_unavailable`
  */
 export async function requireUpgraded(

@@ -1,20 +1,20 @@
-// How stored fields appear in answers, exports and events.
+// How stored fields appear in responses, exports and events.
 import { readOutline, SECRET_MASK } from '@colonnade/contracts';
 import type { PillarRecord } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 
-/** The one place where a secret's value becomes the mask. */
+/** The only place where a secret's value is replaced with the mask. */
 export function shownValue(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
   return pillar.isSecret ? SECRET_MASK : pillar.value;
 }
 
-/** The fields `outline` and `hidden` of a pillar that has an outline. It holds no secret. */
+/** Returns the `outline` and `hidden` fields of a pillar that has an outline. Outlines never contain secrets. */
 export function outlineFields({ value }: Pick<PillarRecord, 'value'>): { outline?: Value; hidden?: boolean } {
   const outline = readOutline(value);
   return outline === undefined ? {} : { outline: outline.value, hidden: outline.hidden };
 }
 
-/** What an answer shows of a pillar, for the size of a page. */
+/** Returns the content that a response shows for a pillar, for measuring page size. */
 export function shownContent(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Value {
   return readOutline(pillar.value)?.value ?? shownValue(pillar);
 }
@@ -27,7 +27,7 @@ export function viewOptionalTime(epochMs: number | undefined): string | null {
   return epochMs === undefined ? null : viewTime(epochMs);
 }
 
-/** The field `serve` of a master. `live` is left out everywhere, so that earlier programs see nothing new. */
+/** Returns a master's `serve` field. `live` is always omitted, so that older programs see nothing new. */
 export function serveField(serve: 'live' | 'generation' | undefined): { serve?: 'generation' } {
   return serve === 'generation' ? { serve } : {};
 }

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { ColonnadeError, startCall } from '@colonnade/contracts';
 import { waitForHooks } from './wait-for-hooks.ts';
 
-test('only a request that waited its whole minute says that the hooks still run', async (t) => {
+test('reports that hooks may still be running only after waiting the full minute', async (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => nowMs);
   const failAfter = (ms: number) =>
@@ -12,5 +12,5 @@ test('only a request that waited its whole minute says that the hooks still run'
       throw new ColonnadeError('unavailable', 'no answer');
     });
   await assert.rejects(failAfter(10), { message: 'no answer' });
-  await assert.rejects(failAfter(59_998), { code: 'unavailable', message: /after 60 s.*: ask again/u });
+  await assert.rejects(failAfter(59_998), { code: 'unavailable', message: /within 60 s.*: ask again/u });
 });

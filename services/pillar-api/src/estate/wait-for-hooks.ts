@@ -1,12 +1,12 @@
 import { type Call, ColonnadeError, restartCall } from '@colonnade/contracts';
 
-/** Longer than other requests may take, because hooks ask other systems. */
+/** Longer than the usual request timeout, because hooks call other systems. */
 const HOOKS_BUDGET_S = 60;
 
 /**
- * Asks hook-runner to run hooks, and waits a minute for them.
+ * Asks hook-runner to run hooks, and waits up to a minute for them.
  * @param advice what the caller can do if they take longer
- * @throws what `ask` throws; ColonnadeError `unavailable` with the advice after that minute
+ * @throws any error from `ask`; ColonnadeError `unavailable` with the advice on timeout
  */
 export async function waitForHooks<T>(
   call: Call,
@@ -18,7 +18,7 @@ export async function waitForHooks<T>(
     return await ask(restartCall(HOOKS_BUDGET_S * 1000, call));
   } catch (cause) {
     if (Math.ceil((performance.now() - beganMs) / 1000) < HOOKS_BUDGET_S) throw cause;
-    const why = `the hooks have not ended after ${HOOKS_BUDGET_S} s, and may still run: ${advice}`;
+    const why = `the hooks did not finish within ${HOOKS_BUDGET_S} s and may still be running: ${advice}`;
     throw new ColonnadeError('unavailable', why, { cause });
   }
 }

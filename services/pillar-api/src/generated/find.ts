@@ -18,7 +18,7 @@ type Store = Pick<
   'snapshot' | 'listOutlines' | 'listMinions' | 'listMasters' | 'listCollections'
 >;
 
-/** All slots of the estate, in groups: the shared slots of one pillar, or the own slots of some minions. */
+/** Yields all slots in groups: either the shared slots of one pillar, or the per-minion slots of a page of minions. */
 export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
   let hasOwn = false;
   for await (const pillar of everyRow((page) => store.listOutlines(page))) {
@@ -38,8 +38,8 @@ export async function* findAllSlots(store: Store): AsyncGenerator<Slot[]> {
 }
 
 /**
- * The own slots of these minions, in groups. An unregistered id has none.
- * @param asked names of pillars `generated/ID` that count as needed
+ * Yields the per-minion slots of these minions in groups. An unregistered minion has none.
+ * @param asked names of `generated/ID` pillars to treat as needed
  */
 export async function* findSlotsOf(
   store: Store,
@@ -54,7 +54,7 @@ export async function* findSlotsOf(
   }
 }
 
-/** Among the pillars of one minion, the generated values whose recipe no longer reaches it. */
+/** Finds the generated values, among one minion's pillars, whose recipe no longer applies to that minion. */
 export async function findOrphans(store: Store, pillars: readonly PillarRecord[]): Promise<PillarRecord[]> {
   const generated = pillars.filter(isGenerated);
   const env = parseEnv(generated[0]?.pillarenv ?? '');
@@ -75,15 +75,15 @@ export async function readOwnPillars(
 }
 
 /**
- * A minion has a slot for each recipe in its scopes, in any environment of its master. A recipe that is overridden
- * for the minion makes nothing and renews nothing. Shared scopes are read once.
+ * A minion has a slot for each recipe in its scopes, in any of its master's environments. A recipe that is overridden
+ * for the minion is neither generated nor renewed. Shared scopes are read only once.
  */
 async function openFinder(store: Store) {
   const tree = createCollectionTree(await store.listCollections());
   const envsOf = new Map((await store.listMasters()).map(({ id, envs }) => [id, envs]));
   const scopes = new Map<string, ReturnType<typeof scopeOf>>();
   const viewsOf = (minion: MinionRecord) => {
-    // A collection may be newer than the tree. The write of that membership brings another look.
+    // Skip collections that are newer than the tree. Writing that membership triggers another pass.
     const known = { ...minion, collections: minion.collections.filter((id) => tree.get(id) !== undefined) };
     const pillarenvs = [AUTO_ENV, ...(envsOf.get(minion.master) ?? []).map((env) => `${AUTO_ENV},${env}`)];
     return pillarenvs.map((pillarenv) => resolveScopes(pillarenv, known, tree).scopes);
@@ -98,7 +98,7 @@ async function openFinder(store: Store) {
     return all.flatMap(({ minion, views }) => {
       const ownScope = minionEnv(minion.id, minion.master);
       const sources = [...new Set(views.flat())].flatMap((scope) => scopes.get(scope)?.sources ?? []);
-      // An import can copy a recipe with its id. The nearest copy counts.
+      // An import can copy a recipe along with its ID. The most specific copy wins.
       const found = sources.map((source) => ownSlot(source, minion, pillarsOf(ownScope)));
       const slots = [...new Map(found.map((slot) => [slot.place.name, slot])).values()];
       const hasRival = ({ pillar }: Slot['source']) =>
@@ -120,7 +120,7 @@ function scopeOf(pillars: readonly PillarRecord[]) {
   return { pillars, sources: pillars.flatMap(sourcesIn).filter(({ recipe }) => recipe.per === 'minion') };
 }
 
-/** The names that a merge of these scopes refers to. A merge that fails needs none. */
+/** Returns the names that a merge of these scopes refers to, or none if the merge fails. */
 function namesNeededBy(scopes: readonly string[], pillarsOf: (scope: string) => readonly PillarRecord[]) {
   try {
     return neededKeys(layeredKeys(mergeScopes(scopes, pillarsOf)))

@@ -7,9 +7,10 @@ import { createMasterCheck } from '../minions/register-minion.ts';
 import { findSlotsOf } from './find.ts';
 import { isRaced, type MakeParts, makeOnRecord } from './make.ts';
 
-const NO_SLOT = 'only a registered minion gets it, from a recipe in its own collections and environments';
+const NO_SLOT =
+  'it is generated only for a registered minion, from a recipe in its own collections or environments';
 
-/** The bus endpoint by which a merger gets the values that a minion lacks. It never replaces a value. */
+/** The bus endpoint that a merger calls to generate a minion's missing values. It never replaces a value. */
 export function generateRoute(parts: MakeParts & { estate: Estate; keys: KeySet; auditor: Auditor }): Route {
   const { store } = parts.estate;
   const checkMaster = createMasterCheck(store, parts.keys);

@@ -11,21 +11,21 @@ import { scheduledMs } from './slots.ts';
 
 /** Decides when this process looks for generated values that are missing or due. */
 export type Generator = {
-  /** Call it after each write of the estate. */
+  /** Call this after each write to the estate. */
   notice(mutations: readonly Mutation[]): void;
   /** Asks for a pass over the whole estate. */
   ask(): void;
   isDue(): Promise<boolean>;
-  /** One round of the job, under the lease. */
+  /** Runs one round of the job while the lease is held. */
   run(round: Round): Promise<void>;
   /** What this process found in its last pass over the whole estate. */
   lastPass(): Pick<Pass, 'overdue' | 'authorities'> | undefined;
 };
 
-/** The period finds what a killed process has left. */
+/** A periodic pass picks up any work that a killed process left behind. */
 const PERIOD_MS = 600_000;
 const RETRY = { firstMs: 2000, maxMs: PERIOD_MS };
-/** In a large estate, something is always due. The rest after a pass keeps the search below a fifth of the time. */
+/** In a large estate, something is always due. Resting after each pass limits searching to a fifth of the time. */
 const REST_FACTOR = 4;
 
 export function createGenerator(store: Estate['store'], parts: PassParts): Generator {
@@ -61,7 +61,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
         per === undefined && mutation.kind !== 'pillar.restore' ? scheduledMs(marker, every as string) : 0,
       );
     }
-    // A new reference, a deleted override or a moved collection can make a recipe count.
+    // A new reference, a deleted override or a moved collection can bring a recipe into effect.
     const mayUncover = outline
       ? !outline.generated
       : /^(?:pillar\.delete|collection\.|master\.)/u.test(mutation.kind);
@@ -81,7 +81,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
     const changed = [...minions.values()];
     minions.clear();
     const pass = await runPass(findSlotsOf(store, changed), parts, round);
-    // Only a pass over all reports to health.
+    // Only a full pass reports to the health check, so request one after a failure.
     askAt(pass.isUnfinished ? 0 : pass.nextMs);
   };
 
@@ -95,7 +95,7 @@ export function createGenerator(store: Estate['store'], parts: PassParts): Gener
       const seen = notices;
       const { rows } = await store.listOutlines({ after: undefined, limit: 1 });
       if (rows.length > 0) return true;
-      // An estate without outlines costs no lease.
+      // Don't take the lease for an estate without outlines.
       if (seen === notices) startOver();
       last = undefined;
       return false;

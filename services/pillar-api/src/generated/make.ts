@@ -26,7 +26,7 @@ export type MakeParts = { estate: Pick<Estate, 'submit'>; kms: Pick<Kms, 'tryCha
 /** The slots that got no new value, and why. */
 export type Failures = Map<Slot, ColonnadeError>;
 
-/** Another writer was faster, or the pillar or its minion is gone. */
+/** These codes mean that another writer got there first, or that the pillar or its minion is gone. */
 const RACED: ReadonlySet<ErrorCode> = new Set([
   'already_exists',
   'precondition_failed',
@@ -38,15 +38,15 @@ export function isRaced({ code }: ColonnadeError): boolean {
   return RACED.has(code);
 }
 
-/** The change of one pillar, whose `markers` are still empty. */
+/** A pending change to one pillar, whose `markers` have no values yet. */
 type Order = { slots: [Slot, ...Slot[]]; outline: Outline; markers: ValueObject[]; change: PlacedChange };
 type Draft = { slots: readonly Slot[]; mutation: Mutation };
 
 /**
- * Gives each slot a new value, in one transaction. The store refuses a pillar that another writer has created or changed
- * since it was read, so racing callers leave exactly one value.
- * @param slots of at most LIMITS.batchPillars pillars
- * @throws ColonnadeError if crypto-kms or the store does not answer
+ * Generates a new value for each slot in one transaction. The store rejects a pillar that another writer has created or
+ * changed since it was read, so exactly one value survives a race.
+ * @param slots must span at most LIMITS.batchPillars pillars
+ * @throws ColonnadeError if crypto-kms or the store does not respond
  */
 async function makeValues(parts: MakeParts, slots: readonly Slot[], call: Call): Promise<Failures> {
   const failures: Failures = new Map();
@@ -83,7 +83,7 @@ async function makeValues(parts: MakeParts, slots: readonly Slot[], call: Call):
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError) || thrown.retryable) throw thrown;
       if (some.length === 1) fail(some[0]?.slots ?? [], thrown);
-      // One pillar fails its whole batch.
+      // One bad pillar fails the whole batch, so retry them individually.
       else for (const one of some) await write([one]);
     }
   };
@@ -91,7 +91,10 @@ async function makeValues(parts: MakeParts, slots: readonly Slot[], call: Call):
   return failures;
 }
 
-/** The mutation that gives one slot a new value. @throws ColonnadeError of crypto-kms */
+/**
+ * Builds the mutation that gives one slot a new value.
+ * @throws ColonnadeError from crypto-kms
+ */
 export async function draftValue(
   kms: MakeParts['kms'],
   slot: Slot,
@@ -104,10 +107,13 @@ export async function draftValue(
   return draftOf(order, result).mutation;
 }
 
-/** The author of the values that no user asked for. */
+/** The author recorded for values that no user requested. */
 const GENERATOR = 'pillar-api';
 
-/** Makes the values, with audit records of its own. @param user who caused it, for these records */
+/**
+ * Generates the values and writes its own audit records.
+ * @param user the user to name in those records
+ */
 export async function makeOnRecord(
   parts: MakeParts & { auditor: Auditor },
   slots: readonly Slot[],
@@ -153,7 +159,9 @@ function orderOf(slots: Order['slots'], dropsPrevious: boolean): Order {
   return { slots, outline, markers, change: { context: place, keep, set: [], generate } };
 }
 
-/** The marker of a minion's own pillar: the present recipe without `per`, and the value that the minion has. */
+/**
+ * Builds the marker for a minion's own pillar from the current recipe (without `per`) and the minion's current value.
+ */
 function ownMarkerOf({ source: { marker }, held }: Slot): ValueObject {
   const recipe = objectOf(entriesOf(recipeOf(marker)).filter(([option]) => option !== 'per'));
   const { id, rotated_at } = stateOf(marker) ?? {};

@@ -7,26 +7,26 @@ import { dueAtMs, type Slot, showSlot, showSource, timeIn } from './slots.ts';
 
 export type PassParts = MakeParts & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
 
-/** The values of one recipe that are due, and could not be made. */
+/** The values of one recipe that are due but could not be generated. */
 export type Overdue = {
   count: number;
-  /** The first of them, and its error. */
+  /** The first such value and its error. */
   example: string;
-  /** A minion lacks its value, or a certificate has ended. */
+  /** Whether a minion is missing its value or a certificate has expired. */
   isUrgent: boolean;
 };
 
 export type Pass = {
   hasRecipes: boolean;
-  /** When the first of the values that were left alone is due, milliseconds since 1970. */
+  /** When the earliest of the remaining values is due, in epoch milliseconds. */
   nextMs: number;
-  /** By the place of the recipe. */
+  /** Keyed by the recipe's location. */
   overdue: Map<string, Overdue>;
-  /** Something failed, or was changed meanwhile. */
+  /** Whether something failed or was changed concurrently. */
   isUnfinished: boolean;
   /** Empty unless the estate has certificates. */
   authorities: readonly Authority[];
-  /** Milliseconds spent on making values. */
+  /** The time spent generating values. */
   makingMs: number;
 };
 
@@ -35,8 +35,9 @@ const BATCH_BUDGET_MS = 60_000;
 const LIST_BUDGET_MS = 5000;
 
 /**
- * Makes the values of all slots that are due. A value that was made is not due again, so an interrupted pass starts over.
- * @throws ColonnadeError `unavailable`: the store cannot be read | `conflict`: the lease is lost
+ * Generates the values of all slots that are due. A fresh value is not due again, so an interrupted pass can simply
+ * start over.
+ * @throws ColonnadeError `unavailable` if the store cannot be read | `conflict` if the lease is lost
  */
 export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, round: Round): Promise<Pass> {
   const pass: Pass = {
@@ -47,7 +48,7 @@ export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, r
     authorities: [],
     makingMs: 0,
   };
-  // After an outage the pass only counts what is overdue, instead of waiting for each batch.
+  // Once an outage is detected, only count the overdue values instead of waiting for each batch to fail.
   let outage: ColonnadeError | undefined;
   const noteOutage = (thrown: unknown): undefined => {
     if (!(thrown instanceof ColonnadeError)) throw thrown;

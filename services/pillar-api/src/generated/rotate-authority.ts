@@ -13,7 +13,10 @@ export type RotationParts = {
   config: { requestBudgetMs: number };
 };
 
-/** @returns the step that the CA is at @throws ColonnadeError `not_found` | `conflict` */
+/**
+ * @returns the CA's current rotation step
+ * @throws ColonnadeError `not_found` | `conflict`
+ */
 export async function requireRotatable(
   { estate, kms, generator }: RotationParts,
   name: string,
@@ -28,20 +31,23 @@ export async function requireRotatable(
   throw new ColonnadeError('conflict', `the last step has not reached ${showSlot(behind)}: ${how}`);
 }
 
-/** Takes the step after this one. @throws ColonnadeError of crypto-kms */
+/**
+ * Advances the CA to its next rotation step.
+ * @throws ColonnadeError from crypto-kms
+ */
 export async function rotateAuthority(
   { kms, generator, config }: RotationParts,
   principal: Principal,
   at: { name: string; step: number },
   call: Call,
 ): Promise<Authority> {
-  // In a large estate, the search before it takes longer than a request may.
+  // Restart the deadline, because in a large estate the preceding search can use it up.
   const next = await kms.rotateAuthority(principal, at, restartCall(config.requestBudgetMs, call));
   generator.ask();
   return next;
 }
 
-/** The pillarenvs that hold a recipe of a certificate from this CA. */
+/** Finds the pillarenvs that contain a certificate recipe for this CA. */
 export async function findScopesOfAuthority(store: Estate['store'], name: string): Promise<string[]> {
   const scopes = new Set<string>();
   for await (const pillar of everyRow((page) => store.listOutlines(page)))
@@ -50,7 +56,7 @@ export async function findScopesOfAuthority(store: Estate['store'], name: string
   return [...scopes];
 }
 
-/** A certificate of this CA that the next step would cut off from its peers. */
+/** Finds a certificate from this CA that the next step would cut off from its peers. */
 async function findBehind(store: Estate['store'], { name, bundle }: Authority) {
   const isBehind = (slot: Slot) => {
     const { recipe } = slot.source;

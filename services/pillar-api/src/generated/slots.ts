@@ -21,21 +21,27 @@ import type { MinionKey } from '../minions/reach.ts';
 import { isOtherCertificate, recipeAt } from '../secrets/outlines/made.ts';
 import { readRecipe } from '../secrets/outlines/plan.ts';
 
-/** Where generated values belong, and when they are due. No I/O. */
+/** Works out where generated values are stored and when they are due, without any I/O. */
 
 /** A stored `!generate`. */
 export type Source = { pillar: PillarRecord; path: readonly Step[]; marker: ValueObject; recipe: Recipe };
 
-/** The place of one generated value: the recipe's own marker, or a minion's pillar `generated/ID`. */
+/** The location of one generated value: the recipe's own marker, or a minion's `generated/ID` pillar. */
 export type Slot = {
   source: Source;
   place: PillarPlace;
-  /** The pillar at that place, and its marker with the value. Undefined: the minion lacks it. */
+  /**
+   * The pillar at that location, and the marker that holds the value. Both are undefined if the minion has no value
+   * yet.
+   */
   stored: PillarRecord | undefined;
   held: ValueObject | undefined;
 };
 
-/** The recipes of a pillar. A damaged outline has none: its merges report it, and other values must go on. */
+/**
+ * Returns a pillar's recipes. A damaged outline has none, so that it doesn't block other values; merges report the
+ * damage.
+ */
 export function sourcesIn(pillar: PillarRecord): Source[] {
   try {
     const outline = pillar.isSecret ? readOutline(pillar.value) : undefined;
@@ -62,7 +68,7 @@ export function isGenerated({ name, value }: Pick<PillarRecord, 'name' | 'value'
   return isGeneratedName(name) && readOutline(value)?.generated === true;
 }
 
-/** Whether a pillar is a minion's own certificate, whose names would be wrong for the minion of another place. */
+/** Whether a pillar is a per-minion certificate whose names would be wrong if it moved to `place`. */
 export function hasOtherNamesAt(pillar: PillarRecord, place: PillarPlace): boolean {
   if (!isGenerated(pillar)) return false;
   const recipe = readRecipe({ path: [], marker: readOutline(pillar.value)?.value as ValueObject });
@@ -83,21 +89,21 @@ export function ownSlot(source: Source, { master, id }: MinionKey, own: readonly
   return { source, place: { ...minionTarget(id, master), name }, stored, held };
 }
 
-/** A time in the state of a marker, in milliseconds since 1970. Undefined: it has none. */
+/** Reads a timestamp from a marker's state as epoch milliseconds, or undefined if it is missing. */
 export function timeIn(marker: ValueObject | undefined, member: string): number | undefined {
   const ms = Date.parse(String((marker && stateOf(marker))?.[member]));
   return Number.isNaN(ms) ? undefined : ms;
 }
 
-/** When the schedule or the life of a certificate ends a value. Infinity: never. */
+/** Returns when a value is due for scheduled rotation or certificate renewal, or Infinity if never. */
 export function scheduledMs(held: ValueObject, every: string | undefined): number {
   const rotatesMs = every === undefined ? Infinity : (timeIn(held, 'made_at') ?? 0) + durationMs(every);
   return Math.min(rotatesMs, timeIn(held, 'renew_at') ?? Infinity);
 }
 
 /**
- * When a slot needs its next value, in milliseconds since 1970. 0: at once.
- * @param bundle the present bundle of its CA, if that is known
+ * Returns when a slot needs its next value, in epoch milliseconds, or 0 for immediately.
+ * @param bundle the current bundle of its CA, if known
  */
 export function dueAtMs(slot: Slot, bundle: string | undefined): number {
   const { held, source } = slot;
@@ -107,26 +113,27 @@ export function dueAtMs(slot: Slot, bundle: string | undefined): number {
 }
 
 /**
- * A rotation for all minions stores `rotated_at` in the recipe, and `dropped_at` if it drops the previous values. Each
- * minion's value notes the `rotated_at` that it was made for, so the clocks of two hosts are never compared.
+ * Rotating for all minions stores `rotated_at` in the recipe, plus `dropped_at` if the previous values are dropped.
+ * Each minion's value records the `rotated_at` that it was generated for, so clocks on different hosts are never
+ * compared.
  */
 export function isMadeBefore({ held, source }: Slot, time: 'rotated_at' | 'dropped_at'): boolean {
   return (timeIn(held, 'rotated_at') ?? 0) < (timeIn(source.marker, time) ?? 0);
 }
 
-/** Whether a slot holds a certificate from another step of its CA. */
+/** Whether a slot holds a certificate from a different rotation step of its CA. */
 export function hasOtherBundle({ held }: Slot, bundle: string | undefined): boolean {
   const current = held && stateOf(held)?.current;
   return bundle !== undefined && isMapping(current) && current.ca !== bundle;
 }
 
-/** Such as `postgres:admin in collection db`. */
+/** Describes a recipe's location, such as `postgres:admin in collection db`. */
 export function showSource({ pillar, path }: Source): string {
   const { tgtType, tgtId, pillarenv, name } = pillar;
   return `${showPath(path, name)} in ${tgtType === 'root' ? pillarenv : `${tgtType} ${tgtId}`}`;
 }
 
-/** The same with the minion, for a minion's own value. */
+/** Like `showSource`, but also names the minion for a per-minion value. */
 export function showSlot({ source, place }: Slot): string {
   const env = parseEnv(place.pillarenv);
   const isOwn = source.recipe.per === 'minion' && env.kind === 'minion';

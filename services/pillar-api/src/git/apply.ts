@@ -26,7 +26,7 @@ type ApplyAsk = Omit<PlanAsk, 'repository'> & {
 
 const TRIES = 3;
 
-/** The store says these when somebody wrote between the plan and the switch. */
+/** The store returns these codes when another write lands between the plan and the commit. */
 const RACED: readonly ErrorCode[] = ['precondition_failed', 'not_found', 'conflict'];
 
 const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = {
@@ -41,8 +41,9 @@ const REFUSALS: Readonly<Record<Plan['problems'][number]['code'], ErrorCode>> = 
 };
 
 /**
- * Plans, and makes the changes and the commit count in one transaction. If the estate changes in between, it plans again.
- * @throws ColonnadeError for the plan's first problem; `precondition_failed` if it is not the confirmed plan
+ * Plans the files, then stores the changes and the applied commit in one transaction. Plans again if the estate changes
+ * in between.
+ * @throws ColonnadeError for the plan's first problem; `precondition_failed` if the plan differs from the confirmed one
  */
 export async function applyFiles(parts: PlanParts, ask: ApplyAsk): Promise<Plan> {
   const { store } = parts.estate;
@@ -57,9 +58,12 @@ export async function applyFiles(parts: PlanParts, ask: ApplyAsk): Promise<Plan>
       if (!(thrown instanceof ColonnadeError) || !RACED.includes(thrown.code)) throw thrown;
       const isRace = (await readChanges(store)).clock.tick !== plan.estate.clock.tick;
       if (!isRace || thrown.field === 'propose') throw thrown;
-      // The caller's rights and the files' ancestry were checked for the repository as it was.
+      // The caller's permissions and the files' ancestry were checked against the repository's earlier state.
       if ((await store.getRepository(ask.repository.id))?.tick !== ask.repository.tick)
-        throw refuse('precondition_failed', 'the repository has changed meanwhile, perhaps by another apply');
+        throw refuse(
+          'precondition_failed',
+          'the repository has changed in the meantime, possibly because of another apply',
+        );
       if (tried === TRIES && thrown.code === 'conflict') throw thrown;
       if (tried === TRIES)
         throw refuse('precondition_failed', `the estate kept changing (${thrown.message})`, {

@@ -4,9 +4,9 @@ import { isMarker, markersIn, writePath, writeReference } from '@colonnade/value
 import { stepsOf } from '../effects/rows.ts';
 import { diffValues } from '../history/diff.ts';
 
-// How plans and proposals show the changes of records.
+// Formats record changes for plans and proposals.
 
-/** A record in its file form. A side is undefined where the record does not exist. */
+/** A record in its file form. `before` is undefined for a new record, and `after` for a deleted one. */
 export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
   /** The name of the pillar. For a schema, the name of the pillar that it checks. */
   name?: string | undefined;
@@ -18,7 +18,7 @@ export type Compared = Pick<ChangeRow, 'kind' | 'scope'> & {
 
 const SECRET_TAGS = new Set(['!secret', '!sealed', '!generate', '!secret-ref', '!secret-text']);
 
-/** The rows that an answer has room for. Deletions and secrets come first. */
+/** Returns the rows that fit in a response, with deletions and secrets first. */
 export function showRows(rows: readonly ChangeRow[]): { changes: ChangeRow[]; changes_more: number } {
   const rank = ({ op, secret }: ChangeRow) => (op === 'delete' ? 0 : secret ? 1 : 2);
   const first = rows.toSorted((a, b) => rank(a) - rank(b)).slice(0, LIMITS.diffChanges);
@@ -38,7 +38,7 @@ export function opOf({
 export function changeRows({ kind, scope, name, before, after, hidden }: Compared): ChangeRow[] {
   const row = (path: string, sides: Pick<ChangeRow, 'before' | 'after'>): ChangeRow => {
     const [had, has] = [holdsSecret(sides.before), holdsSecret(sides.after)];
-    // The old value may be the one that becomes secret.
+    // Mask the old value, since it may be the one that is becoming secret.
     const shown = has && !had && sides.before !== undefined ? SECRET_MASK : sides.before;
     return {
       op: opOf(sides),
@@ -70,7 +70,7 @@ function holdsSecret(form: Value = null): boolean {
   return markersIn(form).some(({ tag }) => SECRET_TAGS.has(tag));
 }
 
-/** A few large values must not push other changes out, so rows beyond the limit lose only their values. */
+/** Rows beyond the size limit lose only their values, so that a few large values cannot crowd out other changes. */
 function withinBytes(rows: readonly ChangeRow[]): ChangeRow[] {
   let left: number = LIMITS.diffBytes;
   return rows.map(({ before, after, ...row }) => {

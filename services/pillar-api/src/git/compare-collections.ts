@@ -12,13 +12,13 @@ import { branchOf, namedIn, ownsAll, type Parents, parentsOf } from './ownership
 import type { Lined } from './read-files.ts';
 
 type File = FileOf<'collection'>;
-/** The collections of others, and those of the files. */
+/** The collections in the files, plus those that the repository does not own. */
 export type Tree = ReadonlyMap<string, CollectionRecord>;
 
 /**
  * Plans new and changed collections, parents first.
- * @param owner of new trees
- * @returns the collections after the apply
+ * @param owner the owner of new trees
+ * @returns the collections as they will be after the apply
  */
 export async function compareCollections(
   comparison: Comparison,
@@ -35,7 +35,7 @@ export async function compareCollections(
     const scope = { kind: 'collection', id: record.id } as const;
     const found = estate.collections.get(record.id);
     const next = recordOf(record, found?.owner ?? tree.get(record.parent ?? '')?.owner ?? owner);
-    // Also a refused one exists for the later records, so that one fault gives one problem.
+    // Add the collection even if it is rejected, so that one mistake doesn't cascade into later records.
     if (found === undefined || estate.isOwned(scope)) tree.set(record.id, next);
     await attempt(comparison, { line, scope }, async () => {
       checkPlace(parents, next);
@@ -66,14 +66,14 @@ function recordOf({ id, name, parent, rule }: File, owner: string): CollectionRe
 
 function checkPlace(parents: Parents, { id, parentId }: CollectionRecord): void {
   if (parentId !== undefined && !parents.has(parentId))
-    throw invalid(`parent: no file has the collection ${parentId}`);
+    throw invalid(`parent: no file defines the collection ${parentId}`);
   const branch = branchOf(parents, id);
-  if (new Set(branch).size < branch.length) throw invalid('parent: the parents form a circle');
+  if (new Set(branch).size < branch.length) throw invalid('parent: the parents form a cycle');
   if (branch.length > LIMITS.collectionDepth)
-    throw invalid(`parent: a tree has at most ${LIMITS.collectionDepth} levels`);
+    throw invalid(`parent: a tree can have at most ${LIMITS.collectionDepth} levels`);
 }
 
-/** A foreign parent would give its secrets to the members, and a rule can choose any minion. */
+/** A parent outside the repository would pass its secrets to the members, and a rule can select any minion. */
 function checkOwned(
   { estate }: Comparison,
   found: CollectionRecord | undefined,
@@ -86,15 +86,15 @@ function checkOwned(
   const isBelowTop = above.some((one) => tops.includes(one));
   if (!isBelowTop && !tops.includes(id)) throw notOwned();
   if (!isBelowTop && next.parentId !== found?.parentId)
-    throw needsAll('parent: a move of its top collection');
-  if (next.rule !== found?.rule) throw needsAll('rule: a change of a rule');
+    throw needsAll("parent: moving the repository's top collection");
+  if (next.rule !== found?.rule) throw needsAll('rule: changing a rule');
 }
 
 export function needsAll(what: string): Error {
   return invalid(`${what} needs a repository that owns the whole estate (--all)`);
 }
 
-/** Plans the deletion of the owned collections that no file has, children first. */
+/** Plans the deletion of owned collections that have no file, children first. */
 export async function deleteCollections(
   comparison: Comparison,
   store: Pick<EstateStore, 'listMinions'>,
@@ -129,10 +129,10 @@ async function checkUnused(
   store: Pick<EstateStore, 'listMinions'>,
   { id, rule }: CollectionRecord,
 ): Promise<void> {
-  if (rule !== undefined) throw needsAll('it has no file, but the deletion of a rule');
+  if (rule !== undefined) throw needsAll('it has no file, but deleting its rule');
   for await (const minion of everyRow((page) => store.listMinions({ collections: [id] }, page)))
     if (!estate.minions.has(keyOf(minion)))
       throw invalid(
-        `it has no file, but a member of which the repository has no file either: ${keyOf(minion)}`,
+        `it has no file, but cannot be deleted because it has a member outside the repository: ${keyOf(minion)}`,
       );
 }

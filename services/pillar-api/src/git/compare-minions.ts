@@ -10,7 +10,7 @@ import type { Lined } from './read-files.ts';
 
 type File = FileOf<'minion'>;
 
-/** Plans the memberships by name. An owned minion without a file has none. */
+/** Plans explicit memberships. An owned minion without a file has none. */
 export async function compareMinions(comparison: Comparison, files: readonly Lined<File>[], tree: Tree) {
   const { estate, planning } = comparison;
   const isOwned = createOwnership(estate.owns, tree.values());
@@ -31,13 +31,13 @@ export async function compareMinions(comparison: Comparison, files: readonly Lin
     await attempt(comparison, { line, scope }, async () => {
       if (!isOwned(scope)) throw notOwned();
       const missing = after.find((id) => !tree.has(id));
-      if (missing !== undefined) throw invalid(`collections: no file has the collection ${missing}`);
+      if (missing !== undefined) throw invalid(`collections: no file defines the collection ${missing}`);
       if (before?.join() === after.join()) return;
       if (!estate.masters.has(record.master))
         throw invalid('there is no such master; "colonnade master create" creates one');
-      if (new Set(after).size < after.length) throw invalid('collections: a collection is named twice');
+      if (new Set(after).size < after.length) throw invalid('collections: a collection is listed twice');
       if (foreignOf(before ?? []) !== foreignOf(after))
-        throw needsAll('collections: a change of memberships in the collections of others');
+        throw needsAll('collections: changing memberships in collections outside the repository');
       const planned = await planMinion(planning, record);
       if (planned.change !== undefined) planning.lookup.note(planned.change);
       comparison.differences.push({ scope, line, planned, before, after });

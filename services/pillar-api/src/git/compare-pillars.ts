@@ -15,7 +15,7 @@ import type { Lined } from './read-files.ts';
 type File = FileOf<'pillar'>;
 
 const NEW_SECRET =
-  'A new secret is generated (!generate), or stored as a hidden pillar and used with !secret-ref';
+  'To add a secret, use !generate, or store it as a hidden pillar and refer to it with !secret-ref';
 
 /** Plans new, changed and deleted pillars. */
 export async function comparePillars(comparison: Comparison, files: readonly Lined<File>[], tree: Tree) {
@@ -48,7 +48,7 @@ export async function comparePillars(comparison: Comparison, files: readonly Lin
     await attempt(comparison, { scope }, () => {
       if (hidden && scope.kind === 'collection' && !tree.has(scope.id))
         throw invalid(
-          `it has no file, but the hidden pillar ${showPath([], pillar.name)}; delete that pillar first`,
+          `it has no file, but still contains the hidden pillar ${showPath([], pillar.name)}; delete that pillar first`,
         );
       if (hidden) return;
       const planned = planDeletion(comparison, pillar);
@@ -64,7 +64,7 @@ export async function comparePillars(comparison: Comparison, files: readonly Lin
   }
   if (leftAlone > 0)
     comparison.notes.push(
-      `No file names ${quantity(leftAlone, 'hidden pillar')}. Hidden pillars stay until "colonnade pillar delete" deletes them.`,
+      `The files omit ${quantity(leftAlone, 'hidden pillar')}. Hidden pillars are kept until you run "colonnade pillar delete".`,
     );
 }
 
@@ -76,7 +76,7 @@ async function planPillar(
   try {
     if (found !== undefined && isWholeSecret(found))
       throw invalid(
-        'it is encrypted as a whole, so its file must say only !secret; "colonnade pillar unseal" ends that',
+        'it is encrypted as a whole, so its value in the file must be just !secret; to change that, run "colonnade pillar unseal"',
       );
     checkMarkers(form, found && pillarForm(found).form);
     return await planRecord(planning, {
@@ -93,7 +93,10 @@ async function planPillar(
   }
 }
 
-/** Files never bring a secret, and never move one. @throws ColonnadeError `unprocessable` */
+/**
+ * Files may neither contain a secret nor move one.
+ * @throws ColonnadeError `unprocessable`
+ */
 function checkMarkers(form: Value, stored: Value = null): void {
   const kept = new Set(
     markersIn(stored).flatMap(({ tag, path }) => (tag === '!secret' ? writePath(path) : [])),
@@ -107,7 +110,8 @@ function checkMarkers(form: Value, stored: Value = null): void {
         `!secret keeps a stored secret, and none is stored here. ${NEW_SECRET}. To move one, use "colonnade pillar move" or "pillar edit", and pull`,
       );
     if (tag === '!sealed' && !isInList(path)) throw refuse('!sealed is for lists; write !secret');
-    if (tag === '!generate' && stateOf(marker) !== undefined) throw refuse('a recipe in a file has no state');
+    if (tag === '!generate' && stateOf(marker) !== undefined)
+      throw refuse('a recipe in a file must not include state');
   }
 }
 

@@ -11,7 +11,7 @@ import type { FileOf } from './file-form.ts';
 import { createOwnership } from './ownership.ts';
 import type { Lined } from './read-files.ts';
 
-/** Plans deleted, new and changed schemas. Deletions come first, because the number of schemas has a limit. */
+/** Plans deleted, new and changed schemas. Deletions come first, because the number of schemas is limited. */
 export async function compareSchemas(
   comparison: Comparison,
   files: readonly Lined<FileOf<'schema'>>[],
@@ -27,7 +27,7 @@ export async function compareSchemas(
     const place = placeOf(record);
     await attempt(comparison, { line, scope }, async () => {
       if (place.collectionId === undefined && (scope.kind !== 'env' || scope.id !== 'base'))
-        throw invalid('only base and collections have schemas');
+        throw invalid('only base and collections can have schemas');
       if (!isOwned(scope)) throw notOwned();
       const asked = { ...record, collection_id: place.collectionId };
       const planned = await planSchema(planning, asked).catch((thrown: unknown) => {

@@ -6,7 +6,7 @@ import type { OwnedEstate } from './owned-estate.ts';
 
 export type Problem = Plan['problems'][number];
 
-/** A record that the files change. A side is undefined where the record does not exist. */
+/** A record that the files change. `before` is undefined for a new record, and `after` for a deleted one. */
 export type Difference = Subject & {
   line: number | undefined;
   planned: Planned;
@@ -16,17 +16,17 @@ export type Difference = Subject & {
   hidden?: readonly [boolean, boolean];
 };
 
-/** What the parts of a comparison share, and add to. */
+/** The state that the steps of a comparison share and add to. */
 export type Comparison = {
   estate: OwnedEstate;
   planning: Planning;
-  /** In the order in which the store must get them. */
+  /** Listed in the order that the store must apply them. */
   differences: Difference[];
   problems: Problem[];
   notes: string[];
 };
 
-/** Runs the comparison of one record. A refusal becomes a problem, so that the plan names all of them. */
+/** Compares one record. A rejection is recorded as a problem rather than thrown, so that the plan can list them all. */
 export async function attempt(
   { problems }: Comparison,
   { line, scope }: { line?: number | undefined; scope: FileScope },

@@ -18,27 +18,29 @@ import { keyOf } from '../minions/reach.ts';
 import { pillarForm } from './file-form.ts';
 import { type OwnedEstate, placeOf } from './owned-estate.ts';
 
-// A record has drifted if its file form is not the one that the files have seen.
+// A record has drifted if its file form differs from the one last pulled or applied.
 
 type Store = Pick<
   EstateStore,
   'snapshot' | 'readScopePage' | 'getVersion' | 'listVersions' | 'readStates' | 'readReasons'
 >;
 
-/** A pillar, a schema, or without either the collection or the minion itself. */
+/** A pillar, a schema or, if neither is set, the collection or minion itself. */
 export type Subject = {
   scope: FileScope;
   pillar?: { name: string; pillarenv: string };
   schema?: SchemaPlace;
 };
 
-/** The files know all ticks up to a clock, and the tick of their own last apply. Others may lie in between. */
+/**
+ * The files reflect every tick through `upTo`, plus the tick of their own last apply. Other writes may fall in between.
+ */
 export type Baseline = { upTo: number; applied: number | undefined };
 
-/** The write that made a record drift. Without a tick, the history does not tell. */
+/** The write that caused a record to drift. `tick` is missing if the history doesn't show it. */
 type Culprit = { verb: string; by?: string | undefined; atMs?: number | undefined; tick?: number };
 
-const UNKNOWN: Culprit = { verb: 'perhaps changed; the history does not reach back to the last pull' };
+const UNKNOWN: Culprit = { verb: 'possibly changed; the history does not go back to the last pull' };
 const PIDS_AT_ONCE = 500;
 const VERSIONS_SEARCHED = 100;
 
@@ -50,7 +52,7 @@ function knows({ upTo, applied }: Baseline, tick: number): boolean {
   return tick <= upTo || tick === applied;
 }
 
-/** Those of the subjects that have drifted, each with a sentence that says who changed it, and why. */
+/** Yields the subjects that have drifted, each with a sentence saying who changed it and why. */
 export async function* findDrift<S extends Subject>(
   store: Store,
   estate: OwnedEstate,
@@ -89,9 +91,9 @@ function changeKeyOf({ scope, pillar }: Subject): ChangeKey {
 
 type Past = {
   upTo: number;
-  /** The pillars of the baseline by name, as far as they have changed since. */
+  /** The baseline versions of the pillars that have changed since, keyed by name. */
   known: Map<string, PillarVersion>;
-  /** A deletion since the baseline is forgotten. */
+  /** Whether a deletion since the baseline may have been trimmed from the history. */
   hasGap: boolean;
 };
 
@@ -120,7 +122,7 @@ async function readPast(
       const version = written ?? (earlier && (await store.getVersion(pid, earlier.tick)));
       if (version !== undefined && version.op !== 'delete' && version.pillarenv === pillarenv)
         past.known.set(version.name, version);
-      // Its first versions are trimmed, so it may have stood here.
+      // The pillar's first versions were trimmed, so it may have been here at the baseline.
       past.hasGap ||= version === undefined && marks[0]?.op !== 'create';
     }
     after = page.next;
@@ -140,7 +142,7 @@ async function judgePillar(
   if (known !== undefined && now !== undefined && hasSameForm(known, now)) return undefined;
   const standsHere = ({ op, name, pillarenv }: PillarVersion) =>
     op !== 'delete' && name === place?.name && pillarenv === place.pillarenv;
-  // Later rotations have versions too, but are not to blame.
+  // Later rotations also create versions, but they don't cause drift.
   const later = await store.listVersions(pid, { after: known?.tick ?? past.upTo, limit: VERSIONS_SEARCHED });
   const first = later.find((one) => (known ? !standsHere(one) || !hasSameForm(known, one) : standsHere(one)));
   if (first === undefined || (known === undefined && first.op === 'update')) return UNKNOWN;
@@ -178,7 +180,7 @@ function judgeRecord(
   );
 }
 
-/** @param formOf gets undefined for a record that does not exist */
+/** @param formOf is called with undefined for a record that does not exist */
 async function judgeStates<R extends Remembered['minions' | 'collections' | 'schemas']>(
   reading: Promise<readonly State<R>[]>,
   baseline: Baseline,

@@ -4,14 +4,14 @@ import { objectOf, parseValue, type Value } from '@colonnade/value';
 import { mapMarkers, markerOf, outlineOf, withoutState } from '@colonnade/value/outline';
 import { readRule } from '../minions/membership/rule.ts';
 
-// What files say of a record. A rotation or a rewrap changes nothing of it.
+// The form that a record takes in files. Rotations and rewraps do not change it.
 
 export type PillarForm = { form: Value; hidden: boolean };
 export type FileOf<K extends FileRecord['kind']> = Extract<FileRecord, { kind: K }>;
 
 const STORED_SECRET = markerOf('!secret', null);
 
-/** In a list, the position does not tell which secret is meant, so the id stays. */
+/** Secrets in lists keep their IDs, because a position alone doesn't identify them. */
 export function pillarForm({ value, isSecret }: Pick<PillarRecord, 'value' | 'isSecret'>): PillarForm {
   const outline = readOutline(value);
   if (outline === undefined) return { form: isSecret ? STORED_SECRET : outlineOf(value), hidden: false };
@@ -40,7 +40,7 @@ export function collectionFile({ id, name, parentId, rule }: CollectionRecord): 
   };
 }
 
-/** The fields by which an import names the target of a pillar. */
+/** Returns the fields that identify a pillar's target in an import record. */
 export function targetOfScope(scope: FileScope) {
   if (scope.kind === 'env') return { tgt_type: 'root', env: scope.id } as const;
   if (scope.kind === 'collection') return { tgt_type: 'collection', collection_id: scope.id } as const;

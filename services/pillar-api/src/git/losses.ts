@@ -6,13 +6,13 @@ import { isOtherCertificate } from '../secrets/outlines/made.ts';
 import type { Comparison, Difference } from './comparison.ts';
 import { placeOf } from './owned-estate.ts';
 
-// What an apply must not lose unless people have seen it. A change of estate.yaml is reviewed too.
+// Keeps an apply from losing data unless someone has acknowledged it. Changes to estate.yaml go through review too.
 
 export function checkDeletions({ differences, problems }: Comparison, head: FilesHead): void {
   const most = head.max_deletions ?? DEFAULT_MAX_DELETIONS;
   const count = differences.reduce((sum, one) => sum + deletionsOf(one), 0);
   if (count <= most) return;
-  const detail = `the plan has ${quantity(count, 'deletion')}, and max_deletions is ${most}; if they are meant, raise it in estate.yaml`;
+  const detail = `the plan has ${quantity(count, 'deletion')}, but max_deletions is ${most}; if this is intended, raise it in estate.yaml`;
   problems.push({ code: 'deletions', detail });
 }
 
@@ -37,8 +37,8 @@ export function checkGenerated({ differences, problems, notes }: Comparison, hea
       const named = writeReference(pillar.name, path);
       unused.delete(named);
       if (head.drop_generated?.includes(named)) continue;
-      const fate = next === undefined ? 'dropped' : 'made anew';
-      const detail = `${nameScope(scope)}: the generated value ${named} would be ${fate}; if that is meant, list its path under drop_generated in estate.yaml`;
+      const fate = next === undefined ? 'dropped' : 'regenerated';
+      const detail = `${nameScope(scope)}: the generated value ${named} would be ${fate}; if this is intended, list its path under drop_generated in estate.yaml`;
       problems.push({ code: 'generated', line, detail });
     }
   }
@@ -46,7 +46,7 @@ export function checkGenerated({ differences, problems, notes }: Comparison, hea
     notes.push(`drop_generated lists ${path}, which this plan keeps. Remove it from estate.yaml.`);
 }
 
-/** An apply passes over hidden pillars that no file names, so only a pull makes their secrets known. */
+/** An apply skips hidden pillars that are not in the files, so only a pull tells the files about their secrets. */
 export async function checkUnseenSecrets(
   store: Pick<EstateStore, 'getVersionBefore'>,
   { estate, differences, problems }: Comparison,
@@ -58,7 +58,7 @@ export async function checkUnseenSecrets(
     if (pillar === undefined || !hidden?.[0] || countStored(after) >= countStored(before)) continue;
     const found = estate.pillars.get(placeOf(scope, pillar.name))?.pillar;
     if (found === undefined || (await store.getVersionBefore(found.pid, seen + 1)) !== undefined) continue;
-    const detail = `${nameScope(scope)}: the hidden pillar ${writeReference(pillar.name)} has a secret that no pull has seen`;
+    const detail = `${nameScope(scope)}: the hidden pillar ${writeReference(pillar.name)} has a secret that has not been pulled yet`;
     problems.push({ code: 'drift', line, detail });
   }
 }

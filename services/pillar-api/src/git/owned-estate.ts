@@ -25,19 +25,19 @@ import { scopeOfSchema } from '../effects/read-schemas.ts';
 import { keyOf } from '../minions/reach.ts';
 import { createOwnership, namedIn, ownsAll } from './ownership.ts';
 
-/** What the files of a repository stand for, at one moment. */
+/** A snapshot of the part of the estate that a repository owns. */
 export type OwnedEstate = {
   clock: Clock;
   owns: readonly RepositoryScope[];
   isOwned(scope: FileScope): boolean;
-  /** All of them, also those of others, in the order of their ids. */
+  /** All collections, including those that the repository does not own, ordered by ID. */
   collections: ReadonlyMap<string, CollectionRecord>;
   masters: ReadonlyMap<string, MasterRecord>;
-  /** By `master/id`. */
+  /** Keyed by `master/id`. */
   minions: ReadonlyMap<string, MinionRecord>;
-  /** By their ids. */
+  /** Keyed by ID. */
   schemas: ReadonlyMap<string, SchemaRecord>;
-  /** By `placeOf`. Minions' own generated values are left out. */
+  /** Keyed by `placeOf`. Excludes per-minion generated values. */
   pillars: ReadonlyMap<string, { scope: FileScope; pillar: PillarRecord }>;
 };
 
@@ -96,7 +96,10 @@ async function* pickOwned(view: EstateView, { owns, isOwned, collections, minion
   for await (const pillarenv of inPieces(scopes)) yield await view.pickPillars({ pillarenv });
 }
 
-/** Undefined: no file can hold it. It belongs to a task, or was adopted into a scope that reaches nobody. */
+/**
+ * Returns undefined for a pillar that no file can hold: one that belongs to a task, or was adopted into a scope that
+ * reaches no minion.
+ */
 function scopeOfPillar({ tgtType, tgtId, pillarenv }: PillarRecord, fleet: Fleet): FileScope | undefined {
   const env = parseEnv(pillarenv);
   if (env.kind === 'plain' && tgtType === 'root' && tgtId === ROOT_TGT_ID)

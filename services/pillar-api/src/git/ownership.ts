@@ -9,7 +9,7 @@ export function ownsAll(owns: readonly RepositoryScope[]): boolean {
   return owns.some(({ kind }) => kind === 'all');
 }
 
-/** The ids of one kind among the scopes of a repository. */
+/** Returns the IDs of a repository's scopes of one kind. */
 export function namedIn(owns: readonly RepositoryScope[], kind: 'env' | 'collection' | 'master'): string[] {
   return owns.flatMap((scope) => {
     if (scope.kind === 'root') return kind === 'env' ? ['base'] : [];
@@ -23,7 +23,7 @@ export function parentsOf(collections: Iterable<CollectionRecord>): Parents {
   return new Map([...collections].map(({ id, parentId }) => [id, parentId]));
 }
 
-/** A collection and all above it. Files may describe a circle, so it ends one past the deepest level. */
+/** Returns a collection and its ancestors. Files may describe a cycle, so it stops one level past the depth limit. */
 export function branchOf(parents: Parents, id: string): string[] {
   const branch: string[] = [];
   let at: string | undefined = id;
@@ -31,7 +31,7 @@ export function branchOf(parents: Parents, id: string): string[] {
   return branch;
 }
 
-/** Gives a test of whether a scope is among those of a repository, in this tree of collections. */
+/** Returns a function that tests whether a repository owns a scope, given this collection tree. */
 export function createOwnership(
   owns: readonly RepositoryScope[],
   collections: Iterable<CollectionRecord>,
@@ -48,7 +48,10 @@ export function createOwnership(
   };
 }
 
-/** Two repositories would undo each other's changes. @throws ColonnadeError `conflict` */
+/**
+ * Overlapping repositories would undo each other's changes.
+ * @throws ColonnadeError `conflict`
+ */
 export function refuseOverlap(
   repository: Owner,
   all: readonly Owner[],
@@ -67,7 +70,7 @@ export function refuseOverlap(
   );
 }
 
-/** One scope of a file for each scope that a repository names. */
+/** Returns one representative file scope for each scope that a repository owns. */
 function samplesOf(owns: readonly RepositoryScope[]): FileScope[] {
   return [
     ...namedIn(owns, 'env').map((id) => ({ kind: 'env', id }) as const),

@@ -27,7 +27,7 @@ export type PlanParts = Pick<Planning, 'schemas' | 'subscriptions'> & {
   kms: Kms;
   references: ReferenceCache;
   newCall: () => Call;
-  /** What one transaction of the store takes, MiB. Undefined: any size. */
+  /** The store's transaction size limit in MiB, or undefined if it has none. */
   maxMib: number | undefined;
 };
 
@@ -35,7 +35,7 @@ export type PlanAsk = {
   head: FilesHead;
   records: readonly Lined[];
   repository: RepositoryRecord | undefined;
-  /** With the rights by which the changes are judged. */
+  /** Carries the permissions that the changes are checked against. */
   principal: Principal;
   actor: Actor;
   signal: AbortSignal;
@@ -45,24 +45,25 @@ export type FilesPlan = {
   report: Plan;
   estate: OwnedEstate;
   steps: Step[];
-  /** Undefined if a record is refused. */
+  /** Undefined if a record was rejected. */
   previewed?: { change: Change; outcome: Outcome };
 };
 
 /**
- * Compares files with the scopes that they own. Nothing is written. What is refused stands in the report's problems.
+ * Compares files with the scopes that they own, without writing anything. Rejections are listed in the report's
+ * `problems`.
  * @throws ColonnadeError `conflict` (overlapping repositories) | `too_large` | `unavailable`
  */
 export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPlan> {
   const { store } = parts.estate;
   const { head, repository } = ask;
   const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
-  // A move of a collection can bring one repository's tree below another's.
+  // Moving a collection can put one repository's tree under another's.
   if (repository) refuseOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
   const problems = [...findStale(estate, ask), ...findTwins(ask.records)];
   const planning = planningOf(parts, estate, ask.principal);
   const comparison: Comparison = { estate, planning, differences: [], problems, notes: [] };
-  // What stale files would change means nothing.
+  // A diff of stale files would be meaningless.
   if (problems.length > 0) return { report: reportPlan(comparison), estate, steps: [] };
 
   const steps = await compareAll(parts, comparison, ask);
@@ -106,7 +107,7 @@ async function compareAll(
   return comparison.differences.map(({ line = 0, planned }): Step => ({ line, planned }));
 }
 
-/** The planners of an import see the same moment as the comparison, so the ticks that they expect are its ticks. */
+/** Gives the import planners the same snapshot as the comparison, so that they expect the same ticks. */
 function planningOf(
   { estate: { store, checkPillar }, schemas, subscriptions }: PlanParts,
   estate: OwnedEstate,
@@ -123,7 +124,7 @@ function planningOf(
     [...estate.pillars.values()].map(({ pillar }) => [`${pillar.pillarenv}\n${pillar.name}`, pillar]),
   );
   const findPillar: EstateStore['findPillar'] = async (tgtType, tgtId, name, pillarenv) => {
-    // A directive is checked against its technique in `base`, whoever owns that.
+    // A directive is checked against its technique in `base`, even if this repository does not own `base`.
     const isForeign = pillarenv === 'base' && !estate.isOwned({ kind: 'env', id: pillarenv });
     return isForeign
       ? await store.findPillar(tgtType, tgtId, name, pillarenv)
@@ -150,7 +151,7 @@ function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Probl
     );
   if (repository === undefined) return [];
   if (head.seen < repository.ownsSince)
-    return stale(`the repository got its scopes after the last pull; run "colonnade pull" first`);
+    return stale(`the repository's scopes were assigned after the last pull; run "colonnade pull" first`);
   if (head.after === repository.appliedCommit) return [];
   return stale(
     `the repository has applied ${repository.appliedCommit ?? 'no commit'}, not ${head.after ?? 'none'}; plan again`,
@@ -162,7 +163,7 @@ function findTwins(records: readonly Lined[]): Problem[] {
   return records.flatMap(({ line, record }): Problem[] => {
     const key = identityOf(record);
     if (seen.has(key))
-      return [{ code: 'invalid', line, detail: `${key.replace(/\n+/u, ': ')} is there twice` }];
+      return [{ code: 'invalid', line, detail: `${key.replace(/\n+/u, ': ')} is defined twice` }];
     seen.add(key);
     return [];
   });
@@ -174,7 +175,7 @@ function identityOf(record: Lined['record']): string {
   return nameScope(record.kind === 'minion' ? scopeOfMinion(record) : record);
 }
 
-/** A certificate of an unknown CA would fail the apply, or the merges of its minions. */
+/** A certificate from an unknown CA would make the apply or its minions' merges fail. */
 async function checkAuthorities({ kms, newCall }: PlanParts, comparison: Comparison): Promise<void> {
   for (const difference of comparison.differences) {
     const { authorities = [], generate = [] } = difference.planned.fields?.plan ?? {};

@@ -5,7 +5,7 @@ import type { FilesPlan, PlanParts } from './plan.ts';
 
 const MISFITS_NOTED = 100;
 
-/** Adds to a plan what breaks the schemas of its scopes already now. That refuses nothing. */
+/** Adds notes about existing schema violations in the plan's scopes. These do not block the plan. */
 export async function addPresentMisfits(
   { estate: { store }, references, schemas }: PlanParts,
   { report, estate }: FilesPlan,
@@ -16,6 +16,8 @@ export async function addPresentMisfits(
     schemas,
     signal,
   });
-  const notes = misfits.slice(0, MISFITS_NOTED).map((misfit) => `Already now, ${describeMisfit(misfit)}.`);
+  const notes = misfits
+    .slice(0, MISFITS_NOTED)
+    .map((misfit) => `Existing problem: ${describeMisfit(misfit)}.`);
   return { ...report, notes: [...notes, ...report.notes], misfits };
 }

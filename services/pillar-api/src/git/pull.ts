@@ -9,7 +9,7 @@ import { type OwnedEstate, readOwnedEstate, scopeOfMinion, tooManyRecords } from
 import { EVERYTHING } from './ownership.ts';
 
 /**
- * The records for the files of a repository, as lines of JSON. The head comes first.
+ * Returns the records for a repository's files as JSON lines, starting with the head.
  * @param seen the clock of the last pull
  * @throws ColonnadeError `too_large` | `unavailable`
  */
@@ -49,7 +49,7 @@ function recordsOf({ collections, minions, pillars, schemas, isOwned }: OwnedEst
   ];
 }
 
-/** Files that equal the estate need a new `seen` only if the old one would hold up a later plan. */
+/** Files that match the estate need a new `seen` only if the old one would block a later plan. */
 async function needsNewClock(
   store: Estate['store'],
   estate: OwnedEstate,

@@ -8,17 +8,17 @@ import {
 } from '@colonnade/contracts';
 import { readRecords } from '../bulk/read-records.ts';
 
-/** A record, and its line in the request. */
+/** A record and its line in the request. */
 export type Lined<R = FileRecord> = { line: number; record: R };
 
-/** The body of a plan or an apply. Its records are read only when the caller is allowed. */
+/** The body of a plan or apply request. Its records are read only after the caller is authorized. */
 export type SentFiles = { head: FilesHead; readRest(): Promise<Lined[]> };
 
 /** @throws ColonnadeError `unprocessable` | `too_large`, as does `readRest` */
 export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<SentFiles> {
   const all = readValid(limited(stream));
   const { value: first } = await all.next();
-  if (first?.record.kind !== 'head') throw refuse('the first record must be of the kind head');
+  if (first?.record.kind !== 'head') throw refuse('the first record must be of kind head');
   const head = first.record;
   return {
     head,
@@ -29,7 +29,9 @@ export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<Sent
         records.push({ line, record });
       }
       if (records.length === head.records) return records;
-      throw refuse(`the head announces ${quantity(head.records, 'record')}, but ${records.length} came`);
+      throw refuse(
+        `the head announces ${quantity(head.records, 'record')}, but the request has ${records.length}`,
+      );
     },
   };
 }
@@ -43,7 +45,7 @@ async function* readValid(
   }
 }
 
-/** All records stay in memory, because an apply may have to plan again. */
+/** Limits the body size. All records stay in memory, because an apply may have to plan again. */
 async function* limited(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   let bytes = 0;
   for await (const chunk of stream) {
@@ -51,7 +53,7 @@ async function* limited(stream: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
     if (bytes > LIMITS.planBytes)
       throw new ColonnadeError(
         'too_large',
-        `the files have more than ${LIMITS.planBytes} bytes; split the repository`,
+        `the files exceed ${LIMITS.planBytes} bytes; split the repository`,
       );
     yield chunk;
   }

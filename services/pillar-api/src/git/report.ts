@@ -41,7 +41,9 @@ function rowsOf({ scope, pillar, schema, planned, before, after, hidden }: Diffe
   });
 }
 
-/** Counts, sample minions and memberships by rule stay out, so that a new minion keeps a plan fresh. */
+/**
+ * The digest omits counts, sample minions and rule-based memberships, so that a new minion does not invalidate a plan.
+ */
 export function digestOf(
   changes: readonly string[],
   effects: Effects | undefined,

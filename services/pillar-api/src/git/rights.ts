@@ -4,7 +4,7 @@ import { CI_PREFIX } from '@colonnade/identity';
 import type { Principal } from '../auth/authenticate.ts';
 import { requirePermission } from '../auth/rights.ts';
 
-/** crypto-kms knows nothing of these, so `secret:reveal` lets a job place secrets, but not read them. */
+/** crypto-kms does not know about these permissions, so `secret:reveal` lets a job place secrets but not read them. */
 const ALLOWED: Readonly<Record<RepositoryTrust['allow'][number], Permission>> = {
   'salt-control': 'pillar:salt-control',
   'secret-refs': 'secret:reveal',
@@ -18,14 +18,17 @@ export function isTrustedToApply(principal: Principal, repository: RepositoryRec
   return trustOf(principal, repository)?.may === 'apply';
 }
 
-/** For a pull and a plan, which show plain values. @throws ColonnadeError `forbidden` */
+/**
+ * Authorizes a pull or a plan, both of which show plain values.
+ * @throws ColonnadeError `forbidden`
+ */
 export function requireReading(principal: Principal, repository: RepositoryRecord | undefined): void {
   if (trustOf(principal, repository) === undefined) requireOwn(principal, 'estate:read', 'plan');
 }
 
 /**
- * The caller with the rights that a plan supposes. A job learns early what the jobs that apply may not write. A
- * person's plan refuses nothing for rights, since anybody may apply it later.
+ * Returns the caller with the permissions that a plan assumes. A CI job gets those of the jobs that apply, so it learns
+ * early what they may not write. A person's plan never fails on permissions, since someone else may apply it.
  * @throws ColonnadeError `forbidden`
  */
 export function asPlanner(principal: Principal, repository: RepositoryRecord | undefined): Principal {
@@ -35,7 +38,10 @@ export function asPlanner(principal: Principal, repository: RepositoryRecord | u
   return withRights(principal, isJob ? rightsOfJobs(appliers) : permissionsOf(['admin']));
 }
 
-/** The caller with its rights in the scopes of a repository. @throws ColonnadeError `forbidden` */
+/**
+ * Returns the caller with its permissions in the repository's scopes.
+ * @throws ColonnadeError `forbidden`
+ */
 export function asApplier(principal: Principal, repository: RepositoryRecord | undefined): Principal {
   const trust = trustOf(principal, repository);
   if (trust?.may === 'apply') return withRights(principal, rightsOfJobs([trust]));
@@ -49,7 +55,7 @@ function requireOwn({ access, identity, sub }: Principal, permission: Permission
   const how = `colonnade repository trust NAME --ci ${sub.slice(CI_PREFIX.length)} --may ${what}`;
   throw new ColonnadeError(
     'forbidden',
-    `no repository of this name lets ${sub} ${what}; an admin allows it with: ${how}`,
+    `no repository of this name lets ${sub} ${what}; an admin can allow it with: ${how}`,
   );
 }
 
@@ -57,7 +63,7 @@ function rightsOfJobs(trusts: readonly RepositoryTrust[]): Permission[] {
   return [...permissionsOf(['editor']), ...trusts.flatMap(({ allow }) => allow.map((one) => ALLOWED[one]))];
 }
 
-/** Files name no owners, so whoever applies them creates collections for the repository's owner. */
+/** Files do not name owners, so whoever applies them must be able to create collections for the repository's owner. */
 function withRights(principal: Principal, more: Iterable<Permission>): Principal {
   const whole = new Set<Permission>([...principal.access.whole, ...more, 'collection:assign-owner']);
   return { ...principal, permissions: whole, access: { ...principal.access, whole } };

@@ -1,11 +1,14 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** Each holds its files and their scopes in memory. With two, one slow upload does not stop the others. */
+/** Each request holds its files and scopes in memory. Allowing two keeps one slow upload from blocking the rest. */
 const AT_ONCE = 2;
 /** The pipelines of several pull requests often start together. */
 const MOST_WAITING = 50;
 
-/** Gives a function that runs a pull, a plan or an apply when it is its turn. It throws ColonnadeError `overloaded`. */
+/**
+ * Returns a function that queues a pull, plan or apply and runs it in turn. That function throws ColonnadeError
+ * `overloaded` if the queue is full.
+ */
 export function createTurns(): <T>(work: () => Promise<T>) => Promise<T> {
   const waiting: (() => void)[] = [];
   let running = 0;

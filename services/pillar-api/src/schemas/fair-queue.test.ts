@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createFairQueue } from './fair-queue.ts';
 
-test('callers take turns, and each is answered in his own order', () => {
+test("callers take turns, and each caller's items stay in order", () => {
   const queue = createFairQueue<string>();
   queue.add('mallory', 'm1');
   assert.equal(queue.take(), 'm1');
@@ -14,7 +14,7 @@ test('callers take turns, and each is answered in his own order', () => {
   assert.deepEqual(rest, ['a1', 'b1', 'm2', 'a2', 'm3', undefined]);
 });
 
-test('what waits no longer leaves its place to the next', () => {
+test('removing an item frees its place for the next one', () => {
   const queue = createFairQueue<string>();
   queue.add('alice', 'a1');
   queue.add('alice', 'a2');

@@ -1,18 +1,18 @@
-/** The work that waits for the one thread, grouped by caller. */
+/** The work queued for the schema thread, grouped by caller. */
 export type FairQueue<T> = {
   readonly length: number;
-  /** How much of one caller waits. */
+  /** Returns the number of items that one caller has queued. */
   lengthOf(caller: string): number;
   add(caller: string, item: T): void;
-  /** The next one: callers take turns, and what one asked is answered in its order. */
+  /** Takes the next item. Callers take turns, and each caller's items stay in order. */
   take(): T | undefined;
-  /** Takes one out that will wait no longer. */
+  /** Removes an item that is no longer waiting. */
   remove(caller: string, item: T): void;
 };
 
-/** A queue in which each caller has one place at a time, however much it asks. */
+/** Creates a round-robin queue, in which each caller gets one turn per round no matter how much it queues. */
 export function createFairQueue<T>(): FairQueue<T> {
-  // A map keeps the order in which its keys came: the first is the one whose turn it is.
+  // A Map preserves insertion order, so the first key is the caller whose turn is next.
   const byCaller = new Map<string, T[]>();
   let length = 0;
   let last: string | undefined;
@@ -28,7 +28,7 @@ export function createFairQueue<T>(): FairQueue<T> {
       length += 1;
     },
     take() {
-      // What a caller added during its turn waits behind the callers that came meanwhile.
+      // Items that a caller added during its turn go behind the callers that arrived in the meantime.
       if (last !== undefined) moveToEnd(byCaller, last);
       const [first] = byCaller;
       last = first?.[0];

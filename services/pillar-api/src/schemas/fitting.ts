@@ -2,11 +2,11 @@ import type { Value } from '@colonnade/value';
 import { isObject, own, pointer } from './keywords.ts';
 import type { Validator } from './validator.ts';
 
-/** Checks whether values can be properties of an instance, by the schema that applies to the whole instance. */
+/** Default values by property name. This module checks whether they can be properties of a valid instance. */
 
 export type Defaults = ReadonlyMap<string, Value>;
 
-/** The property of this name at this very schema; undefined: it has none. */
+/** Returns the location of the named property directly in this schema, or undefined if it has none. */
 export function propertyOf(
   { index }: Pick<Validator, 'index'>,
   location: string,
@@ -14,18 +14,18 @@ export function propertyOf(
 ): string | undefined {
   const schema = index.at(location);
   const properties = isObject(schema) ? own(schema, 'properties') : undefined;
-  // A validator does not look at a property of this name.
+  // The validator ignores a property named `__proto__`.
   if (name === '__proto__' || !isObject(properties)) return undefined;
   return Object.hasOwn(properties, name) ? pointer(location, 'properties', name) : undefined;
 }
 
-/** Schemas that always apply where the one at this location does. */
+/** Returns the schemas that always apply along with the one at this location. */
 export function alwaysWith({ index }: Pick<Validator, 'index'>, location: string): string[] {
   const ref = index.refOf(location);
   return [...listAt(index, location, 'allOf'), ...(ref === undefined ? [] : [ref])];
 }
 
-/** The groups of branches, of which only some apply. A template's defaults may go into them. */
+/** Returns the groups of branches that apply only conditionally. Template defaults may be placed in them. */
 export function branchesOf({ index }: Pick<Validator, 'index'>, location: string): string[][] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
@@ -59,7 +59,7 @@ export function hasSite(validator: Validator, location: string, name: string): b
   return alwaysWith(validator, location).some((next) => hasSite(validator, next, name));
 }
 
-/** As hasSite, branches included. */
+/** Like `hasSite`, but also searches branches. */
 export function hasAnySite(validator: Validator, location: string, name: string): boolean {
   if (propertyOf(validator, location, name) !== undefined) return true;
   const next = [...alwaysWith(validator, location), ...branchesOf(validator, location).flat()];
@@ -67,8 +67,8 @@ export function hasAnySite(validator: Validator, location: string, name: string)
 }
 
 /**
- * Whether an instance with this property can fit here, judging by the property alone. No schema that always applies may
- * refuse it, and each choice needs a branch that accepts it.
+ * Whether an instance with this property can be valid here, judging by the property alone. Every schema that always
+ * applies must accept it, and so must at least one branch of each choice.
  */
 export function canHave(validator: Validator, location: string, name: string, value: Value): boolean {
   const { index } = validator;
@@ -93,7 +93,7 @@ function canHaveConditionally(validator: Validator, location: string, name: stri
   });
 }
 
-/** The schemas of this one that a property of this name must fit. */
+/** Returns the subschemas that a property of this name must satisfy. */
 function rulesFor(validator: Validator, location: string, name: string): string[] {
   const schema = validator.index.at(location);
   if (!isObject(schema)) return [];
@@ -109,14 +109,14 @@ function rulesFor(validator: Validator, location: string, name: string): string[
   return rules;
 }
 
-/** Whether a branch may be the one these values were meant for: it contradicts none of them. */
+/** Whether a branch is consistent with all the defaults, and so may be the one they were meant for. */
 export function isBranchOf(validator: Validator, branch: string, defaults: Defaults): boolean {
   for (const [name, value] of defaults) if (!canHave(validator, branch, name, value)) return false;
   const [, base = '', keyword] = /^(.*)\/(then|else)$/u.exec(branch) ?? [];
   const condition = pointer(base, 'if');
-  // A schema under a name of the user's, such as "then", is no branch of a condition.
+  // A user's property that happens to be named "then" or "else" is not a conditional branch.
   if (keyword === undefined || validator.index.at(base) === undefined) return true;
-  // Without a condition neither is ever applied.
+  // Without `if`, neither `then` nor `else` applies.
   if (validator.index.at(condition) === undefined) return false;
   if (keyword === 'else') return !isSettled(validator, condition, defaults);
   return [...defaults].every(([name, value]) => canHave(validator, condition, name, value));

@@ -1,21 +1,20 @@
 import type { Value, ValueObject } from '@colonnade/value';
 
-/** Which dialect of JSON Schema a schema is written in. */
 export type Dialect = '2020-12' | '07';
 
-/** `$schema`, with the fragment that draft-07 ends in left out. */
+/** Maps `$schema` URIs to dialects. The trailing `#` of draft-07 is omitted. */
 export const DIALECTS: ReadonlyMap<string, Dialect> = new Map([
   ['https://json-schema.org/draft/2020-12/schema', '2020-12'],
   ['http://json-schema.org/draft-07/schema', '07'],
   ['https://json-schema.org/draft-07/schema', '07'],
 ]);
 
-/** Applied to the same instance as the schema they stand in. */
+/** Keywords whose subschemas apply to the same instance as their parent. */
 export const SAME_LISTS = ['allOf', 'anyOf', 'oneOf'] as const;
 export const SAME_SINGLES = ['not', 'if', 'then', 'else'] as const;
 export const SAME_MAPS = ['dependentSchemas', 'dependencies'] as const;
 
-/** Applied to parts of the instance, or only kept for others. */
+/** Keywords whose subschemas apply to parts of the instance, or are only definitions. */
 const PART_SINGLES = [
   ...['additionalProperties', 'unevaluatedProperties', 'propertyNames', 'contains', 'contentSchema'],
   ...['items', 'additionalItems', 'unevaluatedItems'],
@@ -27,14 +26,14 @@ const SINGLES = new Set<string>([...SAME_SINGLES, ...PART_SINGLES]);
 const LISTS = new Set<string>([...SAME_LISTS, ...PART_LISTS]);
 const MAPS = new Set<string>([...SAME_MAPS, ...PART_MAPS]);
 
-/** The keywords of both dialects that hold no schema. */
+/** The keywords in either dialect that take no subschema. */
 const OTHERS = `$schema $id $ref $anchor $dynamicRef $dynamicAnchor $vocabulary $comment type enum const
   multipleOf maximum exclusiveMaximum minimum exclusiveMinimum maxLength minLength pattern maxItems minItems uniqueItems
   maxContains minContains maxProperties minProperties required dependentRequired format contentEncoding contentMediaType
   title description default deprecated readOnly writeOnly examples`.split(/\s+/u);
 const KEYWORDS = new Set([...SINGLES, ...LISTS, ...MAPS, ...OTHERS]);
 
-/** The first key of a schema that a validator would ignore. A name that begins with `x-` is meant that way. */
+/** Finds the first key that a validator would ignore. Keys starting with `x-` are ignored on purpose. */
 export function findUnknownKeyword(schema: Value, at = ''): { keyword: string; at: string } | undefined {
   if (!isObject(schema)) return undefined;
   const keyword = Object.keys(schema).find((key) => !KEYWORDS.has(key) && !key.startsWith('x-'));
@@ -54,7 +53,7 @@ export function own(object: ValueObject, key: string): Value | undefined {
   return Object.hasOwn(object, key) ? object[key] : undefined;
 }
 
-/** The objects and booleans below a schema that are schemas too, each with the keyword and the key it stands under. */
+/** Yields a schema's direct subschemas, each with the keyword and key that lead to it. */
 export function* childrenOf(schema: ValueObject): Generator<{ steps: readonly string[]; schema: Value }> {
   for (const [keyword, value] of Object.entries(schema)) {
     if (SINGLES.has(keyword) && !Array.isArray(value)) yield { steps: [keyword], schema: value };
@@ -62,19 +61,19 @@ export function* childrenOf(schema: ValueObject): Generator<{ steps: readonly st
       for (const [at, item] of value.entries()) yield { steps: [keyword, String(at)], schema: item };
     } else if (MAPS.has(keyword) && isObject(value)) {
       for (const [key, item] of Object.entries(value)) {
-        // `dependencies` of draft-07 may hold lists of names.
+        // In draft-07, `dependencies` may contain lists of names.
         if (!Array.isArray(item)) yield { steps: [keyword, key], schema: item };
       }
     }
   }
 }
 
-/** A location in a schema as a JSON Pointer (RFC 6901); '' is the root. */
+/** Builds a JSON Pointer (RFC 6901) to a location in a schema. The root is ''. */
 export function pointer(base: string, ...steps: readonly string[]): string {
   return steps.reduce((path, step) => `${path}/${step.replaceAll('~', '~0').replaceAll('/', '~1')}`, base);
 }
 
-/** As the fragment of a URI. */
+/** Converts a location to a URI fragment. */
 export function fragmentOf(location: string): string {
   return `#${location.split('/').map(encodeURIComponent).join('/')}`;
 }

@@ -2,18 +2,18 @@ import type { ErrorObject } from 'ajv';
 import { pointer } from './keywords.ts';
 import type { Fault, Validator } from './validator.ts';
 
-/** A merged value as JSON. `unknown` has the JSON pointers of the texts that only stand for something, such as a secret. */
+/** A merged value as JSON. `unknown` lists the JSON pointers of placeholder strings, such as those for secrets. */
 export type Instance = { json: string; unknown: readonly string[] };
 
-/** A value after a change and, if a schema held for it then, before. */
+/** A value after a change and, if a schema applied to it then, before the change. */
 export type Case = {
   after: Instance;
   before: Instance | undefined;
-  /** Further layers may come, so a missing key is no fault. */
+  /** More layers may follow, so a missing key is not an error. */
   isPartial: boolean;
 };
 
-/** Cases for one schema. `former` is the schema that held for the values before. Both are JSON. */
+/** The cases for one schema. `former` is the schema that applied before the change. Both are JSON strings. */
 export type Cases = { schema: string; former: string; cases: readonly Case[] };
 
 const MAX_FAULTS = 10;
@@ -21,7 +21,7 @@ const MESSAGE_CHARS = 200;
 const MISSING = new Set(['required', 'dependentRequired', 'dependencies', 'minProperties', 'minItems']);
 const CHOICES = new Set(['anyOf', 'oneOf', 'contains']);
 
-/** The first faults of a value that it did not have before. They never repeat a value. */
+/** Returns the first few violations that a value did not have before. They never quote a value. */
 export function findNewFaults(now: Validator, former: () => Validator, one: Case): Fault[] {
   const faults = faultsOf(now, one.after, one.isPartial);
   if (faults.size > 0 && one.before !== undefined)
@@ -35,12 +35,12 @@ function faultsOf(validator: Validator, { json, unknown }: Instance, isPartial: 
   const isOpen = ({ instancePath, keyword }: ErrorObject) =>
     standIns.has(instancePath) || (isPartial && MISSING.has(keyword));
   const open = errors.filter(isOpen);
-  // The real value may fit one of the choices.
+  // The real value behind a placeholder may satisfy one of the choices.
   const undecided = errors.filter(
     (one) => CHOICES.has(one.keyword) && open.some((part) => isPartOf(part, one)),
   );
   const faults = errors
-    // `if` only repeats that `then` or `else` has a fault.
+    // An `if` error only repeats that `then` or `else` failed.
     .filter(
       (one) => one.keyword !== 'if' && !isOpen(one) && !undecided.some((choice) => isPartOf(one, choice)),
     )
@@ -53,7 +53,7 @@ function isPartOf(part: ErrorObject, whole: ErrorObject): boolean {
   return isWithin(part.schemaPath, whole.schemaPath) && isWithin(part.instancePath, whole.instancePath);
 }
 
-/** The library's message does not name a key that is too many, so the path does. */
+/** ajv's message does not name an unexpected key, so add it to the path. */
 function toFault({ instancePath, keyword, params, message = `breaks ${keyword}` }: ErrorObject): Fault {
   const key: unknown = params.additionalProperty ?? params.unevaluatedProperty;
   if (typeof key === 'string') return { path: pointer(instancePath, key), message: 'is not allowed' };

@@ -1,5 +1,6 @@
 /**
- * The thread writes its running pattern here, and the owner reads it after a timeout: a length, then the text in UTF-8.
+ * The worker records its running pattern here, for the main thread to read after a timeout. The layout is a length
+ * followed by UTF-8 text.
  */
 export type PatternNote = SharedArrayBuffer;
 
@@ -10,7 +11,7 @@ export function createPatternNote(): PatternNote {
   return new SharedArrayBuffer(HEAD_BYTES + MAX_BYTES);
 }
 
-/** The pattern that is being run now; undefined when none is. */
+/** Returns the pattern that is currently running, if any. */
 export function readPatternNote(note: PatternNote): string | undefined {
   const length = Atomics.load(new Int32Array(note, 0, 1), 0);
   if (length === 0) return undefined;
@@ -21,8 +22,8 @@ export function readPatternNote(note: PatternNote): string | undefined {
 type Engine = (pattern: string, flags: string) => RegExp;
 
 /**
- * Makes each pattern note when it runs, so that the error of an ended thread can name it. JavaScript's regular
- * expressions backtrack, and cannot be asked or stopped while they run.
+ * Returns a regex engine that records each pattern as it runs, so that a timeout error can name it. JavaScript regular
+ * expressions backtrack, and cannot be inspected or interrupted while running.
  */
 export function watchPatterns(note: PatternNote): Engine & { code: string } {
   const head = new Int32Array(note, 0, 1);

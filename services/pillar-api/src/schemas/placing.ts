@@ -12,18 +12,21 @@ import type { Validator } from './validator.ts';
 
 /** Where defaults go in a schema; `rebuild.ts` puts them there. */
 export type Edits = {
-  /** Locations of properties that get this default in their place. */
+  /** The defaults to set directly on a property, keyed by the property's location. */
   inPlace: Map<string, Value>;
-  /** What is added, beside it, to the schema at a location. */
+  /** Additions to make alongside a schema, keyed by its location. */
   beside: Map<string, Beside>;
-  /** Names of the defaults that found a place. */
+  /** The names of the defaults that were placed. */
   placed: Set<string>;
 };
 
 export type Beside = {
   /** Properties that carry nothing but a default. */
   properties: Map<string, Value>;
-  /** Copies of schemas, each with edits of its own; the schema at this location applies what is copied anyway. */
+  /**
+   * Copies of schemas, each with its own edits. The originals already apply at this location, so the copies add no
+   * constraints.
+   */
   copies: { of: string; edits: Edits }[];
 };
 
@@ -31,10 +34,10 @@ export type Beside = {
 const MAX_COPIES = 50;
 
 /**
- * Finds places for defaults, so that they apply to the instance itself and to nothing else that shares a schema with it:
- * the property where it stands; where a `$ref` leads to the schema, beside the reference; and below branches that
- * are shared, in a copy of them. A default stands in a branch only when no default contradicts that branch.
- * @param defaults those that fit the schema, and have a place in it
+ * Finds where to put defaults so that they apply to the instance itself, and to nothing else that shares a schema with
+ * it. A default normally goes on its property. For a schema reached through `$ref`, it goes next to the reference, and
+ * for shared branches, into a copy of them. A branch gets defaults only if none of the defaults contradicts it.
+ * @param defaults the defaults that satisfy the schema and have a property in it
  */
 export function findPlaces(validator: Validator, defaults: Defaults): Edits {
   const room = { copies: MAX_COPIES };
@@ -43,7 +46,7 @@ export function findPlaces(validator: Validator, defaults: Defaults): Edits {
 
 type Search = { validator: Validator; defaults: Defaults; room: { copies: number } };
 
-/** @param isCopy nothing refers to a copy, so that everything in it may be changed */
+/** @param isCopy whether this is a copy, which can be edited freely because nothing refers to it */
 function place(search: Search, location: string, names: readonly string[], isCopy: boolean): Edits {
   const edits: Edits = { inPlace: new Map(), beside: new Map(), placed: new Set() };
   if (!isCopy && search.validator.index.isTarget(location)) {
@@ -57,7 +60,7 @@ function place(search: Search, location: string, names: readonly string[], isCop
   return edits;
 }
 
-/** Takes from `wanted` what has its place at this very schema. */
+/** Places the names that are direct properties of this schema, and removes them from `wanted`. */
 function placeOwn(
   { validator, defaults }: Search,
   edits: Edits,
@@ -77,7 +80,7 @@ function placeOwn(
 }
 
 /**
- * Descends into the schemas that always apply with this one. A name that is placed there is not looked for elsewhere.
+ * Descends into the schemas that always apply along with this one. A name placed there is not searched for elsewhere.
  */
 function placeAlways(
   search: Search,
@@ -92,7 +95,7 @@ function placeAlways(
   for (const next of always) {
     const sure = [...wanted].filter((name) => hasSite(validator, next, name));
     for (const name of sure) wanted.delete(name);
-    // In what applies only sometimes, a name may have several places.
+    // In conditional branches, a name may be placed more than once.
     const unsure = [...wanted].filter(
       (name) => hasAnySite(validator, next, name) && !always.some((one) => hasSite(validator, one, name)),
     );
@@ -119,8 +122,8 @@ function placeInBranches(
 }
 
 /**
- * The schema at `of` is shared. Defaults with a sure place in it go beside its use here, and the rest go into a copy of
- * it.
+ * Handles a shared schema at `of`. Defaults for its unconditional properties go next to its use here, and the rest go
+ * into a copy.
  */
 function placeBeside(
   search: Search,

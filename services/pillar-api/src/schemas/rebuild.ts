@@ -3,12 +3,12 @@ import { childrenOf, fragmentOf, isObject, pointer } from './keywords.ts';
 import type { Beside, Edits } from './placing.ts';
 import type { SchemaIndex } from './schema-index.ts';
 
-/** What stays at the top when a schema that is referred to is wrapped into a new one. */
+/** The keywords that stay at the top level when a referenced root schema is wrapped in a new one. */
 const TOP = new Set(['$schema', '$id', '$comment', '$defs', 'definitions', 'title', 'description']);
 
 /**
- * The schema with these edits: a new one, in which every reference leads to what it led to before. It accepts exactly
- * what it accepted before, since nothing but defaults, and copies of what applies anyway, was added.
+ * Returns a new schema with the edits applied and every reference still pointing to the same target. It accepts exactly
+ * the same instances, since only defaults and copies of schemas that already apply are added.
  */
 export function rebuild(index: SchemaIndex, edits: Edits): Value {
   const moved = new Map<string, string>();
@@ -16,7 +16,7 @@ export function rebuild(index: SchemaIndex, edits: Edits): Value {
   return build({ index, moved }, '', edits, false);
 }
 
-/** Notes the new location of each schema that moves. */
+/** Records the new location of each schema that moves. */
 function findMoves(
   index: SchemaIndex,
   edits: Edits,
@@ -65,13 +65,13 @@ function buildChildren(
   }
   const target = building.index.refOf(location);
   const now = target === undefined ? undefined : building.moved.get(target);
-  // An anchor moves with its schema, so a reference by name stays what it is.
+  // An anchor moves with its schema, so a reference by name needs no update.
   if (now !== undefined && /^#(\/|$)/u.test(String(schema.$ref))) out.$ref = fragmentOf(now);
   if (isCopy) delete out.$anchor;
   return out;
 }
 
-/** A copy of the schema and of the lists and maps of schemas in it. */
+/** Copies a schema along with the lists and maps directly inside it. */
 function copyOf(schema: ValueObject): ValueObject {
   const out = objectOf({});
   for (const [key, value] of Object.entries(schema)) {
@@ -93,7 +93,7 @@ function buildBeside(building: Building, { properties, copies }: Beside): Value[
   return [...added, objectOf({ properties: carriers })];
 }
 
-/** A copy holds no definitions: what refers to them refers to the original ones. */
+/** A copy omits definitions, because references still point to the originals. */
 function buildCopy(building: Building, of: string, edits: Edits): Value {
   const copy = build(building, of, edits, true);
   if (!isObject(copy)) return copy;
@@ -114,10 +114,10 @@ function addTo(
   const { $ref: ref, allOf = [], ...rest } = schema;
   const all = allOf as Value[];
   if (ref === undefined) return objectOf({ ...rest, allOf: [...all, ...added] });
-  // A copy of what the reference leads to stands for the reference.
+  // A copy of the reference's target replaces the reference.
   const isReplaced = copies.some(({ of }) => of === index.refOf(location));
   if (isReplaced) return objectOf({ ...rest, allOf: [...all, ...added] });
-  // Draft-07 ignores what stands beside a reference.
+  // Draft-07 ignores keywords next to `$ref`.
   if (index.dialect === '07') return objectOf({ ...rest, allOf: [objectOf({ $ref: ref }), ...added] });
   return objectOf({ $ref: ref, ...rest, allOf: [...all, ...added] });
 }

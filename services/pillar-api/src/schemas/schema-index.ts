@@ -12,20 +12,22 @@ import {
   SAME_SINGLES,
 } from './keywords.ts';
 
-/** A schema with every place in it that is a schema itself, and where its references lead. */
+/** An index of a schema's subschemas and the targets of its references. */
 export type SchemaIndex = {
   dialect: Dialect;
   at(location: string): Value | undefined;
   locations: readonly string[];
-  /** Where the `$ref` of the schema at this location leads; undefined: it has none. */
+  /** Returns the target of the `$ref` at this location, or undefined if there is none. */
   refOf(location: string): string | undefined;
-  /** Whether some `$ref` leads to exactly this place. */
+  /** Whether any `$ref` points to exactly this location. */
   isTarget(location: string): boolean;
 };
 
 const MAX_DEPTH = 32;
 const MAX_SCHEMAS = 2000;
-/** They change what a reference means, or when a schema applies, in ways a default cannot be placed in. */
+/**
+ * These keywords change what a reference means or when a schema applies, which would make placing defaults unreliable.
+ */
 const REFUSED = ['$dynamicRef', '$dynamicAnchor', '$recursiveRef', '$recursiveAnchor', '$async', 'id'];
 const BESIDE_REF_IN_07 = new Set([
   ...['$ref', '$schema', '$id', '$comment', 'definitions', '$defs', 'title', 'description', 'default'],
@@ -33,9 +35,9 @@ const BESIDE_REF_IN_07 = new Set([
 ]);
 
 /**
- * Walks a schema and checks its limits of size and depth. Every reference must lead to a schema inside it, and must not
- * loop on the same instance. Nothing is ever fetched. The meta-schema checks the use of keywords.
- * @throws ColonnadeError `unprocessable`, with the place of the fault in the schema
+ * Indexes a schema and enforces the size and depth limits. Every reference must point inside the schema and must not
+ * loop on the same instance. Nothing is ever fetched. Keyword usage is left to the meta-schema.
+ * @throws ColonnadeError `unprocessable`, with the location of the problem
  */
 export function indexSchema(schema: Value): SchemaIndex {
   const bytes = canonicalBytes(schema).length;
@@ -98,7 +100,7 @@ function checkKeywords(
   }
   const beside = Object.keys(schema).find((key) => !BESIDE_REF_IN_07.has(key));
   if (dialect === '07' && Object.hasOwn(schema, '$ref') && beside !== undefined) {
-    throw refuse(pointer(location, beside), 'draft-07 ignores keywords beside $ref: put both into allOf');
+    throw refuse(pointer(location, beside), 'draft-07 ignores keywords next to $ref: put both into allOf');
   }
   const anchor = own(schema, '$anchor');
   if (anchor === undefined) return;
@@ -119,10 +121,10 @@ function resolveRef(
     throw fault('must begin with "#": a reference can only point into the schema itself');
   }
   const fragment = decodeFragment(ref.slice(1));
-  if (fragment === undefined) throw fault('has a bad percent-encoding');
+  if (fragment === undefined) throw fault('has invalid percent-encoding');
   const isPointer = fragment === '' || fragment.startsWith('/');
   const target = isPointer ? fragment : anchors.get(fragment);
-  if (target === undefined || !places.has(target)) throw fault('leads to no schema');
+  if (target === undefined || !places.has(target)) throw fault('does not point to a schema');
   return target;
 }
 
@@ -134,7 +136,7 @@ function decodeFragment(text: string): string | undefined {
   }
 }
 
-/** Schemas that are applied to the very instance the one at this location is applied to. */
+/** Returns the schemas that apply to the same instance as the one at this location. */
 export function sameInstance(index: SchemaIndex, location: string): string[] {
   const schema = index.at(location);
   if (!isObject(schema)) return [];
@@ -149,7 +151,7 @@ export function sameInstance(index: SchemaIndex, location: string): string[] {
 
 const SAME = new Set<string>([...SAME_LISTS, ...SAME_SINGLES, ...SAME_MAPS]);
 
-/** A schema that comes back to itself on the same instance has no end when it is applied. */
+/** A schema that refers back to itself on the same instance would never finish validating. */
 function checkNoLoop(index: SchemaIndex): void {
   const done = new Set<string>();
   for (const start of index.locations) {
@@ -157,7 +159,7 @@ function checkNoLoop(index: SchemaIndex): void {
     const stack: { location: string; next: string[] }[] = [];
     const enter = (location: string): void => {
       if (path.has(location))
-        throw refuse(location, 'comes back to itself on the same instance, so validation would never end');
+        throw refuse(location, 'refers back to itself on the same instance, so validation would never end');
       if (done.has(location)) return;
       path.add(location);
       stack.push({ location, next: sameInstance(index, location) });
@@ -176,10 +178,10 @@ function checkNoLoop(index: SchemaIndex): void {
   }
 }
 
-/** Characters of a place that are repeated: keys of a schema may be long. */
+/** Locations are cut to this many characters in messages, because schema keys can be long. */
 const SHOWN = 200;
 
-/** The error for a fault at a place of a schema. */
+/** Builds the error for a problem at a location in a schema. */
 export function refuse(location: string, why: string): ColonnadeError {
   const where = location === '' ? 'schema' : `schema at ${location.slice(0, SHOWN)}`;
   return new ColonnadeError('unprocessable', `${where}: ${why}`, { field: 'schema' });

@@ -5,7 +5,7 @@ import { createPatternNote, type PatternNote, readPatternNote } from './pattern-
 import type { Fault } from './validator.ts';
 import type { LeftOut } from './with-defaults.ts';
 
-/** What the thread of `worker.ts` is asked, and answers. Values go as canonical text. */
+/** A request to the thread in `worker.ts`. Values are passed as JSON text. */
 export type SchemaJob =
   | { kind: 'check'; schema: string }
   | { kind: 'faults'; schema: string; instance: string }
@@ -21,10 +21,10 @@ export type SchemaReply =
 
 export type SchemaThread = {
   /**
-   * Asks one question at a time.
-   * @throws SchemaRefusal the thread's own answer; it is ready for more
-   * @throws SchemaTooMuch the schema took too much time or memory, and the thread was ended
-   * @throws ColonnadeError `unavailable`: the thread does not start
+   * Runs one job at a time.
+   * @throws SchemaRefusal if the thread rejected the job; it can still take more
+   * @throws SchemaTooMuch if the schema exceeded the time or memory limit, so the thread must be ended
+   * @throws ColonnadeError `unavailable` if the thread fails to start
    */
   ask(job: SchemaJob): Promise<SchemaAnswer>;
   end(): Promise<unknown>;
@@ -33,13 +33,16 @@ export type SchemaThread = {
 export class SchemaRefusal extends ColonnadeError {}
 export class SchemaTooMuch extends ColonnadeError {}
 
-/** A thread that has to be started first loads the validator. */
+/** A new thread gets extra time to load the validator. */
 const START_LIMIT_MS = 10_000;
 const MEMORY_MB = 128;
-/** On a busy machine, a question may last this many times its limit. That is less than the next one may wait. */
+/**
+ * On a busy machine, a job may run for up to this multiple of its limit, which is still less than the next job may
+ * wait.
+ */
 const MOST_STRETCH = 4;
 
-/** @param limitMs of one question */
+/** @param limitMs the time limit for one job */
 export function startSchemaThread(limitMs: number): SchemaThread {
   const note = createPatternNote();
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
@@ -51,7 +54,7 @@ export function startSchemaThread(limitMs: number): SchemaThread {
   // The first check compiles the meta-schema, which takes longer than most schemas.
   const warm: SchemaJob = { kind: 'check', schema: '{"type":"object"}' };
   const online = askOnce(worker, warm, START_LIMIT_MS, note).catch((thrown: unknown) => {
-    throw new ColonnadeError('unavailable', 'schemas cannot be checked now', { cause: thrown });
+    throw new ColonnadeError('unavailable', 'schemas cannot be checked right now', { cause: thrown });
   });
   online.catch(() => undefined);
   return {
@@ -88,8 +91,8 @@ function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternN
 }
 
 /**
- * Calls `onLate` after `limitMs`, without the time in which the machine did not run this process.
- * @returns a function that ends the watch
+ * Calls `onLate` after `limitMs`, not counting time when this process was not scheduled.
+ * @returns a function that cancels the timer
  */
 function watchTime(limitMs: number, onLate: () => void): () => void {
   const start = process.cpuUsage();
@@ -98,7 +101,7 @@ function watchTime(limitMs: number, onLate: () => void): () => void {
     const { user, system } = process.cpuUsage(start);
     const leftMs = Math.min(limitMs - (user + system) / 1000, endMs - performance.now());
     if (leftMs > 0) timer = setTimeout(look, leftMs);
-    // Reads a waiting answer first, because the main thread may be the one that was late.
+    // Let a pending reply be read first, because the delay may have been in the main thread.
     else setImmediate(onLate);
   };
   let timer = setTimeout(look, limitMs);

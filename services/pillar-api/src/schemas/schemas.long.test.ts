@@ -7,7 +7,7 @@ const slow = { type: 'string', pattern: '^(a+)+$' };
 const long = `${'a'.repeat(60)}!`;
 const late = { code: 'unprocessable', message: /the pattern "\^\(a\+\)\+\$" takes longer/u };
 
-test('a pattern that would take for ever is ended, and the next questions are answered', async () => {
+test('aborts a pattern that would run forever, and still answers later requests', async () => {
   await using schemas = createSchemas({ waitLimitMs: 60_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const stuck = schemas.faultsOf('one', schema, fromPlain({ x: long }));
@@ -21,7 +21,7 @@ test('a pattern that would take for ever is ended, and the next questions are an
   assert.deepEqual(applied, ['x']);
 });
 
-test('a question that took too long is refused from then on, and another of the same schema is not', async () => {
+test('keeps rejecting a request that timed out, but accepts others for the same schema', async () => {
   await using schemas = createSchemas({ waitLimitMs: 15_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const ask = (value: string) => schemas.putDefaults('one', schema, new Map([['x', value]]));
@@ -29,7 +29,7 @@ test('a question that took too long is refused from then on, and another of the 
   const others = Array.from({ length: 15 }, () => ask(long));
   const order: string[] = [];
   void first.catch(() => order.push('first'));
-  // In the queue behind all of them: run each, they would take longer than it may wait.
+  // This request is queued last, and would time out waiting if all the others actually ran.
   const good = ask('aa').then(() => order.push('good'));
   await Promise.all([first, ...others].map((one) => assert.rejects(one, late)));
   await good;
@@ -37,7 +37,7 @@ test('a question that took too long is refused from then on, and another of the 
   await assert.rejects(ask(long), late);
 });
 
-test('callers take turns: who asks for what takes long costs another one turn', async () => {
+test('callers take turns, so a slow caller delays another by only one turn', async () => {
   await using schemas = createSchemas({ waitLimitMs: 60_000 });
   const schema = fromPlain({ properties: { x: slow } });
   const order: string[] = [];
@@ -51,7 +51,7 @@ test('callers take turns: who asks for what takes long costs another one turn', 
   assert.deepEqual(order, ['mallory 0', 'alice', 'mallory 1', 'mallory 2', 'mallory 3']);
 });
 
-test('more questions than can wait are refused at once, of one caller fewer', async () => {
+test('rejects requests immediately when the queue is full, with a lower limit per caller', async () => {
   await using schemas = createSchemas({ waitLimitMs: 60_000 });
   const schema = fromPlain({ pattern: '^(a+)+$' });
   const first = assert.rejects(schemas.faultsOf('one', schema, long), { code: 'unprocessable' });
@@ -70,7 +70,7 @@ test('more questions than can wait are refused at once, of one caller fewer', as
   await Promise.all(ofOne);
 });
 
-test('whoever waits too long is told to come again', async () => {
+test('tells a caller that has waited too long to try again', async () => {
   await using schemas = createSchemas({ timeLimitMs: 2000, waitLimitMs: 200 });
   const stuck = assert.rejects(schemas.faultsOf('one', fromPlain(slow), long), late);
   await assert.rejects(schemas.check('two', true), { code: 'overloaded', message: /within 200 ms/u });

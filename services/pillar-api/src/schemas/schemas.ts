@@ -16,18 +16,30 @@ import type { Fault } from './validator.ts';
 import type { LeftOut } from './with-defaults.ts';
 
 /**
- * Runs users' JSON Schemas in a thread with limits of time and memory, since a pattern or a schema may never end.
- * `caller` is the key of the caller's rate. Callers take turns, so a busy or slow caller delays each other one by one
- * turn only.
+ * Runs users' JSON Schemas in a thread with time and memory limits, since a pattern or schema may never finish.
+ * `caller` is the caller's rate-limit key. Callers take turns, so a busy or slow one delays each of the others by only
+ * one turn.
  */
 export type Schemas = AsyncDisposable & {
-  /** @throws ColonnadeError `unprocessable` (no schema of a known draft, not bounded, too slow) | `overloaded` | `unavailable` */
+  /**
+   * @throws ColonnadeError `unprocessable` (invalid schema, unknown draft, too large or too slow) | `overloaded` |
+   * `unavailable`
+   */
   check(caller: string, schema: Value): Promise<void>;
-  /** What is wrong with an instance; empty when it fits. @throws ColonnadeError as check */
+  /**
+   * Returns an instance's violations, or none if it is valid.
+   * @throws ColonnadeError as for `check`
+   */
   faultsOf(caller: string, schema: Value, instance: Value): Promise<readonly Fault[]>;
-  /** For each case, see `findNewFaults`. Without cases, it only checks the schema. @throws ColonnadeError as check */
+  /**
+   * Runs `findNewFaults` on each case. With no cases, it only checks the schema.
+   * @throws ColonnadeError as for `check`
+   */
   newFaultsOf(caller: string, cases: Cases): Promise<readonly (readonly Fault[])[]>;
-  /** See `putDefaults`. @throws ColonnadeError as check */
+  /**
+   * See `putDefaults`.
+   * @throws ColonnadeError as for `check`
+   */
   putDefaults(
     caller: string,
     schema: Value,
@@ -36,9 +48,9 @@ export type Schemas = AsyncDisposable & {
 };
 
 export type SchemaLimits = {
-  /** The limit for one validation. */
+  /** How long one validation may run. */
   timeLimitMs: number;
-  /** The limit for the wait before it. */
+  /** How long a validation may wait in the queue. */
   waitLimitMs: number;
 };
 
@@ -47,8 +59,7 @@ const MAX_WAITING = 64;
 const MAX_WAITING_OF_ONE = 16;
 const MAX_REMEMBERED = 256;
 /**
- * How long a validation that went over a limit is remembered. Not for ever, because the machine may only have been
- * busy.
+ * How long to remember a validation that exceeded a limit. Entries expire because the machine may just have been busy.
  */
 const REMEMBERED_MS = 600_000;
 
@@ -67,7 +78,7 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
     try {
       return await thread.ask(job);
     } catch (thrown) {
-      // Only a refusal leaves the thread as it was.
+      // The thread is reusable only after an ordinary rejection.
       if (!(thrown instanceof SchemaRefusal)) {
         const { end } = thread;
         thread = undefined;
@@ -88,9 +99,9 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
   };
   const run = async (caller: string, job: SchemaJob): Promise<SchemaAnswer> => {
     tooMuch.refuse(job);
-    if (queue.length >= MAX_WAITING) throw busy('too many schemas wait to be checked');
+    if (queue.length >= MAX_WAITING) throw busy('too many schemas are waiting to be checked');
     if (queue.lengthOf(caller) >= MAX_WAITING_OF_ONE)
-      throw busy('too many of your schemas wait to be checked');
+      throw busy('too many of your schemas are waiting to be checked');
     const done = Promise.withResolvers<SchemaAnswer>();
     const timer = setTimeout(() => {
       queue.remove(caller, waiting);
@@ -129,8 +140,8 @@ function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer
 }
 
 /**
- * Remembers the validations that went over a limit, so that they do not run again. It keeps digests, since the values
- * may be secret. The digest covers schema and values, because the schema may be fine with other values.
+ * Remembers validations that exceeded a limit, so that they are not run again. It stores only digests, since the values
+ * may be secret. A digest covers both schema and values, because the schema may be fine with other values.
  */
 function createMemory() {
   const known = new Map<string, { refusal: SchemaTooMuch; untilMs: number }>();

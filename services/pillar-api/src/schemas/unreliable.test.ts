@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { parseValue } from '@colonnade/value';
 import { createSchemas } from './schemas.ts';
 
-test('a schema that the validator misjudges is refused when it is saved, and still runs if it is stored', async () => {
+test('rejects saving a schema that the validator gets wrong, but still runs one that is already stored', async () => {
   await using schemas = createSchemas({ timeLimitMs: 60_000 });
   for (const [text, message] of [
     ['{"if":{"properties":{"a":true}},"unevaluatedProperties":false}', /\/unevaluatedProperties: .*"if"/u],

@@ -2,7 +2,7 @@ import type { ValueObject } from '@colonnade/value';
 import { isObject, pointer } from './keywords.ts';
 import { refuse, type SchemaIndex, sameInstance } from './schema-index.ts';
 
-/** Beside these keywords, ajv is wrong about what counts as evaluated. The official test suite of JSON Schema shows it. */
+/** Combinations in which ajv gets "evaluated" wrong, as the official JSON Schema test suite shows. */
 const MISJUDGED: Readonly<
   Record<string, { beside: string; instead: string; isIn(schema: ValueObject): boolean }>
 > = {
@@ -19,8 +19,8 @@ const MISJUDGED: Readonly<
 };
 
 /**
- * Refuses a new schema for which the validator gives wrong answers. Stored schemas are not held to this.
- * @throws ColonnadeError `unprocessable` that names the keyword
+ * Rejects a new schema that the validator would get wrong. Schemas that are already stored are exempt.
+ * @throws ColonnadeError `unprocessable`, naming the keyword
  */
 export function refuseUnreliable(index: SchemaIndex): void {
   for (const location of index.locations) {

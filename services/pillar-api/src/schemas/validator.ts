@@ -6,14 +6,17 @@ import { type Dialect, fragmentOf, isObject } from './keywords.ts';
 import { type PatternNote, watchPatterns } from './pattern-watch.ts';
 import { indexSchema, type SchemaIndex } from './schema-index.ts';
 
-/** Answers questions about instances of one schema. Belongs into a thread that can be ended: patterns are the user's. */
+/**
+ * Validates instances against one schema. Use it only in a thread that can be terminated, because users supply the
+ * patterns.
+ */
 export type Validator = {
   index: SchemaIndex;
   /** Whether a value fits the schema at this location. */
   fits(location: string, value: Value): boolean;
-  /** What is wrong with an instance, at most a few faults; they name places and keywords and never repeat a value. */
+  /** Returns an instance's first few violations. They name paths and keywords, but never quote a value. */
   faultsOf(instance: Value): readonly Fault[];
-  /** All that is wrong with parsed JSON, as the library says it. */
+  /** Returns ajv's raw errors for parsed JSON. */
   errorsOf(data: unknown): readonly ErrorObject[];
 };
 
@@ -23,8 +26,9 @@ const MAX_FAULTS = 10;
 const DOCUMENT = 'colonnade:template';
 
 /**
- * `ownProperties`: a key `constructor` of an instance is not that of its prototype. No `logger`: it would print parts of
- * schemas. `validateFormats`: formats are annotations, as draft 2020-12 has it. Nothing loads a schema from elsewhere.
+ * `ownProperties` keeps inherited keys such as `constructor` from counting. `logger` is off because it would print
+ * parts of schemas. `validateFormats` is off because draft 2020-12 treats formats as annotations. No external schemas
+ * are loaded.
  */
 const OPTIONS = {
   strict: false,
@@ -41,9 +45,9 @@ const META: Readonly<Record<Dialect, Ajv | Ajv2020>> = {
 };
 
 /**
- * Checks that it is a JSON Schema of its dialect (draft 2020-12 unless `$schema` says draft-07), and compiles it.
- * @param note is told which pattern runs
- * @throws ColonnadeError `unprocessable`, with the place of the fault in the schema
+ * Validates a schema against its dialect (draft 2020-12 unless `$schema` says draft-07) and compiles it.
+ * @param note records which pattern is running
+ * @throws ColonnadeError `unprocessable`, with the location of the problem
  */
 export function openSchema(schema: Value, note?: PatternNote): Validator {
   const index = indexSchema(schema);
@@ -61,7 +65,7 @@ export function openSchema(schema: Value, note?: PatternNote): Validator {
     ajv.addSchema(document, DOCUMENT);
     compile('');
   } catch (thrown) {
-    // The library's text may hold a pattern of the schema, which is the caller's own.
+    // ajv's message may quote a pattern, which is safe because the schema is the caller's own.
     const why = thrown instanceof Error ? thrown.message.slice(0, 200) : 'it cannot be compiled';
     throw new ColonnadeError('unprocessable', `schema: ${why}`, { field: 'schema' });
   }
@@ -114,8 +118,8 @@ function toDocument(schema: Value): object | boolean {
 }
 
 /**
- * As the validator takes it. It knows one kind of number, so that `1.0` is an integer, as JSON Schema has it, and
- * integers beyond 2^53 are compared as the nearest double. Not by `toPlain`, which makes text of those.
+ * Converts a value for the validator, which has only one number type: `1.0` counts as an integer, as JSON Schema
+ * requires, and integers beyond 2^53 are compared as the nearest double. `toPlain` would turn those into strings.
  */
 function toInstance(value: Value): unknown {
   return JSON.parse(canonicalText(value)) as unknown;

@@ -22,7 +22,7 @@ const leaf: fc.Arbitrary<unknown> = fc.oneof(
   ),
 );
 
-/** Schemas with branches, conditions, closed objects and references: to definitions, and to the schema itself. */
+/** Schemas with branches, conditions, closed objects, and references to definitions or to the root. */
 const someSchema: fc.Arbitrary<{ schema: Plain; dialect: string }> = fc
   .record({
     root: fc.letrec<{ schema: Plain; property: unknown }>((tie) => ({
@@ -114,9 +114,7 @@ function open(schema: Plain): Validator | undefined {
   }
 }
 
-/**
- * A digest of a location, with references followed some levels down. Locations that mean the same have the same digest.
- */
+/** Digests a location, following references a few levels deep. Equivalent locations have the same digest. */
 function createUnfold(index: Validator['index']) {
   const known = new Map<string, string>();
   const unfold = (location: string, levels: number): string => {
@@ -141,7 +139,7 @@ function createUnfold(index: Validator['index']) {
 
 const digest = (shown: unknown) => createHash('sha256').update(JSON.stringify(shown)).digest('hex');
 
-test('the result is a schema that accepts exactly what the schema accepted', () => {
+test('the result accepts exactly the same instances as the original schema', () => {
   let tried = 0;
   fc.assert(
     fc.property(
@@ -165,7 +163,7 @@ test('the result is a schema that accepts exactly what the schema accepted', () 
   assert.ok(tried >= 100);
 });
 
-test('what is referred to looks to all others as it did, and nothing is changed in place of the caller', () => {
+test('referenced schemas look the same to their other users, and the input is not mutated', () => {
   fc.assert(
     fc.property(someSchema, someDefaults, ({ schema: plain }, saved) => {
       const before = open(plain);

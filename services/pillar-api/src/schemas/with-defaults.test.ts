@@ -32,7 +32,7 @@ const node = {
 };
 
 describe('with-defaults', () => {
-  test('a default stands at its property; what it replaces is gone, the rest is as it was', () => {
+  test('sets a default on its property, replacing the old one and leaving the rest unchanged', () => {
     const schema = {
       type: 'object',
       properties: { port: { ...port, default: 1 }, on: true },
@@ -45,7 +45,7 @@ describe('with-defaults', () => {
     assert.deepEqual(put(schema, {}).schema, schema);
   });
 
-  test('integers, floats and big integers go in as they are', () => {
+  test('preserves integers, floats and big integers', () => {
     const text = '{"properties":{"a":{"maximum":1.5},"b":{"multipleOf":1.0}}}';
     const saved = new Map([
       ['a', parseValue('1.0')],
@@ -57,7 +57,7 @@ describe('with-defaults', () => {
     assert.deepEqual(schema, parseValue(wanted));
   });
 
-  test('a default that breaks its property, or has none, is told and not put in', () => {
+  test('reports and omits a default that is invalid or has no property', () => {
     const schema = {
       properties: { port, name: false, kind: { enum: ['a'] }, x: { type: 'string', pattern: '^a+$' } },
       patternProperties: { '^x': { maxLength: 2 } },
@@ -82,7 +82,7 @@ describe('with-defaults', () => {
     assert.equal(put(closed, { port: 80 }).leftOut[0]?.reason, 'breaks_schema');
   });
 
-  test('defaults of one branch never stand in another', () => {
+  test('never puts the defaults of one branch into another', () => {
     const branch = (kind: string) => ({ properties: { kind: { const: kind }, port }, required: ['kind'] });
     for (const keyword of ['oneOf', 'anyOf']) {
       const schema = { [keyword]: [branch('a'), branch('b')] };
@@ -110,7 +110,7 @@ describe('with-defaults', () => {
     }
   });
 
-  test('a property beside the branches gets its default there, and decides between them', () => {
+  test('a property outside the branches gets its default there, and selects the branch', () => {
     const of = (kind: string) => ({ properties: { kind: { const: kind }, port } });
     const schema = { properties: { kind: { type: 'string' } }, oneOf: [of('a'), of('b')] };
     const { schema: out } = put(schema, { kind: 'a', port: 80 });
@@ -120,7 +120,7 @@ describe('with-defaults', () => {
     });
   });
 
-  test('then and else: as the condition can still come out; the condition itself stays', () => {
+  test('puts defaults in then or else only if that branch can apply, and leaves the condition alone', () => {
     const schema = {
       properties: { kind: { type: 'string' } },
       if: { properties: { kind: { const: 'a' } } },
@@ -143,7 +143,7 @@ describe('with-defaults', () => {
     ]);
   });
 
-  test('behind a reference the default stands beside it, and nobody else who refers there sees it', () => {
+  test('puts a default next to a reference, where other users of its target do not see it', () => {
     const schema = { $ref: '#/$defs/node', $defs: { node } };
     const { schema: out, applied } = put(schema, { port: 80 });
     assert.deepEqual(applied, ['port']);
@@ -156,7 +156,7 @@ describe('with-defaults', () => {
     });
   });
 
-  test('a schema that contains itself: only the outermost instance gets the default', () => {
+  test('in a recursive schema, only the outermost instance gets the default', () => {
     const schema = {
       $id: 'urn:x',
       title: 't',
@@ -178,7 +178,7 @@ describe('with-defaults', () => {
     });
   });
 
-  test('a property that is a reference keeps it; what it leads to stays', () => {
+  test('a property that is a reference keeps it, and its target is unchanged', () => {
     const schema = { properties: { a: { $ref: '#/$defs/p' }, b: { $ref: '#/$defs/p' } }, $defs: { p: port } };
     const { schema: out } = put(schema, { a: 80 });
     const a = { $ref: '#/$defs/p', default: 80 };
@@ -188,7 +188,7 @@ describe('with-defaults', () => {
     assert.deepEqual(put(old, { a: 80 }).schema, { ...old, properties: { ...old.properties, a: wrapped } });
   });
 
-  test('branches behind a reference are copied, and the original stays for its other users', () => {
+  test('copies referenced branches, and keeps the original for its other users', () => {
     const either = {
       $anchor: 'either',
       oneOf: [{ properties: { port } }, { properties: { path: { type: 'string' } } }],
@@ -202,8 +202,8 @@ describe('with-defaults', () => {
   });
 });
 
-describe('a schema of a template', () => {
-  test('is one of draft 2020-12 or draft-07', () => {
+describe('a template schema', () => {
+  test('must use draft 2020-12 or draft-07', () => {
     assert.equal(refusal({ type: 'object' }), 'taken');
     assert.equal(refusal(true), 'taken');
     assert.equal(refusal({ $schema: 'https://json-schema.org/draft/2020-12/schema' }), 'taken');
@@ -219,14 +219,14 @@ describe('a schema of a template', () => {
     assert.match(refusal(5), /must be an object/u);
   });
 
-  test('is closed: it refers to schemas within itself, and comes to an end', () => {
+  test('may refer only to schemas inside itself, and must not loop', () => {
     assert.match(refusal({ $ref: 'http://127.0.0.1:1/x' }), /must begin with "#"/u);
-    assert.match(refusal({ $ref: '#/$defs/a' }), /leads to no schema/u);
-    assert.match(refusal({ $ref: '#/enum/0', enum: [{ type: 'int' }] }), /leads to no schema/u);
+    assert.match(refusal({ $ref: '#/$defs/a' }), /does not point to a schema/u);
+    assert.match(refusal({ $ref: '#/enum/0', enum: [{ type: 'int' }] }), /does not point to a schema/u);
     assert.match(refusal({ $ref: '#/%zz' }), /percent-encoding/u);
-    assert.match(refusal({ $ref: '#' }), /comes back to itself/u);
+    assert.match(refusal({ $ref: '#' }), /refers back to itself/u);
     const loop = { anyOf: [{ $ref: '#/$defs/a' }], $defs: { a: { not: { allOf: [{ $ref: '#' }] } } } };
-    assert.match(refusal(loop), /comes back to itself/u);
+    assert.match(refusal(loop), /refers back to itself/u);
     assert.equal(refusal({ $ref: '#/$defs/node', $defs: { node } }), 'taken');
     for (const key of ['$dynamicRef', '$async']) assert.match(refusal({ [key]: '#' }), /not supported/u);
     assert.match(refusal({ properties: { a: { $id: 'urn:y' } } }), /only at the top/u);
@@ -234,7 +234,7 @@ describe('a schema of a template', () => {
     assert.match(refusal(beside), /schema at \/type: draft-07 ignores/u);
   });
 
-  test('is bounded, and its patterns are patterns', () => {
+  test('must stay within the size limits and have valid patterns', () => {
     let deep: unknown = true;
     for (let i = 0; i < 40; i++) deep = { not: deep };
     assert.match(refusal(deep), /more than 32 levels/u);
@@ -244,7 +244,7 @@ describe('a schema of a template', () => {
     assert.match(refusal({ pattern: '(' }), /schema/u);
   });
 
-  test('an instance is told what is wrong with it, and none of its values', () => {
+  test("reports an instance's violations without quoting its values", () => {
     const { faultsOf } = openSchema(fromPlain({ properties: { port, s: { const: 1 } }, required: ['z'] }));
     const faults = faultsOf(fromPlain({ port: 0, s: 'hidden' }));
     assert.deepEqual(faults.map(({ path }) => path).sort(), ['', '/port', '/s']);

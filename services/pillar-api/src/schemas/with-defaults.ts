@@ -4,17 +4,19 @@ import { findPlaces } from './placing.ts';
 import { rebuild } from './rebuild.ts';
 import type { Validator } from './validator.ts';
 
-/** Why a default is not in the schema. */
+/** A default that was not applied. */
 export type LeftOut = {
   name: string;
-  /** No such property; it breaks the schema; or other defaults contradict every branch it has a place in. */
+  /**
+   * The property does not exist, the value violates the schema, or other defaults contradict every branch that has the
+   * property.
+   */
   reason: 'no_property' | 'breaks_schema' | 'other_branch';
 };
 
 /**
- * The values saved for a template become `default`s of its properties. The result accepts exactly the
- * instances the schema accepted, and other uses of a schema that is shared, branches that are contradicted and
- * nested instances get no default.
+ * Adds a template's saved values to its schema as `default`s. The result accepts exactly the same instances.
+ * Contradicted branches, nested instances and other uses of a shared schema get no default.
  */
 export function putDefaults(
   validator: Validator,

@@ -8,7 +8,7 @@ import { refuseUnreliable } from './unreliable.ts';
 import { openSchema, type Validator } from './validator.ts';
 import { putDefaults } from './with-defaults.ts';
 
-/** The thread in which schemas and patterns of users are run; `schema-thread.ts` ends it when one takes too long. */
+/** The worker thread that runs users' schemas and patterns. `schema-thread.ts` terminates it if one takes too long. */
 
 parentPort?.on('message', (job: SchemaJob) => {
   parentPort?.postMessage(reply(job));
@@ -41,10 +41,10 @@ function runCases({ schema, former, cases }: Cases): SchemaAnswer {
   return { cases: cases.map((one) => findNewFaults(now, () => openKept(former), one)) };
 }
 
-/** The same few schemas come again for each page of minions. */
+/** Caches validators, because the same few schemas recur for each page of minions. */
 const kept = new Map<string, Validator>();
 const MOST_KEPT = 256;
-/** Sixteen of the largest schemas. The thread's memory must hold their code. */
+/** Enough for sixteen maximum-size schemas. Their compiled code must fit in the thread's memory. */
 const MOST_KEPT_CHARS = 2 * 1024 * 1024;
 let keptChars = 0;
 
@@ -63,7 +63,10 @@ function openKept(text: string): Validator {
   return validator;
 }
 
-/** A stored schema need not meet today's limits. One with copies in it may be deeper than what was sent. */
+/**
+ * Allows extra depth: a stored schema may exceed the current limits, and one with copies may be deeper than the
+ * original.
+ */
 function read(text: string): Value {
   return parseValue(text, { maxDepth: 512 });
 }

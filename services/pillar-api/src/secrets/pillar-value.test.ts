@@ -22,24 +22,24 @@ const sealed = (change: object = {}): Value =>
     },
   });
 
-test('depth and size: the limit itself is allowed, one more is not', () => {
+test('allows depth and size up to the limit, but not beyond', () => {
   checkOpenValue(nested(LIMITS.valueDepth));
   assert.throws(() => checkOpenValue(nested(LIMITS.valueDepth + 1)), invalid);
-  // Canonical bytes: the quotes count, and a character outside ASCII counts as its UTF-8.
+  // Size is measured in canonical UTF-8 bytes, including the quotes.
   checkOpenValue('x'.repeat(LIMITS.valueBytes - 2));
   assert.throws(() => checkOpenValue('x'.repeat(LIMITS.valueBytes - 1)), invalid);
   checkOpenValue('ж'.repeat(LIMITS.valueBytes / 2 - 1));
   assert.throws(() => checkOpenValue('ж'.repeat(LIMITS.valueBytes / 2)), invalid);
 });
 
-test('the key $enc may stand nowhere in a value that is to be kept as it is', () => {
+test('rejects the key $enc anywhere in a plain value', () => {
   for (const text of ['{"$enc":1}', '{"a":{"$enc":1}}', '[[{"$enc":{}}]]', '{"a":1,"$enc":null}']) {
     assert.throws(() => checkOpenValue(parseValue(text)), invalid, text);
   }
   checkOpenValue(parseValue('{"a":"$enc","$Enc":1,"enc":{"$ enc":1}}'));
 });
 
-test('a sealed value is known by its key, and must be whole', () => {
+test('recognizes an encrypted value by its key, and requires it to be complete', () => {
   assert.ok(isSealedValue(sealed()));
   assert.ok(!isSealedValue('text') && !isSealedValue(parseValue('{"a":{"$enc":1}}')));
   for (const change of [
@@ -57,7 +57,7 @@ test('a sealed value is known by its key, and must be whole', () => {
   assert.throws(() => isSealedValue(extra), invalid);
 });
 
-test('a sealed value is as small as an open one', () => {
+test('an encrypted value has the same size limit as a plain one', () => {
   const ofBytes = (bytes: number) => sealed({ ct_b64: Buffer.alloc(bytes + 16).toString('base64') });
   assert.ok(isSealedValue(ofBytes(LIMITS.valueBytes)));
   assert.throws(() => isSealedValue(ofBytes(LIMITS.valueBytes + 1)), invalid);

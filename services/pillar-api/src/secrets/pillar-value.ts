@@ -11,12 +11,12 @@ import { canonicalBytes, checkValue, type Value } from '@colonnade/value';
 import { fromValueError } from '../http/body.ts';
 
 const FIELD = 'value';
-/** Bytes GCM adds to the plaintext. */
+/** Bytes that GCM adds to the plaintext. */
 const TAG_BYTES = 16;
 
 /**
- * Checks a value that is to be kept as it is, or to be sealed.
- * @throws ColonnadeError `value_invalid`: too deep, too large, or with a key `$enc` anywhere
+ * Checks a plaintext value before it is stored or encrypted.
+ * @throws ColonnadeError `value_invalid` if it is too deep, too large or contains a `$enc` key
  */
 export function checkOpenValue(value: Value): void {
   checkShape(value);
@@ -28,8 +28,8 @@ export function checkOpenValue(value: Value): void {
 }
 
 /**
- * Whether a value came sealed, that is with the key `$enc` at its top.
- * @throws ColonnadeError `value_invalid` for a broken, misplaced or oversized one
+ * Whether a value arrived encrypted, meaning that it has a top-level `$enc` key.
+ * @throws ColonnadeError `value_invalid` if that is malformed, misplaced or too large
  */
 export function isSealedValue(value: Value): boolean {
   checkShape(value);

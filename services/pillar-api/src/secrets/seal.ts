@@ -10,9 +10,9 @@ import { checkOpenValue, isSealedValue } from './pillar-value.ts';
 type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /**
- * Seals a secret's value for the store. A value that is already sealed is not sealed again, but must open under exactly
- * this pillar's AAD. Its sender must be allowed to read the secret, or it could store sealed values that it cannot
- * read.
+ * Encrypts a secret's value for the store. An already encrypted value is kept as is, but must decrypt with exactly this
+ * pillar's AAD. Its sender needs permission to reveal the secret, so that nobody can store encrypted values that they
+ * cannot read.
  * @throws ColonnadeError `value_invalid` | `forbidden` | key_not_configured | kms_unavailable
  */
 export async function sealForStore(
@@ -34,18 +34,18 @@ export async function sealForStore(
   return value;
 }
 
-/** Here the client's value does not open, not a stored one. */
+/** Reports a decryption failure as a problem with the client's value rather than a stored one. */
 export function asValueFault(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   if (!['decrypt_failed', 'kid_unknown', 'value_invalid', 'bad_request'].includes(thrown.code)) return thrown;
   const why =
-    'value: this "$enc" does not open as the value of this pillar (another key, target, environment or name)';
+    'value: this "$enc" cannot be decrypted for this pillar (it belongs to another key, target, environment or name)';
   return new ColonnadeError('value_invalid', why, { field: 'value', cause: thrown });
 }
 
 /**
- * Has the KMS open what is stored, with a grant made from the caller's own token.
- * @throws ColonnadeError `decrypt_failed` (what is stored is at fault, not the request) | of crypto-kms
+ * Has the KMS decrypt a stored value, using a grant derived from the caller's own token.
+ * @throws ColonnadeError `decrypt_failed` (the stored value is at fault, not the request) | errors from crypto-kms
  */
 export async function openStored(
   kms: Pick<Kms, 'open'>,
@@ -57,14 +57,14 @@ export async function openStored(
   } catch (thrown) {
     if (!(thrown instanceof ColonnadeError) || !['value_invalid', 'bad_request'].includes(thrown.code))
       throw thrown;
-    const why = 'what is stored for this pillar is not a sealed value';
+    const why = 'the stored value of this pillar is not a valid encrypted value';
     throw new ColonnadeError('decrypt_failed', why, { cause: thrown });
   }
 }
 
 /**
- * Has crypto-kms seal values for other places; their plaintext stays there. Choosing a secret's place chooses its
- * readers. So the caller must be allowed to read each value, and each batch carries the caller's grant.
+ * Has crypto-kms re-encrypt values for new locations, without the plaintext leaving it. A secret's location determines
+ * who can read it, so the caller must be allowed to reveal each value, and each batch carries the caller's grant.
  * @throws ColonnadeError `forbidden` | `decrypt_failed` | `kid_unknown` | `kms_refused` | `kms_unavailable`
  */
 export async function resealAll(
@@ -86,7 +86,7 @@ export async function resealAll(
   return sealed;
 }
 
-/** As resealAll, the value of one pillar. */
+/** Like `resealAll`, for a single pillar. */
 export async function resealOne(
   kms: Pick<Kms, 'reseal'>,
   principal: Principal,
@@ -98,7 +98,7 @@ export async function resealOne(
   return value as Value;
 }
 
-/** Here too, the stored value is at fault. */
+/** Reports an invalid value as `decrypt_failed`, because the stored value is at fault rather than the request. */
 function asStored(code: ColonnadeError['code'], message: string, name: string): ColonnadeError {
   const isStored = code === 'value_invalid' || code === 'decrypt_failed';
   return new ColonnadeError(

@@ -4,8 +4,8 @@ import type { Kms } from '../kms/kms.ts';
 import { chunksOf, type Sealed, toWire } from '../kms/kms-check.ts';
 
 /**
- * The types of stored secrets, in their order. A type is undefined if crypto-kms does not say it: an earlier release
- * cannot, and a damaged secret must stay replaceable. It waits at most half of the call's time.
+ * Returns the types of stored secrets, in order. A type is undefined if crypto-kms does not report it: earlier releases
+ * can't, and a damaged secret must remain replaceable. Uses at most half of the call's remaining time.
  */
 export async function findTypes(
   kms: Pick<Kms, 'types'>,

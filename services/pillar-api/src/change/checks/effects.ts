@@ -24,7 +24,7 @@ export type EffectParts = {
   clock: KnownClock;
 };
 
-/** `clock` precedes every read of the comparison. */
+/** `clock` is read before anything that the comparison reads. */
 type Compared = {
   effects: Effects | undefined;
   faults: Fault[];
@@ -33,9 +33,9 @@ type Compared = {
 };
 
 /**
- * Compares the minions in one walk, and finds the references and schemas that newly break. Most writes need no walk,
- * because no reference and no schema depends on their names.
- * @throws ColonnadeError as `findEffects`
+ * Compares all minions in one pass to find the references and schemas that a change would break. Most writes skip this,
+ * because no reference or schema depends on their names.
+ * @throws ColonnadeError as for `findEffects`
  */
 export async function compareMinions(
   parts: EffectParts,
@@ -54,7 +54,7 @@ export async function compareMinions(
   let dependencies: Dependencies | undefined;
   if (!showsEffects && !firstBroken && !checksSchemas)
     return { effects: undefined, faults: [], clock, dependencies };
-  // A walk is too slow to repeat for an old clock. Whatever it skips must still be true at the new one.
+  // The pass is too slow to repeat because of a stale clock, so read the current one, then recheck what can be skipped.
   clock = await parts.clock.read();
   firstBroken ||= await mayBreakReferences();
   checksSchemas ||= await mayBreakSchemas();
@@ -71,7 +71,7 @@ export async function compareMinions(
   const faults: Fault[] = [];
   if (effects.broken.length > 0 && verdicts.references !== 'skip') {
     const detail = `this would break references: ${describeBroken(effects.broken)}`;
-    const summary = `${detail}. Nothing was written. Mend these first`;
+    const summary = `${detail}. Nothing was written. Fix these first`;
     const error = new ColonnadeError('conflict', `${summary}, or write anyway with --force (?force=true)`, {
       reason: 'breaks_references',
       details: { summary },
@@ -81,7 +81,7 @@ export async function compareMinions(
   }
   if (effects.misfits !== undefined) {
     const detail = describeMisfits(effects.misfits);
-    const advice = 'Nothing was written. Mend the values, or change the schema';
+    const advice = 'Nothing was written. Fix the values or change the schema';
     const error = new ColonnadeError('unprocessable', `${detail}. ${advice}`, { reason: 'breaks_schema' });
     faults.push({ check: 'schemas', isRefused: verdicts.schemas === 'refuse', detail, error });
   }
@@ -117,7 +117,7 @@ function mayChangeScopes(mutation: Mutation): boolean {
   return mutation.kind === 'minion.put' || mutation.kind === 'minion.ruled';
 }
 
-/** A collection may keep its parent, and a master its environments. */
+/** An update affects scopes only if it changes a collection's parent or a master's environments. */
 async function changesScopes(store: Store, mutation: Mutation): Promise<boolean> {
   if (mutation.kind === 'collection.put')
     return (await store.getCollection(mutation.record.id))?.parentId !== mutation.record.parentId;
@@ -126,7 +126,7 @@ async function changesScopes(store: Store, mutation: Mutation): Promise<boolean>
   return true;
 }
 
-/** Minions' own generated values do not count. */
+/** Ignores per-minion generated values. */
 function changesWrittenPillar(mutation: Mutation): boolean {
   const value = newValueOf(mutation);
   if (hasOutline(value) && !hasWrittenOutline(value)) return false;

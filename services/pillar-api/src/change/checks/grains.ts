@@ -1,4 +1,4 @@
-// Minions choose their grains. The resolver also stops a grain that gets to these places through other references.
+// Minions control their own grains. The resolver also blocks grains that reach these places through other references.
 import { ColonnadeError, isSaltControlName, readOutline } from '@colonnade/contracts';
 import type { PillarDraft } from '@colonnade/estate-store';
 import { isGrainReference, markersIn, referencesOf, showPath } from '@colonnade/value/outline';

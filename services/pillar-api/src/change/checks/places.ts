@@ -1,4 +1,5 @@
-// The place of a secret decides who can read it. So an editor may change a port, but not put a password into a banner.
+// A secret's location determines who can read it. An editor may therefore change a port, but not put a password in a
+// banner.
 import { ColonnadeError, durationMs, isWholeSecret, pillarAad, readOutline } from '@colonnade/contracts';
 import type { EstateStore, PillarDraft, PillarRecord } from '@colonnade/estate-store';
 import { canonicalText, isMapping, type Value } from '@colonnade/value';
@@ -32,7 +33,7 @@ export type PlaceParts = {
 const HOUR_MS = 3_600_000;
 
 /**
- * Demands `secret:reveal` for each secret that gets a new scope, name, path or visibility.
+ * Requires `secret:reveal` for each secret whose scope, name, path or visibility changes.
  * @throws ColonnadeError `forbidden`
  */
 export async function requirePlaces(
@@ -61,7 +62,9 @@ export async function requirePlaces(
   }
 }
 
-/** A field that the change supplies is free, and so is one that returns to the last place it had. */
+/**
+ * No permission is needed for a field that the change itself supplies, or for one that returns to its last location.
+ */
 async function requireFields(
   { store }: PlaceParts,
   principal: Principal,
@@ -69,7 +72,7 @@ async function requireFields(
   last: PillarDraft | undefined,
   isRestored: boolean,
 ): Promise<void> {
-  // Only a restore can bring a recipe's id, and with it the values of the minions, to another place.
+  // Only a restore can move a recipe's ID, and with it the minions' values, to another location.
   const idsIn = (value: Value = null) =>
     new Set([...sealedIn(value).map(({ id }) => id), ...(isRestored ? generatedNamesIn(value) : [])]);
   let fields = markersIn(outlineIn(after)).flatMap((found) =>
@@ -97,7 +100,7 @@ function generatedNamesIn(outline: Value): string[] {
   );
 }
 
-/** Gives a function that finds what `before` has at the place of a marker of `after`. */
+/** Returns a function that takes a marker in `after` and finds the value at the same location in `before`. */
 function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
   const pairings = new Map<Value, (number | undefined)[]>();
   const [earlier, later] = [before && outlineIn(before), outlineIn(after)];
@@ -117,7 +120,10 @@ function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
   };
 }
 
-/** The earlier position of each item. Equal items are paired first, so that reordering is free, and the rest in order. */
+/**
+ * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission, and the
+ * rest are paired in order.
+ */
 function pairItems(before: readonly Value[], after: readonly Value[]): (number | undefined)[] {
   const byText = Map.groupBy(before.keys(), (at) => canonicalText(before[at] as Value));
   const equal = after.map((item) => byText.get(canonicalText(item))?.shift());
@@ -139,7 +145,7 @@ function isSecretReference({ tag }: Found): boolean {
   return tag === '!secret-ref' || tag === '!secret-text';
 }
 
-/** A secret reference places every secret that it can lead to, through any chain and in any scope. */
+/** A secret reference counts as moving every secret it can reach, through any chain and in any scope. */
 async function requireTargets({ store, references }: PlaceParts, principal: Principal, found: Found) {
   const isDenied = (name: string) =>
     name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
@@ -156,7 +162,7 @@ async function requireTargets({ store, references }: PlaceParts, principal: Prin
     targets.map(({ name }) => name),
   );
   if (![...names].some(isDenied)) return;
-  // The graph knows only names, and keeps former edges. The stored outlines tell which chains are real.
+  // The graph tracks only names and keeps stale edges, so check the stored outlines to see which chains really exist.
   const links: (Found & { name: string })[] = [];
   for await (const pillar of everyRow((page) => store.listOutlines(page))) {
     const own = names.has(pillar.name) ? markersIn(outlineIn(pillar)).filter(isSecretReference) : [];
@@ -171,7 +177,7 @@ async function requireTargets({ store, references }: PlaceParts, principal: Prin
   }
 }
 
-/** Whether one path may lead into the other. A merge can shift the items of a list, so any position matches. */
+/** Whether one path may be a prefix of the other. A merge can shift list items, so any index matches. */
 function overlaps(path: readonly Step[], keys: readonly string[]): boolean {
   return keys.slice(0, path.length).every((key, i) => {
     const step = path[i] as Step;
@@ -184,7 +190,7 @@ function requireRecipe(principal: Principal, { path, marker }: Found): void {
   const { type, every } = recipeOf(marker);
   if (type === 'certificate')
     throw forbidden(`for the whole estate, to write the certificate at ${showPath(path)}`);
-  // Each rotation adds a version, an event and a run of hooks for every minion.
+  // Each rotation adds a version, an event and a hook run for every minion.
   if (durationMs(String(every)) < HOUR_MS)
     throw forbidden(`for the whole estate, to rotate ${showPath(path)} more often than once an hour`);
 }

@@ -1,4 +1,4 @@
-// Checks of the recipes with `per: minion`, whose cost and whose names depend on the minions that get them.
+// Checks `per: minion` recipes, whose cost and certificate names depend on the minions that receive them.
 import {
   type Authority,
   allowedNames,
@@ -31,7 +31,10 @@ type Parts = { store: Estate['store']; kms: Pick<Kms, 'listAuthorities'>; refere
 
 const LIST_BUDGET_MS = 5000;
 
-/** The limit holds for one pillar even if no minion gets it yet. @throws ColonnadeError `unprocessable` */
+/**
+ * Enforces the recipe limit on a single pillar, even if no minion receives it yet.
+ * @throws ColonnadeError `unprocessable`
+ */
 export function checkOwnRecipes({ before, after }: PillarChange): void {
   const count = recipesIn(after).length;
   if (count > LIMITS.recipesPerMinion && count > recipesIn(before).length)
@@ -39,8 +42,9 @@ export function checkOwnRecipes({ before, after }: PillarChange): void {
 }
 
 /**
- * Finds the first minion that would get too many recipes, or else a certificate that its CA does not sign.
- * @throws ColonnadeError of the store or of crypto-kms
+ * Finds the first minion that would get too many recipes or, failing that, a certificate that its CA would refuse to
+ * sign.
+ * @throws ColonnadeError from the store or crypto-kms
  */
 export async function findRecipeFaults(
   { store, kms, references }: Parts,
@@ -72,7 +76,7 @@ export async function findRecipeFaults(
   return [{ check: 'certificates', isRefused: certificates === 'refuse', detail, error }];
 }
 
-/** The minions that gain recipes. `count` is the number that they would have, or 0 if it does not grow. */
+/** Yields the minions that gain recipes. `count` is the new total, or 0 if the total does not grow. */
 async function* findGains(view: EstateView, change: EstateChange) {
   const { removed, added } = change.pillars;
   const [had, has] = both([removed, added], (pillars) =>

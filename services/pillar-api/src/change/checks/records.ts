@@ -1,4 +1,4 @@
-// The checks that one record can answer. They apply to every user, whatever the door.
+// Checks that need only a single record. They apply to every user, at every entry point.
 import { ColonnadeError, checkMergeOptions, hasOutline } from '@colonnade/contracts';
 import { type MinionRecord, type Mutation, namedCollections } from '@colonnade/estate-store';
 import { claimsToDefine } from '@colonnade/policies';
@@ -17,7 +17,7 @@ import { checkOwnRecipes } from './recipes.ts';
 export type RecordParts = PlaceParts & { schemas: Pick<Schemas, 'check' | 'faultsOf'> };
 
 type Asked = Parameters<Estate['checkPillar']>[0];
-/** `estate` finds the technique of a directive. `caller` is who waits in line for the schemas' thread. */
+/** `estate` is used to look up a directive's technique. `caller` identifies the caller in the schema thread's queue. */
 type Context = Omit<Asked, 'principal'> & { caller: string };
 
 /** @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` */
@@ -32,7 +32,10 @@ export async function checkPillar(
   await checkValidity(parts, { ...context, caller: principal.rateKey }, change);
 }
 
-/** The first invalid pillar of a proposal. Its technique may have changed, or an earlier release may have stored it. */
+/**
+ * Finds the first invalid pillar in a proposal. Its technique may have changed since, or an earlier release may have
+ * stored the proposal.
+ */
 export async function findInvalid(
   parts: RecordParts,
   context: Context,
@@ -66,7 +69,7 @@ async function checkValidity(
   if (mayDefinePolicy(door, change)) await checkDefinition({ store: estate, schemas, caller }, after);
 }
 
-/** Pillars from before policies may have a policy's name. They can be edited, restored and imported as they are. */
+/** Pillars that predate policies may have a name that policies use. They can still be edited, restored and imported. */
 function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange): boolean {
   if (after === undefined || hasOutline(after.value)) return false;
   const isNewName = before?.name !== after.name;
@@ -76,9 +79,9 @@ function mayDefinePolicy(door: Door, { before, after, isRestored }: PillarChange
 }
 
 /**
- * A member gets the collection's pillars, secrets included, so joining or leaving by name needs the right on that
- * collection. A moved or renamed minion is a new reader, and joins all of its collections again. A rule can select
- * any minion, so it needs the right for the whole estate.
+ * Members receive a collection's pillars, including its secrets, so explicitly joining or leaving one needs permission
+ * on that collection. A moved or renamed minion counts as new, and joins all of its collections again. A rule can
+ * select any minion, so it needs permission for the whole estate.
  * @throws ColonnadeError `forbidden`
  */
 export async function requireMemberships(

@@ -1,4 +1,4 @@
-// Releases before 0.4.0 fail on the newer markers and rule operators, so none is stored while such a service runs.
+// Releases before 0.4.0 fail on the newer markers and rule operators, so reject them while an older service is running.
 import type { Bus } from '@colonnade/bus';
 import { readOutline, usesNewerOperators } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
@@ -9,7 +9,7 @@ import { readRule } from '../../minions/membership/rule.ts';
 /** @throws ColonnadeError `conflict` | `bus_unavailable` */
 export type SyntaxCheck = (mutations: readonly Mutation[]) => Promise<void>;
 
-/** Listing the services means waiting for late answers, so a series of writes shares one result. */
+/** Listing the services means waiting for slow replies, so the result is reused for this many milliseconds. */
 const TRUSTED_MS = 10_000;
 
 export function createSyntaxCheck(bus: Pick<Bus, 'listServices'>): SyntaxCheck {

@@ -29,7 +29,7 @@ function caller(renew: () => Promise<Principal>): Principal {
   };
 }
 
-test('a stream ends when the token it was opened with is gone', async () => {
+test('a stream ends once its token is no longer valid', async () => {
   const store = { snapshot: async () => snapshot };
   using changes = createChanges(store);
   let isGone = false;
@@ -47,7 +47,7 @@ test('a stream ends when the token it was opened with is gone', async () => {
   );
 });
 
-test('a store that is away refuses a new stream and keeps no place for it', async () => {
+test('rejects a new stream while the store is down, without using up a slot', async () => {
   const store = { snapshot: () => Promise.reject(new ColonnadeError('unavailable', 'away')) };
   using changes = createChanges(store);
   for (let i = 0; i < 20; i += 1) {

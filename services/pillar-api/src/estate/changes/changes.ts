@@ -6,15 +6,21 @@ import { selectOn } from '../../auth/rights.ts';
 import { type Change, createFeed, type Feed, readChange, subjectOfKey } from './feed.ts';
 import { createEventStream, type EventStream, writeEventId } from './stream.ts';
 
-/** Streams of the estate's changes. They carry only keys, and a reader gets the new content from the other routes. */
+/** Streams of changes to the estate. They carry only keys, so clients fetch the new content from the other routes. */
 export type Changes = Disposable & {
-  /** Goes on until the reader leaves. @throws ColonnadeError `overloaded` | `rate_limited` (too many streams) */
+  /**
+   * Streams until the client disconnects.
+   * @throws ColonnadeError `overloaded` | `rate_limited` (too many streams)
+   */
   open(principal: Principal, since: Clock | undefined): Promise<Readable>;
-  /** What there is now, and the end. */
+  /** Returns the changes so far without keeping a stream open. */
   once(principal: Principal, since: Clock | undefined): Promise<string>;
-  /** Sends the readers what is new in the store. @throws ColonnadeError `unavailable` */
+  /**
+   * Sends new changes from the store to the clients.
+   * @throws ColonnadeError `unavailable`
+   */
   poll(): Promise<void>;
-  /** Checks the token of each reader again, and sends it a sign of life. */
+  /** Rechecks each client's token and sends a heartbeat. */
   beat(): void;
 };
 
@@ -35,14 +41,14 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
       reader.principal = await reader.principal.renew();
       reader.stream.beat();
     } catch (thrown) {
-      // A reader whose token cannot be checked hears nothing more.
+      // End the stream if the token cannot be verified.
       reader.stream.end(toColonnadeError(thrown).code);
     }
   };
   const tell = (reader: Reader, change: Change) => {
     if (change.changed !== 'all' && change.clock.tick <= reader.told) return;
     reader.told = change.clock.tick;
-    // One after the other: the filter may have to ask the store.
+    // Chain the sends to keep them in order, because the filter may query the store.
     reader.telling = reader.telling.then(async () => {
       const event = await eventOf(reader.principal, change);
       if (event !== undefined) reader.stream.send(event);
@@ -56,7 +62,7 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
       const reader: Reader = { principal, stream, heard: [], told: -1, telling: Promise.resolve() };
       readers.add(reader);
       stream.body.once('close', () => readers.delete(reader));
-      // The reader listens from now on, and gets those changes after the earlier ones, so that it misses none.
+      // Start listening first and buffer new changes until the earlier ones are sent, so that none is missed.
       try {
         const leave = await feed.listen((change) => {
           if (reader.heard === undefined) tell(reader, change);
@@ -98,14 +104,14 @@ export function createChanges(store: Pick<EstateStore, 'snapshot'>): Changes {
 
 function checkRoom(readers: ReadonlySet<Reader>, { rateKey }: Principal): void {
   if (readers.size >= LIMITS.changeStreams) {
-    throw new ColonnadeError('overloaded', `this process has ${LIMITS.changeStreams} open streams already`);
+    throw new ColonnadeError('overloaded', `this process already has ${LIMITS.changeStreams} open streams`);
   }
   const own = [...readers].filter(({ principal }) => principal.rateKey === rateKey).length;
   if (own < LIMITS.changeStreamsPerCaller) return;
-  throw new ColonnadeError('rate_limited', `you have ${own} open streams of changes already`);
+  throw new ColonnadeError('rate_limited', `you already have ${own} open change streams`);
 }
 
-/** The part of a change that this reader may see; undefined if there is none. */
+/** Returns the part of a change that this client may see, if any. */
 async function eventOf(principal: Principal, { clock, changed }: Change) {
   const id = writeEventId(clock);
   if (changed === 'all') return { name: 'reset', id, data: { clock: clock.tick } };

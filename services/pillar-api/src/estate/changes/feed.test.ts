@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { collectionEnv, minionEnv, taskEnv, taskTemplateEnv } from '@colonnade/contracts';
 import { subjectOfKey } from './feed.ts';
 
-test('a key says whose it is, and what nobody understands is for readers of all', () => {
+test('a change key maps to its target, and an unknown key is visible only to readers of the whole estate', () => {
   const root = { tgtType: 'root', tgtId: 'root' };
   assert.deepEqual(subjectOfKey('scope:base'), root);
   assert.deepEqual(subjectOfKey(`scope:${collectionEnv('web', 'ann')}`), {

@@ -4,20 +4,30 @@ import { targetOfEnv } from '@colonnade/merge';
 import { readChanges } from '../read-snapshot.ts';
 
 /**
- * What changed up to a clock. `all`: everything must be read again, because too much changed or the estate was
- * restored.
+ * The keys that changed up to a clock. `all` means that everything must be reread, because too much changed or the
+ * estate was restored.
  */
 export type Change = { clock: Clock; changed: readonly ChangeKey[] | 'all' };
 
-/** Tells listeners what changes in the estate, whichever process writes it. Asks the store only while somebody listens. */
+/**
+ * Notifies listeners of changes to the estate, whichever process made them. Polls the store only while there are
+ * listeners.
+ */
 export type Feed = {
-  /** Hears all that is written from now on. @throws ColonnadeError `unavailable` @returns what ends it */
+  /**
+   * Subscribes to all future writes.
+   * @returns a function that unsubscribes
+   * @throws ColonnadeError `unavailable`
+   */
   listen(hear: (change: Change) => void): Promise<() => void>;
-  /** Tells the listeners what has changed since the last call. A job calls it. @throws ColonnadeError `unavailable` */
+  /**
+   * Notifies listeners of the changes since the last call. Called by a background job.
+   * @throws ColonnadeError `unavailable`
+   */
   poll(): Promise<void>;
 };
 
-/** What changed since a clock, in one moment of the store. */
+/** Reads the changes since a clock from one snapshot of the store. */
 export async function readChange(
   store: Pick<EstateStore, 'snapshot'>,
   since: Clock | undefined,
@@ -40,7 +50,7 @@ export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
     },
     async poll() {
       if (listeners.size === 0) {
-        // The next listener begins at the clock of its own time.
+        // The next listener starts from the clock at the time it subscribes.
         at = undefined;
         return;
       }
@@ -53,8 +63,8 @@ export function createFeed(store: Pick<EstateStore, 'snapshot'>): Feed {
 }
 
 /**
- * What a change key is about, which decides who may see it. `tree`: collections were made, moved or renamed; it names
- * none, so every reader gets it. `estate`: only for readers of the whole estate.
+ * Returns the subject of a change key, which determines who may see it. `tree` means that collections were created,
+ * moved or renamed; it names none of them, so every client gets it. `estate` is only for readers of the whole estate.
  */
 export function subjectOfKey(key: ChangeKey): ScopeTarget | 'tree' | 'estate' {
   if (key === 'collections') return 'tree';

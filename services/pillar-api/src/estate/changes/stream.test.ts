@@ -5,14 +5,14 @@ import { createEventStream } from './stream.ts';
 
 const read = (stream: ReturnType<typeof createEventStream>) => String(stream.body.read() ?? '');
 
-test('events are written as the standard has them, and line breaks cannot forge another', () => {
+test('writes events in the standard format, and line breaks cannot forge an event', () => {
   const stream = createEventStream(1000);
   stream.send({ name: 'changed', id: 'a.1', data: { key: 'x\n\nevent: end' } });
   stream.beat();
   assert.equal(read(stream), 'id: a.1\nevent: changed\ndata: {"key":"x\\n\\nevent: end"}\n\n: beat\n\n');
 });
 
-test('a slow reader is told so and his stream ends; nothing more is kept for him', async () => {
+test('ends the stream of a slow client with a reason, and stops buffering for it', async () => {
   const stream = createEventStream(400);
   for (let i = 0; i < 1000; i += 1) stream.send({ name: 'changed', id: `a.${i}`, data: {} });
   assert.ok(stream.body.readableLength < 500);
@@ -23,7 +23,7 @@ test('a slow reader is told so and his stream ends; nothing more is kept for him
   await once(stream.body, 'close');
 });
 
-test('a reader who never reads is cut off', async (t) => {
+test('disconnects a client that never reads', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const stream = createEventStream(1000);
   stream.end('unavailable');

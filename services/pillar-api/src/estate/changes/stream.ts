@@ -2,18 +2,18 @@ import { Readable } from 'node:stream';
 import { ColonnadeError, type ErrorCode } from '@colonnade/contracts';
 import type { Clock } from '@colonnade/estate-store';
 
-/** One open answer of server-sent events (HTML Living Standard, 9.2). */
+/** An open server-sent events response (HTML Living Standard, 9.2). */
 export type EventStream = {
   body: Readable;
   send(event: { name: string; id: string; data: unknown }): void;
   beat(): void;
-  /** Sends the reason, and ends. A reader that does not take it within five seconds is cut off. */
+  /** Sends the reason and ends the stream. A client that does not read it within five seconds is disconnected. */
   end(code: ErrorCode): void;
 };
 
 const LAST_WORD_MS = 5000;
 
-/** @param maxBytes how much may wait for the reader; beyond that, its stream ends with `overloaded` */
+/** @param maxBytes how much to buffer for the client before ending the stream with `overloaded` */
 export function createEventStream(maxBytes: number): EventStream {
   const body = new Readable({ read() {} });
   let ended = false;
@@ -33,14 +33,14 @@ export function createEventStream(maxBytes: number): EventStream {
   };
   return {
     body,
-    // The data has no line breaks, and ids none either: JSON escapes them, and we made the id.
+    // Neither field can contain a line break: JSON escapes them in the data, and we generate the ID.
     send: ({ name, id, data }) => write(`id: ${id}\nevent: ${name}\ndata: ${JSON.stringify(data)}\n\n`),
     beat: () => write(': beat\n\n'),
     end,
   };
 }
 
-/** `<incarnation>.<tick>`, so that no reader resumes from a position before a restore. */
+/** Formats `<incarnation>.<tick>`, so that a client cannot resume from a position before a restore. */
 export function writeEventId({ incarnation, tick }: Clock): string {
   return `${incarnation}.${tick}`;
 }
@@ -50,7 +50,7 @@ export function readEventId(header: string | string[] | undefined): Clock | unde
   if (header === undefined || header === '') return undefined;
   const found = typeof header === 'string' ? /^([\w-]{1,64})\.(\d{1,15})$/u.exec(header) : null;
   if (found?.[1] === undefined) {
-    throw new ColonnadeError('bad_request', 'Last-Event-ID is not an id of this stream', {
+    throw new ColonnadeError('bad_request', 'Last-Event-ID is not a valid event ID for this stream', {
       field: 'Last-Event-ID',
     });
   }

@@ -13,24 +13,26 @@ import {
 import { mapMarkers, parseText, recipeOf, stateOf, withState } from '@colonnade/value/outline';
 
 /**
- * The state of a `!generate` that holds a value: `made_at`, `current` and perhaps `previous`. A certificate also has
- * `renew_at` and `expires_at`. Times are ISO text.
+ * Manages the state of a `!generate` that holds a value: `made_at`, `current` and optionally `previous`. A certificate
+ * also has `renew_at` and `expires_at`. Times are ISO 8601 strings.
  */
 
-/** The marker with these members of its state changed. Undefined removes a member. */
+/** Returns the marker with these state fields changed. Undefined removes a field. */
 export function changeState(marker: ValueObject, changes: Record<string, Value | undefined>): ValueObject {
   const members = new Map([...entriesOf(stateOf(marker) ?? {}), ...Object.entries(changes)]);
   const kept = [...members].filter((member): member is [string, Value] => member[1] !== undefined);
   return withState(recipeOf(marker), objectOf(kept));
 }
 
-/** The marker without its value, ready for the next. It keeps the value as `previous` only if its recipe delivers that. */
+/**
+ * Clears the marker's current value to make room for the next. It becomes `previous` only if the recipe asks for that.
+ */
 export function retireValue(marker: ValueObject, dropsPrevious = false): ValueObject {
   const keeps = recipeOf(marker).previous === true && !dropsPrevious;
   return changeState(marker, { current: undefined, previous: keeps ? stateOf(marker)?.current : undefined });
 }
 
-/** The outline with what crypto-kms has just made for each of these markers. */
+/** Fills these markers in the outline with the values that crypto-kms has just generated. */
 export function fillMade(outline: Value, markers: readonly ValueObject[], made: readonly Value[]): Value {
   const nowMs = Date.now();
   return mapMarkers(outline, ({ marker }) => {
@@ -44,7 +46,7 @@ export function fillMade(outline: Value, markers: readonly ValueObject[], made: 
   });
 }
 
-/** The random point spreads the renewals of certificates that were made together. */
+/** Renewal time is randomized to spread out certificates that were issued together. */
 function lifeOf(current: Value, nowMs: number): Record<string, string> {
   if (!isMapping(current) || typeof current.cert !== 'string') return {};
   const end = new X509Certificate(current.cert).validToDate;
@@ -52,7 +54,7 @@ function lifeOf(current: Value, nowMs: number): Record<string, string> {
   return { renew_at: new Date(renewMs).toISOString(), expires_at: end.toISOString() };
 }
 
-/** Whether two markers ask for different certificates. Other changes of a recipe wait for the next rotation. */
+/** Whether two markers ask for different certificates. Other recipe changes take effect at the next rotation. */
 export function isOtherCertificate(a: ValueObject, b: ValueObject): boolean {
   const subjectOf = (marker: ValueObject) => {
     const { ca = null, names = null, valid = null } = recipeOf(marker);
@@ -61,13 +63,19 @@ export function isOtherCertificate(a: ValueObject, b: ValueObject): boolean {
   return subjectOf(a) !== subjectOf(b);
 }
 
-/** The recipe as crypto-kms gets it for a value at this place. @throws ColonnadeError `value_invalid` */
+/**
+ * Returns the recipe to send to crypto-kms for a value in this scope.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function recipeAt(recipe: Recipe, { pillarenv }: Pick<PillarContext, 'pillarenv'>): Recipe {
   const env = parseEnv(pillarenv);
   return fillFacts(recipe, env.kind === 'minion' ? factsOf(env.master, env.minionId) : undefined);
 }
 
-/** The recipe with the facts in its names filled in. @throws ColonnadeError `value_invalid` */
+/**
+ * Substitutes the minion's facts into a certificate recipe's names.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
   if (recipe.type !== 'certificate' || recipe.names === undefined) return recipe;
   const refuse = (why: string) => new ColonnadeError('value_invalid', `names: ${why}`);

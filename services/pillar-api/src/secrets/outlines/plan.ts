@@ -27,15 +27,15 @@ import {
 } from '@colonnade/value/outline';
 import { fillFacts, isOtherCertificate, retireValue } from './made.ts';
 
-/** What a write of an outline needs from crypto-kms. It is computed without it. */
+/** The work that crypto-kms must do to write an outline. Planning it does not involve crypto-kms. */
 export type OutlinePlan = {
-  /** With `!sealed` for each secret field, and a state in each `!generate`. */
+  /** The outline with `!sealed` for each secret field and a state in each `!generate`. */
   outline: Value;
   /** New secret fields. */
   set: { id: string; value: Value }[];
-  /** The recipes whose shared value is to be made, with their markers in `outline`. */
+  /** The recipes that need a shared value generated, each with its marker in `outline`. */
   generate: { recipe: Recipe; marker: ValueObject }[];
-  /** The CAs of new and changed certificates for each minion, which are made later. */
+  /** The CAs of new and changed per-minion certificates, which are issued later. */
   authorities: string[];
 };
 
@@ -44,9 +44,9 @@ function newFieldId(): string {
 }
 
 /**
- * Compares an outline that a client sent with the stored one.
- * @param stored null: the pillar is new, or has no outline
- * @throws ColonnadeError `value_invalid`, which names the path
+ * Compares a client's outline with the stored one.
+ * @param stored null if the pillar is new or has no outline
+ * @throws ColonnadeError `value_invalid`, naming the path
  */
 export function planOutline(sent: Value, stored: Value): OutlinePlan {
   checkSent(sent);
@@ -60,7 +60,7 @@ export function planOutline(sent: Value, stored: Value): OutlinePlan {
     if (tag === '!sealed' && !storedIds.has(contentOf(marker) as string))
       throw refuse(
         found,
-        'this pillar has no secret field with this id any more; read it again, or use !secret',
+        'this pillar no longer has a secret field with this ID; read the pillar again, or use !secret',
       );
     if (tag !== '!secret') return marker;
     if (contentOf(marker) === null) return keptField(found, was);
@@ -71,7 +71,10 @@ export function planOutline(sent: Value, stored: Value): OutlinePlan {
   return { ...plan, outline };
 }
 
-/** Checks the form of an outline that a client sent. @throws ColonnadeError `value_invalid` */
+/**
+ * Checks that a client's outline is well formed.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function checkSent(sent: Value): void {
   try {
     checkOutline(sent, LIMITS.valueDepth);
@@ -82,18 +85,24 @@ export function checkSent(sent: Value): void {
     throw invalidOutline('the key "$enc" marks a sealed value, and is not allowed in an outline');
 }
 
-/** In a list, the position does not tell whose secret it is. */
+/** Resolves an empty `!secret` to the stored field. In a list, the position doesn't identify which secret is meant. */
 function keptField(found: Found, was: Found | undefined): Value {
   if (found.path.some((step) => typeof step === 'number'))
     throw refuse(
       found,
-      'an empty !secret cannot stand in a list; keep the field with its !sealed ID, or give its text',
+      'an empty !secret is not allowed in a list; keep the field with its !sealed ID, or provide its value',
     );
   if (was?.tag === '!sealed') return was.marker;
-  throw refuse(found, 'an empty !secret keeps a stored secret field, and there is none here; give its text');
+  throw refuse(
+    found,
+    'an empty !secret keeps a stored secret field, but there is none here; provide its value',
+  );
 }
 
-/** A value stays while its path, `type` and `per` stay. The state that a client sends does not count. */
+/**
+ * A generated value is kept as long as its path, `type` and `per` are unchanged. Any state that the client sends is
+ * ignored.
+ */
 function planRecipe(found: Found, was: Found | undefined, plan: Omit<OutlinePlan, 'outline'>): Value {
   const options = recipeOf(found.marker);
   const recipe = readRecipe(found);
@@ -122,7 +131,7 @@ export function readRecipe(found: Pick<Found, 'path' | 'marker'>): Recipe {
   }
 }
 
-/** @throws ColonnadeError `unprocessable` for the pillars that must stay literal */
+/** @throws ColonnadeError `unprocessable` for pillars that must have a literal value */
 export function requireOutlinePlace({ tgtType, name }: PillarContext): void {
   const isOfTask = tgtType === 'task' || tgtType === 'task_tpl';
   const kind = kindOf(name);
@@ -139,7 +148,10 @@ export function requireOutlinePlace({ tgtType, name }: PillarContext): void {
 /** Bytes that GCM adds to a plaintext. */
 const TAG_BYTES = 16;
 
-/** The outline's escaped text and the plaintext share the limit of a value. @throws ColonnadeError `value_invalid` */
+/**
+ * The escaped outline and the secret plaintext together must fit the size limit for a value.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function checkStoredSize(stored: Value): void {
   const { $enc, $outline = null } = stored as { $enc: { ct_b64: string }; $outline?: string };
   const bytes =

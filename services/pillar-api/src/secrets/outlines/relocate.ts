@@ -6,8 +6,8 @@ import { resealOne } from '../seal.ts';
 import { requireOutlinePlace } from './plan.ts';
 
 /**
- * A pillar's value as it must be stored at another place.
- * @throws ColonnadeError `forbidden` | `unprocessable` | of crypto-kms
+ * Returns the value to store when a pillar moves, re-encrypted for its new location if necessary.
+ * @throws ColonnadeError `forbidden` | `unprocessable` | errors from crypto-kms
  */
 export async function relocateValue(
   kms: Pick<Kms, 'reseal' | 'changeFields'>,

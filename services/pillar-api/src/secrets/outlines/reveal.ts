@@ -19,10 +19,10 @@ import type { Kms } from '../../kms/kms.ts';
 import { findTypes } from '../types.ts';
 
 /**
- * A field of an outline with the secrets in it opened, and the ids of these. References stay as markers. A field
- * without markers or number keys is given as a plain value.
- * @param field a path; empty for the whole outline
- * @throws ColonnadeError `unprocessable` | `conflict`: it holds no secret field | of crypto-kms
+ * Returns a field of an outline with its secrets decrypted, along with their IDs. References remain markers. A field
+ * without markers or numeric keys is returned as a plain value.
+ * @param field a path, or empty for the whole outline
+ * @throws ColonnadeError `unprocessable` | `conflict` if it contains no secret field | errors from crypto-kms
  */
 export async function revealField(
   kms: Pick<Kms, 'openFields'>,
@@ -50,7 +50,10 @@ export async function revealField(
   return { value: plainOf(filled) ?? filled, ids };
 }
 
-/** The type of a secret field. Null: it is none, holds bytes or a large integer, or crypto-kms does not say. */
+/**
+ * Returns a secret field's type. The result is null if the field is not secret, holds bytes or a large integer, or
+ * crypto-kms cannot tell.
+ */
 export async function findFieldType(
   kms: Pick<Kms, 'types'>,
   pillar: PillarContext & { value: Value },

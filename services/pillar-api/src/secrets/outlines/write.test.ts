@@ -4,7 +4,7 @@ import { joinOutline } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import { wasPlain } from './write.ts';
 
-test('a new secret was plain if any field of the last version spells it', () => {
+test('a new secret counts as previously plain if any field in the last version had the same text', () => {
   const value = { users: [{ pin: 1234n }], other: { '!ref': 'db' } };
   const outline = { isSecret: true, value: joinOutline({ $enc: null }, { value, hidden: false }) };
   const seals = (secret: Value) => wasPlain([{ id: '00000000000a', value: secret }], outline);

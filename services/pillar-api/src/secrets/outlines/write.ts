@@ -19,15 +19,15 @@ import { checkSent, checkStoredSize, type OutlinePlan, planOutline, requireOutli
 type Stored = { value: Value; isSecret: boolean };
 
 export type OutlineWrite = Stored & {
-  /** A new secret field was plain in the last version, so the history must lose its values. */
+  /** Whether a new secret field was plain in the last version, so that the history's values must be purged. */
   purgesHistory: boolean;
 };
 
 /**
- * What to store for an outline that a client sent. A visible outline without markers becomes a plain value.
- * A change of plain fields does not need crypto-kms.
- * @param stored the pillar's present value; undefined: it is new
- * @throws ColonnadeError `value_invalid` | `unprocessable` | `forbidden` | of crypto-kms
+ * Prepares a client's outline for storage. A visible outline without markers becomes a plain value. Changing only plain
+ * fields does not need crypto-kms.
+ * @param stored the pillar's current value, or undefined if it is new
+ * @throws ColonnadeError `value_invalid` | `unprocessable` | `forbidden` | errors from crypto-kms
  */
 export async function prepareOutline(
   kms: Pick<Kms, 'changeFields' | 'listAuthorities'>,
@@ -37,7 +37,7 @@ export async function prepareOutline(
   sent: { outline: Value; hidden?: boolean | undefined },
 ): Promise<OutlineWrite> {
   checkSent(sent.outline);
-  // This ends a whole secret, as `unseal` does.
+  // Replacing a whole secret with an outline needs the same permission as `unseal`.
   if (stored !== undefined && isWholeSecret(stored)) await requireOn(principal, 'secret:reveal', place);
   const before = stored && readOutline(stored.value);
   const hidden = sent.hidden ?? before?.hidden ?? false;
@@ -56,7 +56,10 @@ export async function prepareOutline(
   return { value, isSecret: true, purgesHistory: wasPlain(plan.set, stored) };
 }
 
-/** The `$enc` of a plan, and its outline with what was generated. @param stored a value with an outline */
+/**
+ * Carries out a plan, returning the new `$enc` and the outline with its generated values.
+ * @param stored the current value, if it has an outline
+ */
 export async function sealFields(
   kms: Pick<Kms, 'changeFields'>,
   context: PillarContext,
@@ -78,7 +81,10 @@ export async function sealFields(
   return { enc, outline: fillMade(outline, markers, made) };
 }
 
-/** A recipe with an unknown CA would fail the merges of all its minions. @throws ColonnadeError `unprocessable` */
+/**
+ * A recipe with an unknown CA would make the merge fail for all its minions.
+ * @throws ColonnadeError `unprocessable`
+ */
 export async function requireAuthorities(
   kms: Pick<Kms, 'listAuthorities'>,
   names: readonly string[],
@@ -91,13 +97,13 @@ export async function requireAuthorities(
   throw new ColonnadeError('unprocessable', why, { field: 'outline' });
 }
 
-/** Whether a new secret equals a plain value of the last version. */
+/** Whether a new secret equals a plain value in the last version. */
 export function wasPlain(set: OutlinePlan['set'], stored: Stored | undefined): boolean {
   if (stored === undefined || set.length === 0 || isWholeSecret(stored)) return false;
   return set.some(readableIn(readOutline(stored.value)?.value ?? outlineOf(stored.value)));
 }
 
-/** A test of whether a secret field equals a plain value of this outline. */
+/** Returns a function that tests whether a secret field equals a plain value in this outline. */
 export function readableIn(outline: Value): (field: { value: Value }) => boolean {
   const readable = new Set(scalarsOf(outline));
   return ({ value }) => readable.has(textOf(value));
@@ -109,7 +115,7 @@ function scalarsOf(outline: Value): string[] {
   return isMarker(outline) ? [] : Object.values(outline).flatMap(scalarsOf);
 }
 
-/** YAML's `!secret 1234` is text, and the plain field was a number. */
+/** Compares as text, because YAML's `!secret 1234` is a string while the plain field was a number. */
 function textOf(scalar: Value): string {
   return typeof scalar === 'string' ? scalar : canonicalText(scalar);
 }

@@ -22,7 +22,7 @@ const keyAt = (min_version: number): Key => ({
   })),
 });
 
-describe('versions of a key, barred in the store and in the key service', () => {
+describe('barring key versions in the store and the KMS', () => {
   const stack = new AsyncDisposableStack();
   let store: EstateStore;
   before(async () => {
@@ -38,29 +38,29 @@ describe('versions of a key, barred in the store and in the key service', () => 
     throw new ColonnadeError(code, 'no');
   };
 
-  test('are closed in the store before the key service is told', async () => {
+  test('closes them in the store before telling the KMS', async () => {
     await closeInStep(store, read, 3, async () => assert.deepEqual(await closed(), ['k1', 'k2']));
     assert.deepEqual(await closed(), ['k1', 'k2']);
   });
 
-  test('are as before when it refuses', async () => {
+  test('restores the store if the KMS refuses', async () => {
     for (const code of ['kms_refused', 'conflict', 'not_found', 'bad_request', 'forbidden'] as const) {
       await assert.rejects(closeInStep(store, read, 3, fails(code)), { code });
       assert.deepEqual(await closed(), ['k1']);
     }
   });
 
-  test('stay closed when it gives no answer, since it may have barred them, and asking again ends that', async () => {
+  test('keeps them closed until the next request if the KMS does not answer, since it may have barred them', async () => {
     for (const code of ['kms_unavailable', 'expired', 'internal'] as const) {
-      await assert.rejects(closeInStep(store, read, 3, fails(code)), { code, message: /ask again/u });
+      await assert.rejects(closeInStep(store, read, 3, fails(code)), { code, message: /try again/u });
       assert.deepEqual(await closed(), ['k1', 'k2']);
     }
-    // It had not: somebody has thought better of it.
+    // The KMS had not barred them, and the user goes back to the old minimum.
     await closeInStep(store, read, 2, async () => {});
     assert.deepEqual(await closed(), ['k1']);
   });
 
-  test('are let in again only when they open again', async () => {
+  test('reopens them in the store only after the KMS allows them again', async () => {
     for (const code of ['kms_unavailable', 'conflict'] as const) {
       await assert.rejects(closeInStep(store, read, 1, fails(code)), { code });
       assert.deepEqual(await closed(), ['k1']);
@@ -69,7 +69,7 @@ describe('versions of a key, barred in the store and in the key service', () => 
     assert.deepEqual(await closed(), []);
   });
 
-  test('are decided about by one at a time, so that one that is refused opens nothing of the other’s', async () => {
+  test('handles one request at a time, so that a refused request cannot undo another', async () => {
     const [asked, answer] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const first = closeInStep(store, read, 3, async () => {
       asked.resolve();
@@ -88,7 +88,7 @@ describe('versions of a key, barred in the store and in the key service', () => 
     assert.deepEqual(await closed(), ['k1']);
   });
 
-  test('stay closed when they are refused so late that another may have decided meanwhile', async (t) => {
+  test('keeps them closed if the refusal arrives so late that another request may have run', async (t) => {
     const laterMs = performance.now() + 60_000;
     const late = async () => {
       t.mock.method(performance, 'now', () => laterMs);

@@ -3,20 +3,21 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { type HeldLease, holdLease } from '@colonnade/service-kit/jobs';
 import { barredKids, type Key } from './plan.ts';
 
-/** What the key service answers when it has changed nothing. */
+/** These errors mean that the KMS changed nothing. */
 const REFUSALS: ReadonlySet<ErrorCode> = new Set([
   ...(['kms_refused', 'forbidden', 'unauthorized', 'bad_request', 'not_found', 'conflict'] as const),
 ]);
 
-/** How long a killed process keeps the next request waiting. */
+/** How long a killed process can block the next request. */
 const LEASE_MS = 10_000;
 
 /**
- * Bars versions of a key in the store and in the KMS, or allows them again. Barring begins with the store, so that no new value
- * can use them. Allowing ends with the store. If the KMS refuses, the store is reset. If the KMS does not answer, it may have
- * barred them, so they stay closed until the next request. A lease keeps a refused request from undoing a concurrent one.
- * @param readKey as the KMS has it
- * @throws ColonnadeError `conflict` while another one does it; what the store or the KMS says
+ * Bars key versions in both the store and the KMS, or allows them again. The store goes first when barring, so that no
+ * new value can use them, and last when allowing. If the KMS refuses, the store is reset. If the KMS does not answer,
+ * it may have barred them, so they stay closed until the next request. A lease keeps a refused request from undoing a
+ * concurrent one.
+ * @param readKey reads the key from the KMS
+ * @throws ColonnadeError `conflict` during another such request; errors from the store or the KMS
  */
 export async function closeInStep(
   store: Pick<EstateStore, 'readClosedKids' | 'closeKids' | 'acquireLease' | 'releaseLease'>,
@@ -26,8 +27,7 @@ export async function closeInStep(
 ): Promise<void> {
   await using held = await holdLease({ store, name: 'key-min-version', ttlMs: LEASE_MS });
   if (held === undefined) {
-    const why =
-      'the minimum version of the key is being set by another request: check the key, and ask again';
+    const why = 'another request is setting the minimum version of this key: check the key and try again';
     throw new ColonnadeError('conflict', why);
   }
   const key = await readKey();
@@ -48,7 +48,7 @@ export async function closeInStep(
   }
 }
 
-/** Only under the lease: without it, another request may have begun. */
+/** Reopens the versions only if the lease is still held, since otherwise another request may have started. */
 async function reopen(
   store: Pick<EstateStore, 'closeKids'>,
   before: readonly string[],
@@ -61,8 +61,8 @@ async function reopen(
 function asUnknown(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   const { code, message } = thrown;
-  const why = 'the versions may or may not be barred, and writes do not use them meanwhile';
-  return new ColonnadeError(code, `${message}; ${why}: ask again, or lower the minimum version`, {
+  const why = 'the versions may or may not be barred, and writes avoid them for now';
+  return new ColonnadeError(code, `${message}; ${why}: try again, or lower the minimum version`, {
     cause: thrown,
   });
 }

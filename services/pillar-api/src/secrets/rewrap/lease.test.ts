@@ -17,7 +17,7 @@ import { rewrapAll } from './run.ts';
 const TTL_MS = 60_000;
 const NAME = 'key-rewrap';
 
-describe('the lease of a rewrap', () => {
+describe('the rewrap lease', () => {
   const stack = new AsyncDisposableStack();
   let store: EstateStore;
   before(async () => {
@@ -26,7 +26,7 @@ describe('the lease of a rewrap', () => {
   });
   after(() => stack.disposeAsync());
 
-  /** Whether somebody else gets it. */
+  /** Whether another holder can acquire the lease. */
   const isFree = async () => (await store.acquireLease(NAME, 'another', TTL_MS)) !== undefined;
   async function hold(through: LeaseStore = store) {
     const lease = await holdLease({ store: through, name: NAME, holder: 'this', ttlMs: TTL_MS });
@@ -34,7 +34,7 @@ describe('the lease of a rewrap', () => {
     return lease;
   }
 
-  test('keeps others out while it is held, and is given back', async () => {
+  test('excludes others while it is held, and is released afterward', async () => {
     {
       await using _lease = await hold();
       assert.equal(await isFree(), false);
@@ -55,7 +55,7 @@ describe('the lease of a rewrap', () => {
     await store.releaseLease(NAME, 'another');
   });
 
-  test('is lost when its time is over, although the store never answers', async (t) => {
+  test('is lost when it expires, even if the store never answers', async (t) => {
     t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
     t.mock.method(performance, 'now', () => Date.now());
     const renewal = Promise.withResolvers<void>();
@@ -93,7 +93,7 @@ describe('the lease of a rewrap', () => {
       }),
     };
     const events = { rewrapped: () => {}, rewrapFaulty: () => {} };
-    // On a clock that stands still, a step takes no time, so each pause is the whole second.
+    // With the clock frozen, steps take no time, so each pause is a full second.
     const nowMs = performance.now();
     t.mock.method(performance, 'now', () => nowMs);
     const timers = t.mock.method(globalThis, 'setTimeout');

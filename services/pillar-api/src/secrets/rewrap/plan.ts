@@ -4,7 +4,7 @@ import type { z } from 'zod';
 
 export type Key = z.output<typeof kmsListKeys.response>['keys'][number];
 
-/** Whether values are stored under it. */
+/** Whether this key encrypts stored values. */
 export function sealsValues({ name }: Pick<Key, 'name'>): boolean {
   return name === PILLARS_KEY;
 }
@@ -13,15 +13,19 @@ export function sealsValues({ name }: Pick<Key, 'name'>): boolean {
 export function findKey(keys: readonly Key[], name: string): Key {
   const key = keys.find((one) => one.name === name);
   if (key !== undefined) return key;
-  throw new ColonnadeError('not_found', 'there is no such key: look at the list of keys', missing('key'));
+  throw new ColonnadeError(
+    'not_found',
+    'there is no such key; "colonnade key list" shows the keys',
+    missing('key'),
+  );
 }
 
-/** The version that seals. */
+/** Returns the ID of the version that encrypts new values. */
 export function activeKid({ versions }: Key): string | undefined {
   return versions.find(({ state }) => state === 'active')?.kid;
 }
 
-/** The retired versions that still open, and under which values are stored. */
+/** Returns the retired versions that can still decrypt and are still used by stored values. */
 export function kidsToLeave(key: Key, use: ReadonlyMap<string, number>): readonly string[] {
   return key.versions
     .filter(
@@ -31,12 +35,12 @@ export function kidsToLeave(key: Key, use: ReadonlyMap<string, number>): readonl
     .map(({ kid }) => kid);
 }
 
-/** How many values stand under those. */
+/** Counts the stored values that still use the versions from `kidsToLeave`. */
 export function countLeft(key: Key, use: ReadonlyMap<string, number>): number {
   return kidsToLeave(key, use).reduce((sum, kid) => sum + (use.get(kid) ?? 0), 0);
 }
 
-/** Versions that open nothing any more. */
+/** Returns the versions that may no longer decrypt anything. */
 export function barredKids(
   key: Pick<Key, 'versions' | 'min_version'>,
   minVersion = key.min_version,
@@ -45,8 +49,8 @@ export function barredKids(
 }
 
 /**
- * Whether a run starts by itself. It does not start again for values that the last run could not rewrap.
- * @param left the values under older versions now
+ * Whether to start a run automatically. Values that the last run failed to rewrap do not trigger another.
+ * @param left the number of values still under older versions
  */
 export function isDue(last: RewrapProgress | undefined, kid: string, left: number): boolean {
   if (left === 0) return false;

@@ -6,32 +6,32 @@ import type { Kms } from '../../kms/kms.ts';
 import type { Events } from '../../telemetry.ts';
 import { rewrapRows } from './step.ts';
 
-/** Values of one step at most: a transaction of a few milliseconds. */
+/** The maximum number of values per step, which keeps each transaction to a few milliseconds. */
 const STEP_ROWS = 100;
 const KMS_BUDGET_MS = 10_000;
-/** How often progress is written down. */
+/** How often progress is saved. */
 const NOTE_MS = 1000;
 
 export type RunDeps = Round & {
   store: Pick<EstateStore, 'listSealed' | 'swapSealed' | 'writeRewrap'>;
   kms: Pick<Kms, 'rewrap' | 'check'>;
   events: Pick<Events, 'rewrapped' | 'rewrapFaulty'>;
-  /** Values a second at most. */
+  /** The maximum number of values to rewrap per second. */
   perSecond: number;
 };
 
 /**
- * One pass over the values under these keys. A rewrapped value is not found again, so an interrupted pass simply starts
- * over.
- * @returns how far it came
- * @throws ColonnadeError `conflict` when another process took over | `kms_unavailable` | `unavailable`
+ * Makes one pass over the values under these key versions. A rewrapped value no longer matches, so an interrupted pass
+ * can simply start over.
+ * @returns the progress so far
+ * @throws ColonnadeError `conflict` if another process took over | `kms_unavailable` | `unavailable`
  */
 export async function rewrapAll(
   kids: readonly string[],
   progress: RewrapProgress,
   deps: RunDeps,
 ): Promise<RewrapProgress> {
-  // No step is followed by a wait of more than a second.
+  // Size the steps so that the pause after each is at most a second.
   const limit = Math.max(1, Math.min(STEP_ROWS, deps.perSecond));
   let now = progress;
   let notedMs = performance.now();
@@ -59,7 +59,7 @@ export async function rewrapAll(
       if (dueMs > 0) await pause(dueMs, deps.signal);
     }
   }
-  // The progress of a process that has taken over must not be overwritten.
+  // Don't overwrite the progress of a process that has taken over.
   deps.checkLease();
   await deps.store.writeRewrap(now);
   return now;

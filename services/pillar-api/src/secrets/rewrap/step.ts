@@ -8,10 +8,10 @@ type Wrapping = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: stri
 export type Failed = { pid: string; code: ErrorCode };
 
 /**
- * Brings some stored values under the key that seals now. crypto-kms wraps their DEKs again. A value is swapped only if
- * it is unchanged and its new form opens, so none is lost.
- * @returns how many were swapped, and which do not open in their place
- * @throws ColonnadeError `kms_unavailable` | `unavailable`: nothing is lost, and the next try goes on
+ * Moves stored values to the active key version by having crypto-kms rewrap their DEKs. A value is swapped only if it
+ * is unchanged and its new form decrypts, so nothing is lost.
+ * @returns the number of values swapped, and the values that failed
+ * @throws ColonnadeError `kms_unavailable` | `unavailable`; nothing is lost, and the next attempt continues
  */
 export async function rewrapRows(
   rows: readonly SealedRow[],
@@ -52,7 +52,7 @@ export async function rewrapRows(
 }
 
 /**
- * A value that does not open after the rewrap must not open as it is stored either. If it does, the rewrap is at fault.
+ * If a value fails to decrypt after rewrapping but its stored form decrypts, then the rewrap is at fault.
  * @throws ColonnadeError `kms_unavailable`
  */
 async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], call: Call): Promise<void> {
@@ -64,11 +64,13 @@ async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], 
   if (faulty.size === rows.length) return;
   throw new ColonnadeError(
     'kms_unavailable',
-    `crypto-kms rewrapped ${quantity(rows.length - faulty.size, 'value')} that it cannot decrypt again; such values stay as they were. Check that all its processes have the same keys`,
+    `crypto-kms rewrapped ${quantity(rows.length - faulty.size, 'value')} that it cannot decrypt again; such values are left unchanged. Check that all its processes have the same keys`,
   );
 }
 
-/** Undefined for a value that crypto-kms cannot have sealed. crypto-kms reports all other faults. */
+/**
+ * Returns undefined for a value that crypto-kms could not have produced. crypto-kms reports all other problems itself.
+ */
 function wrappingOf(value: Value): Wrapping | undefined {
   const enc = fieldsOf(fieldsOf(value)[ENC_MARKER]);
   const { kid, dek_wrap_nonce_b64, dek_wrapped_b64 } = enc;

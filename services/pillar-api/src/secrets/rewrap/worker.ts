@@ -17,23 +17,32 @@ import {
 import { rewrapAll } from './run.ts';
 
 export type RewrapSettings = {
-  /** Values rewrapped in a second at most. */
+  /** The maximum number of values to rewrap per second. */
   perSecond: number;
-  /** The pause between two searches for values to rewrap, milliseconds; 0: only when asked. */
+  /** The interval between searches for values to rewrap. With 0, rewrapping runs only on request. */
   runMs: number;
 };
 
 export type RewrapStatus = { key: Key; kid: string; left: number; run: RewrapProgress | undefined };
 
-/** Brings stored values under the active version of the key. */
+/** Moves stored values to the active key version. */
 export type Rewrap = {
-  /** Whether a run was asked for, was left unfinished, or is due by the clock. @throws as `status` */
+  /**
+   * Whether a run was requested, was left unfinished, or is due on schedule.
+   * @throws the same errors as `status`
+   */
   isDue(): Promise<boolean>;
-  /** One round of the job, after `isDue` and under the lease. */
+  /** Runs one round of the job. Call it after `isDue`, while holding the lease. */
   run(round: Round): Promise<void>;
-  /** Live. @throws ColonnadeError `not_found`, `kms_unavailable`, `unavailable` */
+  /**
+   * Reads the current status, uncached.
+   * @throws ColonnadeError `not_found`, `kms_unavailable`, `unavailable`
+   */
   status(name: string, call: Call): Promise<RewrapStatus>;
-  /** Asks for a run and does not wait for it; one under way stays as it is. @throws as status */
+  /**
+   * Requests a run without waiting for it. A run already in progress is left alone.
+   * @throws the same errors as `status`
+   */
   start(name: string, by: string, call: Call): Promise<RewrapStatus>;
 };
 
@@ -102,7 +111,7 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
   };
 }
 
-/** A store that was restored does not know what was barred after its backup. */
+/** Closes the barred versions again, because a restored store does not know about those barred after its backup. */
 async function closeBarred(key: Key, { store, events }: Pick<Deps, 'store' | 'events'>): Promise<void> {
   const barred = barredKids(key);
   const closed = await store.readClosedKids();
@@ -129,7 +138,7 @@ async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps)
   const begun = isUnfinished ? last : newRun(key, 'pillar-api', left);
   await store.writeRewrap(begun);
   const span = deps.auditor.begin(describe(begun));
-  // A value that was written during a walk is found by the next walk.
+  // Values written during one pass are picked up by the next.
   let run = begun;
   for (let before = -1; run.rewrapped > before && !signal.aborted; ) {
     before = run.rewrapped;
