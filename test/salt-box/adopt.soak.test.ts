@@ -132,7 +132,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.match(said, /does not fit: template Old .*exclusiveMinimum/u);
     assert.match(said, /does not fit: pillar base large .*more than 262144/u);
     assert.match(said, /"Code".*no members: its query runs code/u);
-    assert.match(said, /"Broken".*no members: MongoDB refuses its query/u);
+    assert.match(said, /"Broken".*no members: MongoDB rejected its query/u);
     assert.match(await adopt(7, ...from, '--yes'), /4 documents do not fit.*--leave-out/u);
     assert.equal(await clock(), before);
     const done = JSON.parse(await adopt(0, ...from, '--yes', '--leave-out', '--json'));
@@ -163,7 +163,7 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     const { db, from } = world.freshDatabase();
     assert.match(await adopt(2, ...from, '-y'), /is empty or does not exist: check its name/u);
     await db.collection('orders').insertOne({});
-    assert.match(await adopt(2, ...from, '-y'), /is not one of Salt.Box/u);
+    assert.match(await adopt(2, ...from, '-y'), /does not belong to Salt.Box/u);
     assert.match(await adopt(7, ...(await databaseWith()).from, '-y'), /no pillar that can be adopted/u);
   });
 

@@ -149,7 +149,7 @@ test('counts a broken archive as damage, but not a full disk, a missing program 
   assert.equal(isDamage(emptySnapshot), true);
   const others = [
     await failureOf('no-such-program'),
-    new ColonnadeError('unavailable', 'the disk of the estate file is full'),
+    new ColonnadeError('unavailable', 'the disk that holds the estate file is full'),
     new ColonnadeError('unavailable', 'NATS refuses a restore: insufficient storage resources available'),
     new ColonnadeError('unavailable', 'tar: audit.log: Cannot write: No space left on device'),
     new Error('timeout'),

@@ -3,12 +3,12 @@ import type { MongoOptions } from './mongo/options.ts';
 import type { EstateReader, EstateStore } from './port.ts';
 import { openSqliteReader, openSqliteStore } from './sqlite/store.ts';
 
-/** Where an estate is, or is to be. */
+/** The location of an existing or future estate. */
 export type EstatePlace = { kind: 'sqlite'; path: string } | ({ kind: 'mongodb' } & MongoOptions);
 
 /**
- * Reads `sqlite:///path` or `mongodb://host:port,…/database?options` (`mongodb+srv://` too).
- * @throws Error that says what is wrong and does not repeat the text, which may hold a password by mistake
+ * Parses `sqlite:///path` or `mongodb://host:port,…/database?options` (also `mongodb+srv://`).
+ * @throws Error that names the problem without quoting the input, which might contain a password
  */
 export function parsePlace(text: string): EstatePlace {
   if (text.startsWith('sqlite:')) return { kind: 'sqlite', path: readPath(text) };
@@ -24,13 +24,13 @@ function readPath(text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const path = url?.pathname ?? '';
   if (url?.host !== '' || url.search !== '' || url.hash !== '' || path.length < 2 || !path.startsWith('/')) {
-    throw new Error('must be sqlite:/// and an absolute path');
+    throw new Error('must be sqlite:/// followed by an absolute path');
   }
   return decodeURIComponent(path);
 }
 
 /**
- * Opens the estate for reading and writing; `newIncarnation` after a restore from a backup, once.
+ * Opens the estate for reading and writing. Pass `newIncarnation` once after a restore from a backup.
  * @throws ColonnadeError `unavailable` | `misconfigured`
  */
 export function openEstateStore(
@@ -42,7 +42,10 @@ export function openEstateStore(
     : openMongoStore({ ...place, ...options });
 }
 
-/** Opens the estate read-only; it may come later. @throws ColonnadeError `misconfigured` */
+/**
+ * Opens the estate read-only. It need not exist yet.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function openEstateReader(place: EstatePlace): Promise<EstateReader> {
   return place.kind === 'sqlite' ? openSqliteReader(place) : openMongoReader(place);
 }

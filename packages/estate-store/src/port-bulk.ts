@@ -4,53 +4,62 @@ import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
 import type { Clock } from './records/traces.ts';
 
-/** The part of the port that is about many records at once: imports, exports, search. */
+/** The store's bulk operations: imports, exports and search. */
 
 /**
- * An import is staged in small transactions, which nobody sees and which move no clock, and applied in one. What is
- * staged and never applied is dropped, or swept later.
+ * An import is staged in small transactions that readers cannot see and that do not advance the clock. It is then
+ * applied in a single transaction. An import that is never applied is dropped, or swept up later.
  */
 export interface ImportWrites {
-  /** Adds changes to those staged under this id, in their order. At most LIMITS.importStageRows at a time. */
+  /** Appends changes to the import with this ID, at most LIMITS.importStageRows at a time. */
   stageImport(id: string, changes: readonly ImportChange[]): Promise<void>;
   /**
-   * Makes all staged changes in one transaction, with one tick: first everything but pillars, in its order, then
-   * the pillars. What was staged is gone after it.
-   * @throws ColonnadeError `precondition_failed` when anything is not as expected any more; what the mutations say of
-   *   targets; `conflict` when not all of it is staged. Nothing is changed then
+   * Applies all staged changes in one transaction with one tick: everything except pillars in order, then the pillars.
+   * The staged changes are deleted afterward.
+   * @throws ColonnadeError `precondition_failed` if anything is no longer as expected, `conflict` if the import is only
+   * partly staged, or a mutation's error about its target. Nothing is changed in any of these cases
    */
   applyImport(id: string, batch: ImportBatch): Promise<{ clock: Clock }>;
-  /** Forgets what is staged under this id, also when there is nothing. */
+  /** Discards the import with this ID, if there is one. */
   dropImport(id: string): Promise<void>;
-  /** Forgets imports to which nothing was added for so long. @returns how many */
+  /**
+   * Discards imports that have been idle for `idleMs`.
+   * @returns the number discarded
+   */
   sweepImports(idleMs: number): Promise<number>;
 }
 
-/** What one moment of the estate holds, in the order of their keys; pillars by target type, target, name and environment. */
+/**
+ * The tables of a view. Rows come in key order, except that pillars are sorted by target type, target, name and
+ * environment.
+ */
 export type ViewRows = Omit<
   Records,
   'tokens' | 'former' | 'notes' | 'protections' | 'proposals' | 'proposed'
 > & { pillars: PillarRecord };
 
-/** Pillars by their pids, or those of some scopes. */
+/** Selects pillars by pid or by scope. */
 type PillarPick =
   | { pid: readonly string[] }
   | { pillarenv: readonly string[]; name?: readonly string[] | undefined; isSecret?: true };
 
-/** These reads have no pages, so callers ask for a few hundred keys at a time. */
+/** These reads are not paginated, so callers ask for a few hundred keys at a time. */
 export interface PickReads {
-  /** In the order of their pids. */
+  /** Returns the pillars in pid order. */
   pickPillars(pick: PillarPick): Promise<readonly PillarRecord[]>;
-  /** By `master/id`. */
+  /** Keys are `master/id`. */
   pickMinions(keys: readonly string[]): Promise<ReadonlyMap<string, Records['minions'] | undefined>>;
-  /** By `master/id`. */
+  /** Keys are `master/id`. */
   pickInventories(keys: readonly string[]): Promise<ReadonlyMap<string, Records['inventories'] | undefined>>;
 }
 
-/** One moment of the estate, however long it takes to read it. To be disposed of: it holds on to what it reads. */
+/** A consistent view of the estate for long reads. It pins a snapshot, so it must be disposed of. */
 export interface EstateView extends PickReads, AsyncDisposable {
   clock: Clock;
-  /** In small pages, at most once for each table. @throws ColonnadeError `unavailable`, also when the moment is too old */
+  /**
+   * Reads a table in small pages. Call it at most once per table.
+   * @throws ColonnadeError `unavailable`, also when the snapshot is too old
+   */
   pages<K extends keyof ViewRows>(table: K): AsyncIterable<readonly ViewRows[K][]>;
 }
 
@@ -59,21 +68,24 @@ export type PillarSearch = {
   pillarenvs?: readonly string[];
   name?: string;
   namePrefix?: string;
-  /** A part of the canonical text of a plain value or an outline; then whole secrets are never found. */
+  /** A substring of the canonical text of a plain value or an outline. Whole secrets never match. */
   value?: string;
   createdBy?: string;
   updatedBy?: string;
-  /** When it was changed last, milliseconds since the epoch: from and with `sinceMs`, before `untilMs`. */
+  /**
+   * The range for the time of the last change, in epoch milliseconds. `sinceMs` is inclusive and `untilMs` is
+   * exclusive.
+   */
   sinceMs?: number;
   untilMs?: number;
 };
 
 export interface BulkReads extends PickReads {
-  /** Opens the estate as it is now. */
+  /** Opens a view of the estate's current state. */
   openView(): Promise<EstateView>;
   /**
-   * Looks at the next SEARCH_SLICE pillars in the order of their pids and gives those that fit: maybe none, though there
-   * is a next slice. `next` goes into the following call. A search in scopes, and for no value, reads only these scopes.
+   * Scans the next SEARCH_SLICE pillars in pid order and returns the matches. A page can be empty even though more
+   * follow. Pass `next` to the following call. A search that names scopes and no value reads only those scopes.
    */
   searchPillars(
     search: PillarSearch,
@@ -81,7 +93,10 @@ export interface BulkReads extends PickReads {
   ): Promise<{ rows: readonly PillarRecord[]; next: string | undefined }>;
 }
 
-/** Pillars one call of `searchPillars` looks at: with the largest values a few dozen milliseconds. */
+/**
+ * The number of pillars that one `searchPillars` call scans. With the largest values, that takes a few dozen
+ * milliseconds.
+ */
 export const SEARCH_SLICE = 200;
 
 export interface BulkStore extends ImportWrites, BulkReads {}

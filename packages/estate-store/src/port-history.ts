@@ -3,72 +3,81 @@ import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars
 import type { Clock } from './records/traces.ts';
 import type { Page, PageAsk } from './rules/page.ts';
 
-/** The part of the port that is about versions. */
+/** The store's history operations. */
 
-/** Every version of every pillar that ever stood in a scope, of one moment. */
+/** A consistent read of every version of every pillar that was ever in a scope. */
 export type ScopeHistory = {
   clock: Clock;
   historyFloor: HistoryFloor;
-  /** By pid and tick; `undefined`: there are more than were asked for. */
+  /** Sorted by pid and tick, or undefined if there are more than the limit. */
   marks: readonly VersionMark[] | undefined;
 };
 
-/** A part of a scope's pillars as they were and as they are, of one moment. */
+/** A consistent page of a scope's pillars, with their past and current states. */
 export type ScopePage = {
   clock: Clock;
   historyFloor: HistoryFloor;
   /** Sorted by pid and tick. Each pillar has its first version, its last one up to the given clock, and its newest. */
   marks: readonly VersionMark[];
-  /** The last pid looked at, when there may be more. */
+  /** The last pid scanned, if there may be more. */
   next: string | undefined;
 };
 
-/** What a retention keeps of each pillar; the version it is now is always kept. */
+/** The retention policy for each pillar's history. The current version is always kept. */
 export type Retention = {
-  /** Newest versions, the one it is now among them; undefined: all. */
+  /** The number of newest versions to keep, including the current one. Undefined keeps all. */
   keep: number | undefined;
-  /** Versions that were replaced before this time go, with deleted pillars and former records; undefined: none. Epoch ms. */
+  /**
+   * Versions replaced before this time (epoch ms) are removed, as are older deleted pillars and former records.
+   * Undefined means no age limit.
+   */
   beforeMs: number | undefined;
 };
 
 export interface HistoryStore {
-  /** Oldest first, or newest first; with a page those that follow a tick in that order, at most `limit`. */
+  /**
+   * Lists versions, oldest first unless `newestFirst` is set. With `page`, returns at most `limit` versions after the
+   * given tick.
+   */
   listVersions(
     pid: string,
     page?: { after: number | undefined; limit: number; newestFirst?: boolean },
   ): Promise<readonly PillarVersion[]>;
-  /** One version of a pillar; without a tick its newest, which says of a deleted one how it was deleted. */
+  /** Returns the version at a tick, or else the newest. For a deleted pillar, the newest version is the deletion. */
   getVersion(pid: string, tick?: number): Promise<PillarVersion | undefined>;
   /** The newest version of a pillar that is older than a tick. */
   getVersionBefore(pid: string, tick: number): Promise<PillarVersion | undefined>;
   /** The last version of each deleted pillar, by pid. A page may be short, or empty, and still have a next one. */
   listDeleted(filter: { name?: string }, page: PageAsk): Promise<Page<PillarVersion>>;
-  /** At most `limit` versions, of these pillars only when they are named. */
+  /** Returns at most `limit` versions, restricted to `pids` if given. */
   readScopeHistory(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; limit: number },
   ): Promise<ScopeHistory>;
-  /** As readScopeHistory, for a scope of any size: at most `limit` pillars, those after a pid in their order. */
+  /**
+   * Like `readScopeHistory`, but paginated for scopes of any size. Returns at most `limit` pillars after the given pid.
+   */
   readScopePage(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; at: number; after: string | undefined; limit: number },
   ): Promise<ScopePage>;
-  /** The first tick that changed a pillar of readScopeHistory after a time (epoch ms). */
+  /** Returns the first tick after a time (epoch ms) that changed a pillar that was ever in the scope. */
   findScopeChange(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; afterMs: number },
   ): Promise<{ clock: Clock; tick: number | undefined }>;
   /**
-   * What a minion, collection or master was and is, the oldest first. An earlier program keeps no former record, so a
-   * state may begin later than the one before it ended.
-   * @param key an id, or `master/id`
+   * Returns the past and current states of a minion, collection or master, oldest first. Earlier releases did not save
+   * former records, so there can be gaps between states.
+   * @param key an ID, or `master/id`
    */
   readStates<T extends keyof Remembered>(table: T, key: string): Promise<readonly State<Remembered[T]>[]>;
-  /** The reasons of those ticks that have one. */
+  /** Returns the reason for each tick that has one. */
   readReasons(ticks: readonly number[]): Promise<ReadonlyMap<number, string>>;
   /**
-   * Removes what the retention does not keep, of pillars after a pid in their order, a small batch at a time; the oldest
-   * first, so that what is left of a history has no gaps. It is no change of the estate, and makes no tick.
+   * Removes a small batch of versions that the retention policy does not keep, continuing after the given pid. The
+   * oldest go first, so the remaining history has no gaps. This does not count as a change to the estate, and makes no
+   * tick.
    */
   trimHistory(
     retention: Retention,

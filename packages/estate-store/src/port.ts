@@ -17,33 +17,36 @@ import type { ChangeKey, Clock, Lease, OutboxRow } from './records/traces.ts';
 import type { Page, PageAsk } from './rules/page.ts';
 
 /**
- * The port of the estate. One writer (pillar-api), any number of readers (pillar-merger). Every write is a batch of
- * mutations in one transaction, which raises the clock by one and leaves history rows, change keys and outbox rows
- * behind.
+ * The interface of the estate store. It has one writer (pillar-api) and any number of readers (pillar-merger). Every
+ * write is a batch of mutations in one transaction, which advances the clock by one and records history rows, change
+ * keys and outbox rows.
  */
 
 export type EstateQuery = {
-  /** Changes after this tick are reported; undefined: all is unknown. */
+  /** Report the changes after this clock. Undefined reports everything as changed. */
   since: Clock | undefined;
-  /** pillarenvs whose pillars are wanted whole. */
+  /** The pillarenvs whose pillars should all be read. */
   scopes: readonly string[];
   collections: boolean;
   masters: readonly string[];
   minions: readonly { master: string; id: string }[];
   tasks?: readonly string[];
-  /** As `master/id`. A change of an inventory files no key, so it is known only at the snapshot's own clock. */
+  /**
+   * Keys are `master/id`. Inventory changes record no change key, so the result is valid only at the snapshot's own
+   * clock.
+   */
   inventories?: readonly string[];
 };
 
 /** One consistent snapshot: the clock, what changed since, and the rows asked for, all from the same moment. */
 export type EstateSnapshot = {
   clock: Clock;
-  /** `all`: too much changed, the list was trimmed, or the incarnation is another. */
+  /** `all` if too much changed, the change list was trimmed, or the incarnation differs. */
   changed: readonly ChangeKey[] | 'all';
   scopes: ReadonlyMap<string, readonly PillarRecord[]>;
   collections: readonly CollectionRecord[] | undefined;
   masters: ReadonlyMap<string, MasterRecord | undefined>;
-  /** By `${master}/${id}`. */
+  /** Keyed by `master/id`. */
   minions: ReadonlyMap<string, MinionRecord | undefined>;
   tasks: ReadonlyMap<string, TaskRecord | undefined>;
   /** Missing unless the query asks for some. */
@@ -55,23 +58,26 @@ export type PillarFilter = {
   tgtId?: string;
   pillarenv?: string;
   name?: string;
-  /** Those of the minions of this master. */
+  /** Only the pillars of this master's minions. */
   master?: string;
 };
 
-/** Read only: all that pillar-merger gets. */
+/** The read-only interface, which is all that pillar-merger gets. */
 export interface EstateReader extends AsyncDisposable {
   /** Reads one snapshot. Throws `unavailable` when the store cannot answer. */
   snapshot(query: EstateQuery): Promise<EstateSnapshot>;
-  /** Every master: the mergers read one Redis stream for each. */
+  /** Lists all masters. The mergers read one Redis stream for each. */
   listMasters(): Promise<readonly MasterRecord[]>;
   /** Rejects with `unavailable` when the store cannot answer. */
   ping(): Promise<void>;
 }
 
-/** All of it: only pillar-api holds one. */
+/** The full interface, used only by pillar-api. */
 export interface EstateStore extends EstateReader, RecordReads, BulkStore, HistoryStore, KeyStore {
-  /** One transaction, one tick. Refused whole: already_exists, precondition_failed, not_found, conflict, bad_request … */
+  /**
+   * Writes a batch atomically, as one tick. Can fail with already_exists, precondition_failed, not_found, conflict,
+   * bad_request and others.
+   */
   write(batch: WriteBatch): Promise<WriteResult>;
   getPillar(pid: string): Promise<PillarRecord | undefined>;
   findPillar(
@@ -81,26 +87,32 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
     pillarenv: string,
   ): Promise<PillarRecord | undefined>;
   listPillars(filter: PillarFilter, page: PageAsk): Promise<Page<PillarRecord>>;
-  /** The pillars with outlines, in the order of their pids. Minions' own generated values are left out. */
+  /** Lists the pillars with outlines, in pid order. Minions' own generated values are left out. */
   listOutlines(page: PageAsk): Promise<Page<PillarRecord>>;
-  /** Root first, the collection itself last (Salt.Box: get_ancestors_ids with include_self); empty when unknown. */
+  /**
+   * Returns the path from the root to the collection, or an empty list if it is unknown. Matches Salt.Box's
+   * get_ancestors_ids with include_self.
+   */
   getBranch(id: string): Promise<readonly CollectionRecord[]>;
   /**
-   * Notes when a token was last used. An earlier time than the noted one is ignored, and so is a deleted token. This is
-   * no change of the estate: the clock and the token's tick stay.
+   * Records when a token was last used. Ignores a deleted token, or a time earlier than the recorded one. Neither the
+   * clock nor the token's tick changes.
    */
   noteTokenUse(id: string, atMs: number): Promise<void>;
   findIdempotent(scope: string): Promise<{ fingerprint: string; response: Value; tick: number } | undefined>;
-  /** Oldest first, at most `limit`. */
+  /** Returns the oldest `limit` rows. */
   readOutbox(limit: number): Promise<readonly OutboxRow[]>;
-  /** Drops rows up to and with this position, only while the fence is the lease's newest. */
+  /** Deletes rows up to and including this position, provided that the lease's fence is still current. */
   dropOutbox(upTo: { tick: number; index: number }, lease: { name: string; fence: number }): Promise<void>;
   /**
-   * Takes or renews a lease for ttlMs. It gives undefined while another holder has it, which lasts at most ttlMs from
-   * the first try, whatever the clock says. A new holder gets a higher fence.
+   * Takes or renews a lease for `ttlMs`. Returns undefined while another holder has it. An abandoned lease is free at
+   * most `ttlMs` after the first attempt, even if the system clock changes. A new holder gets a higher fence.
    */
   acquireLease(name: string, holder: string, ttlMs: number): Promise<Lease | undefined>;
   releaseLease(name: string, holder: string): Promise<void>;
-  /** The disk of the store's server. Undefined if the server does not tell it. A store without a server lacks this. */
+  /**
+   * Returns the database server's disk space, or undefined if the server does not report it. Stores without a server
+   * omit this method.
+   */
   readDisk?(): Promise<{ freeBytes: number; totalBytes: number } | undefined>;
 }

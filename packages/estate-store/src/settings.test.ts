@@ -6,7 +6,7 @@ import { placeOf, storeSettings, withStoreUrl } from './settings.ts';
 
 const read = (env: Record<string, string>) => readConfig(storeSettings, withStoreUrl(env));
 
-test('a file is named by its path or by a url, whatever its name', () => {
+test('accepts a SQLite file as a path or a URL, even with special characters in its name', () => {
   for (const path of ['/a/estate.db', '/a b/é%41?#.db']) {
     assert.deepEqual(placeOf(read({ STORE_PATH: path })), { kind: 'sqlite', path });
   }
@@ -17,7 +17,7 @@ test('a file is named by its path or by a url, whatever its name', () => {
   });
 });
 
-test('a MongoDB is named by its hosts and database, with user and TLS beside', () => {
+test('accepts MongoDB hosts and a database in the URL, with the user and TLS in separate settings', () => {
   const env = {
     STORE_URL: 'mongodb://a:1,b:2/colonnade?replicaSet=rs0',
     STORE_USER: 'api',
@@ -38,7 +38,7 @@ test('a MongoDB is named by its hosts and database, with user and TLS beside', (
   assert.ok(bare.kind === 'mongodb' && bare.url === 'mongodb+srv://h/' && !('tls' in bare));
 });
 
-test('anything else is refused, and not repeated', () => {
+test('rejects any other value without quoting it', () => {
   const wrong = [
     '/a',
     'sqlite://a',

@@ -17,23 +17,25 @@ export const storeSettings = {
   storeUser: optionalSetting('STORE_USER', plainText, { help: 'MongoDB user' }),
   storePassword: optionalSecretSetting('STORE_PASSWORD', { help: 'Password of the MongoDB user' }),
   storeAuthDatabase: optionalSetting('STORE_AUTH_DATABASE', plainText, {
-    help: 'Database that has the user. Unset: `authSource` of the URL, or else `admin`',
+    help: 'Database that defines the user. Unset: `authSource` from the URL, or else `admin`',
   }),
-  storeCaFile: optionalSetting('STORE_CA_FILE', filePath, { help: 'CA of MongoDB. Set it to use TLS' }),
+  storeCaFile: optionalSetting('STORE_CA_FILE', filePath, {
+    help: 'CA certificate for MongoDB. Set it to use TLS',
+  }),
   storeCertificateKeyFile: optionalSetting('STORE_CERTIFICATE_KEY_FILE', filePath, {
-    help: 'Client certificate and key for MongoDB, PEM',
+    help: 'PEM file with the client certificate and key for MongoDB',
   }),
 };
 
 type Env = Readonly<Record<string, string | undefined>>;
 
-/** The environment with `STORE_PATH` turned into the `STORE_URL` it is short for; to be read by `readConfig`. */
+/** Returns the environment for `readConfig`, with the `STORE_PATH` shorthand expanded to `STORE_URL`. */
 export function withStoreUrl(env: Env): Env {
   if (env.STORE_URL || !env.STORE_PATH) return env;
   return { ...env, STORE_URL: `sqlite://${pathToFileURL(env.STORE_PATH).pathname}` };
 }
 
-/** The place the settings name, with what it takes to get there. */
+/** Returns the store's location from the settings, including credentials and TLS files. */
 export function placeOf(config: ConfigOf<typeof storeSettings>): EstatePlace {
   const { store, storeUser: user, storePassword, storeAuthDatabase: authDatabase } = config;
   if (store.kind === 'sqlite') return store;

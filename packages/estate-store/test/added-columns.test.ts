@@ -6,7 +6,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { openSqliteStore } from '../src/index.ts';
 import { openSqliteSource } from '../src/sqlite/archive.ts';
 
-test('a file from before subscriptions can be copied without being changed', async () => {
+test('copies a file that predates subscriptions without modifying it', async () => {
   await using dir = await tempDir('added');
   const file = path.join(dir.path, 'estate.sqlite');
   await (await openSqliteStore({ path: file }))[Symbol.asyncDispose]();

@@ -52,7 +52,7 @@ const MISFITS = [root('date', new Date()), root('open', 'plain', { is_secret: tr
 
 const look = { since: undefined, collections: false, masters: [], minions: [] };
 
-describe('adopting a collection of another program', { skip: await skipWithoutMongo() }, () => {
+describe("adopting another program's collection", { skip: await skipWithoutMongo() }, () => {
   let mongo: TestMongo;
   let client: MongoClient;
   let db: Db;
@@ -84,7 +84,6 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     db = client.db(options.database);
   });
 
-  /** Everything the database holds. */
   async function dump(): Promise<unknown> {
     const names = (await db.listCollections().toArray()).map(({ name }) => name).sort();
     const all = names.map(async (name) => {
@@ -97,7 +96,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
   const insert = (documents: readonly Document[], name = 'pillars') =>
     db.collection(name).insertMany(documents.map((document) => ({ ...document })));
 
-  test('a plan tells what fits, what does not and what is missing, and changes nothing', async () => {
+  test('a plan reports what fits, what does not and what is missing, and changes nothing', async () => {
     const { insertedIds } = await insert([...FITTING, ...MISFITS]);
     const before = await dump();
     const commands = new Set<string>();
@@ -137,7 +136,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.deepEqual(await dump(), before);
   });
 
-  test('in place documents keep all they have, and become pillars with a history', async () => {
+  test('documents adopted in place keep all their fields and become pillars with a history', async () => {
     const { insertedIds } = await insert(FITTING);
     const before = await db.collection('pillars').find({}).sort({ _id: 1 }).toArray();
     const { confirm } = await planAdoption(options);
@@ -174,7 +173,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.equal((await store.listVersions(pid)).length, 2);
   });
 
-  test('what another program writes afterwards is adopted by another plan, in the running estate', async () => {
+  test("a new plan adopts another program's later writes into the running estate", async () => {
     await insert(FITTING);
     await adopt({ ...options, ...(await planAdoption(options)) });
     await using store = await openMongoStore(options);
@@ -206,7 +205,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.deepEqual(await dump(), before);
   });
 
-  test('only what was confirmed is done', async () => {
+  test('adopts only what was confirmed', async () => {
     await insert(FITTING);
     const { confirm } = await planAdoption(options);
     await db.collection('pillars').updateOne({ name: 'a' }, { $set: { value: 2 } });
@@ -216,7 +215,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.deepEqual(await dump(), before);
   });
 
-  test('a collection of other names is adopted into an estate beside it, and what does not fit is left out', async () => {
+  test('adopts a collection with other field names into a separate estate, leaving out what does not fit', async () => {
     const renamed = [...FITTING, ...MISFITS].map(({ value, is_secret, ...rest }) => ({
       ...rest,
       data: value,
@@ -254,12 +253,12 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.ok(ObjectId.isValid(b?.pid ?? ''));
     const again = await planAdoption({ ...options, ...source });
     assert.deepEqual([again.adopted, again.fits, again.misfits.reasons.taken], [5, 0, 1], 'nothing is twice');
-    await refuses(planAdoption({ ...options, fields }), 'misconfigured', /not in place/u);
+    await refuses(planAdoption({ ...options, fields }), 'misconfigured', /cannot be adopted in place/u);
   });
 
   const THEIRS = { source: { collection: 'theirs' } };
 
-  test('a document that has the place or the pid of another does not fit, and nothing is made before it is mended', async () => {
+  test('a document with a duplicate place or pid does not fit, and nothing is created until it is fixed', async () => {
     const twins = [root('a'), root('a', 2), root('b')];
     await insert(twins);
     const plan = await planAdoption(options);
@@ -280,7 +279,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.deepEqual(done, { adopted: 2, leftOut: 2 });
   });
 
-  test('a plan is of one place and of what it makes: for another it confirms nothing', async () => {
+  test('a confirmation is valid only for the destination and the changes that were planned', async () => {
     await insert([root('m', 'x', web1)]);
     const { confirm } = await planAdoption(options);
     const elsewhere = { ...options, database: mongo.freshDatabase(), source: { database: options.database } };
@@ -299,11 +298,11 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.notEqual(now.confirm, beside);
   });
 
-  test('cut short beside the estate it is planned and confirmed again, and goes on; what is under a closed key does not fit', async (t) => {
+  test('an interrupted adoption resumes after a new plan, and a secret under a closed key does not fit', async (t) => {
     const many = Array.from({ length: 110 }, (_, i) => root(`n${i}`));
     await insert([...many, root('secret', { $enc }, { is_secret: true })], 'theirs');
     const first = await planAdoption({ ...options, ...THEIRS });
-    // Somebody takes one of its last places while it works.
+    // Another writer takes the place of one of the last documents during the adoption.
     let isTaken: Promise<unknown> | undefined;
     const onCommand = ({ commandName, command }: { commandName: string; command: Document }) => {
       if (commandName !== 'insert' || command.insert !== 'pillars') return;
@@ -311,14 +310,14 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
         .collection('pillars')
         .insertOne({ ...root('n109'), pid: 'p1', tick: Long.fromNumber(1) });
     };
-    // The adoption goes on only when the place is taken.
+    // Pause the adoption until the place has been taken.
     const { insertMany } = Collection.prototype;
     t.mock.method(Collection.prototype, 'insertMany', async function (this: Collection, ...given: unknown[]) {
       await isTaken;
       return await Reflect.apply(insertMany, this, given);
     });
     const cut = adopt({ ...options, ...THEIRS, confirm: first.confirm, onCommand });
-    await refuses(cut, 'already_exists', /a record with this key exists/u);
+    await refuses(cut, 'already_exists', /a record with this key already exists/u);
     await isTaken;
     await db.collection('pillars').deleteOne({ pid: 'p1' });
     await using store = await openMongoStore(options);
@@ -330,7 +329,7 @@ describe('adopting a collection of another program', { skip: await skipWithoutMo
     assert.deepEqual(await adopt({ ...options, ...THEIRS, confirm }), { adopted: 11, leftOut: 0 });
   });
 
-  test('a collection that is not there is none of no documents, and no estate is made of it', async () => {
+  test('a missing collection is an error rather than an empty one, and creates no estate', async () => {
     for (const source of [{ collection: 'nope' }, { database: mongo.freshDatabase() }])
       await refuses(planAdoption({ ...options, source }), 'misconfigured', /no such collection to adopt/u);
     await refuses(adopt({ ...options, confirm: '' }), 'misconfigured', /no such collection to adopt/u);

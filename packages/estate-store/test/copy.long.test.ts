@@ -147,7 +147,7 @@ async function fill(store: EstateStore): Promise<void> {
   await store.writeRewrap(REWRAP);
 }
 
-/** All the port shows. */
+/** Reads everything that the store exposes. */
 async function dump(store: EstateStore) {
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
   const pillars = (await store.listPillars({ tgtTypes }, TICK_LIMIT)).rows;
@@ -172,7 +172,7 @@ async function dump(store: EstateStore) {
 const open = (place: EstatePlace) =>
   place.kind === 'sqlite' ? openSqliteStore(place) : openMongoStore(place);
 
-describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
+describe('copying an estate', { skip: await skipWithoutMongo() }, () => {
   let mongo: TestMongo;
   let dir: TempDir;
   let count = 0;
@@ -204,7 +204,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
     return place;
   }
 
-  test('from SQLite to MongoDB and back everything is the same, and goes on where it was', async () => {
+  test('a copy from SQLite to MongoDB and back preserves everything and remains usable', async () => {
     const first = await filled(sqlite());
     const [second, third] = [mongodb(), sqlite()];
     const there = await copyStore(first, second);
@@ -233,10 +233,10 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
     }
   });
 
-  test('a place that holds an estate is not copied into', async () => {
+  test('refuses to copy over an existing estate', async () => {
     const source = await filled(sqlite());
     for (const place of [await filled(sqlite()), await filled(mongodb())]) {
-      await refuses(copyStore(source, place), 'conflict', /holds an estate already/u);
+      await refuses(copyStore(source, place), 'conflict', /already holds an estate/u);
       await using store = await open(place);
       assert.equal(
         (await store.listPillars({ tgtTypes: ['root'] }, TICK_LIMIT)).rows.length,
@@ -252,7 +252,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
   });
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
-    test(`what is written to ${kind} while it is copied makes the copy fail, and leaves no estate`, async () => {
+    test(`a write to ${kind} during the copy makes it fail, and leaves no estate`, async () => {
       const source = await filled(kind === 'sqlite' ? sqlite() : mongodb());
       await using store = await open(source);
       let written: Promise<unknown> | undefined;
@@ -261,7 +261,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
         await written;
       };
       const target = kind === 'sqlite' ? mongodb() : sqlite();
-      await refuses(copyStore(source, target, { onProgress }), 'conflict', /written to while it was copied/u);
+      await refuses(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
       assert.ok(await copyStore(source, target), 'and may be done again');
       await using copy = await open(target);
       assert.deepEqual(await dump(copy), await dump(store));
@@ -269,7 +269,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
   }
 
   for (const kind of ['sqlite', 'mongodb'] as const) {
-    test(`what makes no tick on ${kind} is noticed as well: a value rewrapped after it was compared, a key closed`, async () => {
+    test(`detects changes to ${kind} that make no tick: a value rewrapped after the comparison, or a closed key`, async () => {
       const source = await filled(kind === 'sqlite' ? sqlite() : mongodb());
       await using store = await open(source);
       let done: Promise<unknown> | undefined;
@@ -278,7 +278,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
         await done;
       };
       const target = kind === 'sqlite' ? mongodb() : sqlite();
-      await refuses(copyStore(source, target, { onProgress }), 'conflict', /written to while it was copied/u);
+      await refuses(copyStore(source, target, { onProgress }), 'conflict', /changed during the copy/u);
       done = undefined;
       const closing = async () => {
         done ??= store.closeKids(['k1', 'k3']);
@@ -287,7 +287,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
       await refuses(
         copyStore(source, target, { onProgress: closing }),
         'conflict',
-        /written to while it was copied/u,
+        /changed during the copy/u,
       );
       assert.ok(await copyStore(source, target));
       await using copy = await open(target);
@@ -297,7 +297,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
     });
   }
 
-  test('a copy that is not the same is not finished', async () => {
+  test('does not finish a copy that differs from its source', async () => {
     const source = await filled(sqlite());
     const target = mongodb();
     const auth =
@@ -311,18 +311,18 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
         .updateOne({ pid: 'p3' }, { $set: { value: 1 } });
     };
     const copying = copyStore(source, target, { onProgress });
-    await refuses(copying, 'conflict', /the pillars of the copy differ from those of the estate/u);
-    await refuses(open(target), 'misconfigured', /has not been finished/u);
+    await refuses(copying, 'conflict', /the copy differs from the original in the table pillars/u);
+    await refuses(open(target), 'misconfigured', /did not finish/u);
   });
 
-  test('a copy that was cut short is no estate, and is begun anew', async () => {
+  test('an interrupted copy is not an estate, and restarts from scratch', async () => {
     const source = await filled(sqlite());
     const onProgress = (table: string) => {
       if (table === 'versions') throw new Error('cut short');
     };
     const target = mongodb();
     await assert.rejects(copyStore(source, target, { onProgress }), /cut short/u);
-    await refuses(open(target), 'misconfigured', /has not been finished/u);
+    await refuses(open(target), 'misconfigured', /did not finish/u);
     const file = sqlite();
     await assert.rejects(copyStore(source, file, { onProgress }), /cut short/u);
     for (const place of [target, file]) {
@@ -332,7 +332,7 @@ describe('copies of an estate', { skip: await skipWithoutMongo() }, () => {
     }
   });
 
-  test('a store that is open on the empty database cannot write into a copy', async () => {
+  test('a store that was opened on the empty database cannot write during a copy', async () => {
     const source = await filled(sqlite());
     const target = mongodb();
     await using early = await openMongoStore(target);

@@ -51,7 +51,7 @@ async function useStore(options: Parameters<typeof openMongoStore>[0]): Promise<
 
 const openssl = (...args: readonly string[]) => promisify(execFile)('openssl', args);
 
-/** A CA and a certificate of 127.0.0.1, as PEM files, and a CA of somebody else. */
+/** Creates PEM files for a CA, its certificate for 127.0.0.1, and an unrelated CA. */
 async function makeCertificates(dir: string) {
   const at = (name: string) => path.join(dir, name);
   const key = (name: string) => [
@@ -71,7 +71,7 @@ async function makeCertificates(dir: string) {
 }
 
 describe('access to the database', { skip: await skipWithoutMongod() }, () => {
-  test('the roles suffice, and the merger sees neither tokens nor history and writes nothing', async () => {
+  test('the roles are sufficient, and the merger cannot write or read tokens or history', async () => {
     let asksUsers = false;
     await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8', auth: () => asksUsers });
     const database = nameDatabase();
@@ -128,7 +128,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
       const collection = merger.db(database).collection(`colonnade_${name}`);
       await assert.rejects(collection.findOne({}), { code: 13 }, name);
     }
-    // Retention and purges remove versions; the clock and the fences of leases only ever grow.
+    // Retention and purges remove versions, but the clock and lease fences must never be removed.
     for (const name of ['meta', 'leases', 'answers']) {
       const collection = api.db(database).collection(`colonnade_${name}`);
       await assert.rejects(collection.deleteMany({}), { code: 13 }, name);
@@ -136,7 +136,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await assert.rejects(api.db(database).collection('pillars').drop(), { code: 13 });
   });
 
-  test('over TLS the certificate must be of the given CA, and health names its end and a filling disk', async (t) => {
+  test('TLS requires a certificate from the given CA, and health reports its expiry and a filling disk', async (t) => {
     await using dir = await tempDir('certs');
     const { tls, otherCa } = await makeCertificates(dir.path);
     await using disk = skipWithoutMount() ? undefined : await smallDisk(1024);
@@ -163,7 +163,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await health.untilNamed('disk', /The disk of MongoDB has \d+ MiB free/u);
   });
 
-  test('over TLS a next CA and a next certificate of ours are taken while it runs; a file that is none changes nothing', async () => {
+  test('picks up a new CA and client certificate at runtime, and ignores an invalid file', async () => {
     await using dir = await tempDir('certs');
     const [first, next] = [await makeAuthority(dir.path, 'first'), await makeAuthority(dir.path, 'next')];
     const server = await first.issue('server');

@@ -30,7 +30,7 @@ const refuses = (promise: Promise<unknown>, code: ErrorCode, message: RegExp) =>
     return true;
   });
 
-/** As another program writes it. */
+/** Builds a document as another program would write it. */
 const foreign = (name: string, value: unknown) => ({
   tgt_type: 'root',
   tgt_id: 'root',
@@ -41,7 +41,7 @@ const foreign = (name: string, value: unknown) => ({
   created_by: 'eve',
 });
 
-describe('the database of an estate', { skip: await skipWithoutMongo() }, () => {
+describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () => {
   let mongo: TestMongo;
   let client: MongoClient;
   let db: Db;
@@ -66,7 +66,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
   });
   afterEach(() => db.dropDatabase());
 
-  test('a pillar is a document with the fields of Salt.Box, its sealed value field for field', async () => {
+  test("stores a pillar with Salt.Box's fields, including those of an encrypted value", async () => {
     await using store = await openMongoStore(options);
     const sealed = { v: 1, alg: 'A256GCM', kid: 'core-kek-v1', nonce_b64: 'AAAA', ct_b64: 'BBBB' };
     const wrapped = { dek_wrap_alg: 'A256GCM', dek_wrap_nonce_b64: 'CC', dek_wrapped_b64: 'DD' };
@@ -86,12 +86,12 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
       updated_by: 'ada',
       pid: 'p1',
       tick: Long.fromNumber(1),
-      // Beside it, so that the uses of a key can be counted by an index.
+      // Stored at the top level so that an index can count a key's uses.
       kid: 'core-kek-v1',
     });
   });
 
-  test('a value that BSON cannot hold leaves no other value behind, in either direction', async () => {
+  test('switching to or from a value that BSON cannot hold leaves no stale value behind', async () => {
     await using store = await openMongoStore(options);
     const fieldsOf = async () => Object.keys((await db.collection('pillars').findOne({})) ?? {});
     const update = (text: string) =>
@@ -117,7 +117,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     assert.deepEqual((await store.getPillar('p1'))?.value, parseValue('{"$ref":1}'));
   });
 
-  test('many that open a new database at once all find it migrated, with one clock', async () => {
+  test('stores that open a new database concurrently all find it migrated, with the same clock', async () => {
     const stores = await Promise.all(Array.from({ length: 5 }, () => openMongoStore(options)));
     const clocks = await Promise.all(stores.map(async (store) => (await look(store)).clock));
     assert.equal(new Set(clocks.map(({ incarnation }) => incarnation)).size, 1);
@@ -129,7 +129,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     assert.deepEqual(Object.keys(unique?.key ?? {}), ['tgt_type', 'tgt_id', 'name', 'pillarenv']);
   });
 
-  test('an index that another program made under its own name serves', async () => {
+  test('reuses an index that another program created under a different name', async () => {
     const key = { tgt_type: 1, tgt_id: 1, name: 1, pillarenv: 1 } as const;
     await db.collection('pillars').createIndex(key, { unique: true, name: 'of_another' });
     await using store = await openMongoStore(options);
@@ -139,18 +139,18 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     assert.equal((await store.findPillar('root', 'root', 'p1', 'base'))?.pid, 'p1');
   });
 
-  test('an index of another program that leaves documents out does not serve, and is named', async () => {
+  test("refuses another program's index if its options differ, and says so", async () => {
     const key = { tgt_type: 1, tgt_id: 1, name: 1, pillarenv: 1 } as const;
     for (const other of [{}, { unique: true, partialFilterExpression: { is_secret: true } }]) {
       await db.collection('pillars').createIndex(key, { ...other, name: 'of_another' });
-      await refuses(openMongoStore(options), 'misconfigured', /index of another program/u);
+      await refuses(openMongoStore(options), 'misconfigured', /another program's index/u);
       await db.collection('pillars').dropIndex('of_another');
     }
     await using store = await openMongoStore(options);
     await create(store, 'p1');
   });
 
-  test('the next schema serves; a later one is refused by writer and reader, also by those that are open', async () => {
+  test('accepts the next schema, but writers and readers refuse a later one even when already open', async () => {
     await using store = await openMongoStore(options);
     await using reader = await openMongoReader(options);
     await reader.ping();
@@ -164,13 +164,13 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     await refuses(create(store, 'p1'), 'misconfigured', /schema 99/u);
   });
 
-  test('pillars of another program are not taken over just by opening', async () => {
+  test("opening a store does not adopt another program's pillars", async () => {
     await db.collection<object>('pillars').insertOne(foreign('a', 'x'));
     await refuses(openMongoStore(options), 'misconfigured', /adopt them first/u);
     assert.equal(await db.collection('colonnade_meta').countDocuments(), 0);
   });
 
-  test('what another program writes beside us is in the next snapshot; what is no JSON fails its scope', async () => {
+  test("another program's writes appear in the next snapshot, and a non-JSON value fails its scope", async () => {
     await using store = await openMongoStore(options);
     await create(store, 'p1');
     const { insertedId } = await db.collection<object>('pillars').insertOne(foreign('a', { n: 1, f: 1.5 }));
@@ -179,31 +179,31 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
       { pid: seen?.pid, value: seen?.value, createdBy: seen?.createdBy, tick: seen?.tick },
       { pid: String(insertedId), value: parseValue('{"f":1.5,"n":1}'), createdBy: 'eve', tick: 0 },
     );
-    await refuses(create(store, 'a'), 'already_exists', /a pillar of this name/u);
+    await refuses(create(store, 'a'), 'already_exists', /a pillar with this name/u);
     await db.collection<object>('pillars').insertOne(foreign('b', new Date()));
-    await refuses(look(store, ['base']), 'internal', /a type that JSON does not have/u);
+    await refuses(look(store, ['base']), 'internal', /a type that JSON does not support/u);
     await look(store, ['prod']);
   });
 
-  test('an older copy put in place without a new incarnation is refused by whoever saw the newer one', async () => {
+  test('a store that saw newer data refuses an older copy restored without a new incarnation', async () => {
     await using store = await openMongoStore(options);
     await create(store, 'p1');
     await create(store, 'p2');
     await look(store);
     await db.collection('colonnade_meta').updateOne({}, { $set: { tick: Long.fromNumber(1) } });
-    await refuses(look(store), 'unavailable', /clock .* went back/u);
+    await refuses(look(store), 'unavailable', /clock went back/u);
     await using _restored = await openMongoStore({ ...options, newIncarnation: true });
     assert.deepEqual(await pidsOf(store), ['p1', 'p2']);
   });
 
-  test('changes that are forgotten are removed', async () => {
+  test('deletes expired change lists', async () => {
     await using store = await openMongoStore({ ...options, changeTicksKept: 5 });
     await Promise.all(Array.from({ length: 300 }, (_, i) => create(store, `p${i}`)));
     const left = await db.collection('colonnade_changes').countDocuments();
     assert.ok(left < 120, `${left} are left`);
   });
 
-  test('of writes that wait together, one that is refused harms no other', async () => {
+  test('a refused write does not affect the writes queued with it', async () => {
     await using store = await openMongoStore(options);
     const pids = ['a', 'b', 'a', 'c', 'd'];
     const outcomes = await Promise.allSettled(pids.map((pid) => create(store, pid)));
@@ -214,7 +214,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
     assert.deepEqual(await pidsOf(store), ['a', 'b', 'c', 'd']);
   });
 
-  test('a read of several queries is begun anew when the server ends its transaction', async (t) => {
+  test('restarts a multi-query read when the server kills its transaction', async (t) => {
     let killed: Promise<unknown> | undefined;
     const reads: string[] = [];
     const onCommand = ({ commandName, command }: CommandStartedEvent) => {
@@ -230,7 +230,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
       return { kind: 'collection.put', expect: 'absent', record } as const;
     });
     await store.write({ mutations, events: [], by: 'ada', atMs: 1 });
-    // The read goes on only when its session has ended.
+    // Pause the read until its session has been killed.
     const { toArray } = FindCursor.prototype;
     t.mock.method(FindCursor.prototype, 'toArray', async function (this: FindCursor) {
       await killed;
@@ -246,7 +246,7 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
   });
 
   for (const held of ['colonnade_meta', 'pillars']) {
-    test(`a writer that died within its transaction on ${held} keeps others for a second, not for a minute`, async () => {
+    test(`a writer that died during a transaction on ${held} blocks others for a second rather than a minute`, async () => {
       await using store = await openMongoStore(options);
       await create(store, 'p1');
       await using session = client.startSession();
@@ -264,14 +264,15 @@ describe('the database of an estate', { skip: await skipWithoutMongo() }, () => 
       const batch = { mutations: [update], events: [], by: 'ada', atMs: 1 };
 
       await hold();
-      await refuses(store.write(batch), 'unavailable', /cannot do this now/u);
+      await refuses(store.write(batch), 'unavailable', /temporarily unavailable/u);
       await session.abortTransaction();
       assert.equal((await store.write(batch)).clock.tick, 2);
 
       await db.collection<{ _id: unknown }>('colonnade_writers').insertOne({ _id: session.id?.id });
       await hold();
       assert.equal((await store.write(batch)).clock.tick, 3);
-      // The store ended the transaction: it would have given up long before the server's minute is over.
+      // The store must have killed the transaction, because its write would have timed out long before the server's
+      // one-minute limit.
       await assert.rejects(session.commitTransaction());
     });
   }

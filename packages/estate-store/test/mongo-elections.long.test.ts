@@ -25,7 +25,7 @@ const codeOf = (promise: Promise<unknown>) =>
     ({ code, message }: ColonnadeError) => (code === 'unavailable' ? code : `${code}: ${message}`),
   );
 
-/** Writes one pillar after the other until it is told to stop. */
+/** Keeps writing pillars until it is told to stop. */
 function writeOn(store: EstateStore, name: string) {
   const [acked, codes] = [new Set<string>(), new Set<string>()];
   let stopped = false;
@@ -34,7 +34,7 @@ function writeOn(store: EstateStore, name: string) {
       const code = await codeOf(create(store, `${name}-${i}`));
       codes.add(code);
       if (code === 'ok') acked.add(`${name}-${i}`);
-      // Nobody asks again at once after a refusal.
+      // Back off after a failure, as a real caller would.
       else await delay(20);
     }
   };
@@ -49,7 +49,7 @@ function writeOn(store: EstateStore, name: string) {
 describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   let set: ReplicaSet;
   let options: { url: string; database: string; writeTimeoutMs: number };
-  /** A busy machine may cause an election at any moment, so what must succeed is waited for. */
+  /** A busy machine can trigger an election at any moment, so retry anything that must succeed. */
   const start = async (electionTimeoutMs = ELECTION_TIMEOUT_MS) => {
     set = await startReplicaSet({ electionTimeoutMs });
     options = { url: set.url, database: nameDatabase(), writeTimeoutMs: WRITE_TIMEOUT_MS };
@@ -57,7 +57,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   };
   afterEach(() => set[Symbol.asyncDispose]());
 
-  test('elects another primary: writes go on, nothing acknowledged is lost, and refusals are `unavailable`', async () => {
+  test('keeps writing after an election, loses no acknowledged write, and fails only with `unavailable`', async () => {
     await using store = await start();
     await using reader = await openMongoReader(options);
     const lanes = ['a', 'b', 'c'].map((name) => writeOn(store, name));
@@ -81,7 +81,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   });
 
   soakTest(
-    'reads and writes go on when the primary falls silent and closes nothing',
+    'reads and writes resume when the primary goes silent without closing its connections',
     async (t) => {
       // As `colonnade deploy` sets it.
       await using store = await start(4000);
@@ -114,7 +114,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     },
   );
 
-  test('without a majority refuses a write and the one behind it, and goes on with a majority', async () => {
+  test('refuses a write and the one queued behind it without a majority, and recovers with one', async () => {
     await using store = await start();
     let tries = 0;
     const written = () => waitFor('a write', () => create(store, `try-${tries++}`), WAIT);
@@ -128,7 +128,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     await written();
   });
 
-  test('with a member that lags reads what was just written, also after an election', async () => {
+  test('reads the latest write despite a lagging member, even after an election', async () => {
     await using store = await start(5000);
     await using reader = await openMongoReader(options);
     const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };

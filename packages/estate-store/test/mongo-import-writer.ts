@@ -1,6 +1,6 @@
 import { openMongoStore } from '@colonnade/estate-store';
 
-/** A process that stages an import and switches to it, and kills itself before it commits the switch. */
+/** A process that stages and applies an import, but kills itself before the commit. */
 const { options, rows } = JSON.parse(process.env.COLONNADE_TEST_IMPORT ?? '{}');
 let isSwitching = false;
 const store = await openMongoStore({

@@ -11,7 +11,7 @@ import { mongoForTests, skipWithoutMongo, type TestMongo } from '../../../test/s
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { putCollection, putMaster } from './adapter-suite/harness.ts';
 
-/** The switch of an import is the one long transaction on MongoDB, and others write meanwhile. */
+/** Applying an import is the only long transaction on MongoDB. These tests run it alongside other writes. */
 
 const ROWS = 400;
 const root = { tgtType: 'root', tgtId: 'root', pillarenv: 'base' } as const;
@@ -38,7 +38,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     return { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
   };
 
-  test('puts many minions with few queries, by the rules for one', async () => {
+  test('writes many minions with few queries, under the same rules as a single minion', async () => {
     let queries = 0;
     await using store = await openMongoStore({ ...place(), onCommand: () => void queries++ });
     const head = { by: 'ada', atMs: 1, events: [] };
@@ -80,7 +80,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     assert.equal(await store.getMinion('m1', 'a'), undefined);
   });
 
-  test('comes to its end though another process writes all the time', async () => {
+  test('finishes even though another process writes continuously', async () => {
     const options = place();
     await using store = await openMongoStore(options);
     await using other = await openMongoStore(options);
@@ -93,7 +93,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
           await other.write({ mutations: [create(`w${n}`)], events: [], by: 'eve', atMs: 1 });
           written += 1;
         } catch (thrown) {
-          // It waits for the import no longer than for anything else.
+          // The other writer's normal timeout also applies while it waits for the import.
           assert.ok(thrown instanceof ColonnadeError && thrown.code === 'unavailable', String(thrown));
         }
         await setImmediate();
@@ -110,7 +110,7 @@ describe('an import on MongoDB', { skip: await skipWithoutMongo() }, () => {
     await other.write({ mutations: [create('last')], events: [], by: 'eve', atMs: 1 });
   });
 
-  test('killed in its switch leaves nothing, and others go on', async () => {
+  test('leaves nothing behind if it is killed while being applied, and other writers continue', async () => {
     const options = place();
     await using store = await openMongoStore(options);
     const auth = { username: options.user ?? '', password: options.password ?? '' };

@@ -9,7 +9,7 @@ import { sealed } from './adapter-suite/key-use.ts';
 
 const secret = (pid: string, kid: string, wrap = 'w0') => ({ pid, value: sealed(kid, wrap), isSecret: true });
 
-test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo() }, async (t) => {
+test('handles many secrets on MongoDB with few commands', { skip: await skipWithoutMongo() }, async (t) => {
   await using mongo = await mongoForTests();
   const { url, user, password } = mongo;
   const place = { url, user, password, database: mongo.freshDatabase(), selectTimeoutMs: 30_000 };
@@ -29,7 +29,7 @@ test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo
     await store.write({ ...head, mutations });
   }
 
-  await t.test('they are counted in steps, which may end among the versions of one pillar', async () => {
+  await t.test("counts them in steps, which may end in the middle of a pillar's versions", async () => {
     await using connection = openConnection(place);
     for (const step of [1, 2, 3, 19, 23, 100]) {
       const counts = await countKeyUse(connection.tables, connection.limit, step);
@@ -46,7 +46,7 @@ test('many secrets on MongoDB take few commands', { skip: await skipWithoutMongo
     assert.deepEqual(Object.fromEntries(await store.countKeyUse()), { old: 4, new: 42 });
   });
 
-  await t.test('a swap reaches the version that a write of the same transaction has made', async () => {
+  await t.test('a swap also updates a version written earlier in the same transaction', async () => {
     const [, swapped] = await Promise.all([
       store.write({ ...head, mutations: [createPillar('late', secret('late', 'before'))] }),
       store.swapSealed([{ pid: 'late', from: sealed('before', 'w0'), to: sealed('after', 'w9') }]),

@@ -7,7 +7,7 @@ import { startReplicaSet } from '../../../test/support/replica-set.ts';
 import { openConnection } from '../src/mongo/connection.ts';
 import { createWriteQueue, type WriteJob } from '../src/mongo/write-queue.ts';
 
-test('a write that is too large or too long for MongoDB is refused as that, and others go on', {
+test('reports a write that is too large or too slow for MongoDB as too large, and other writes continue', {
   skip: await skipWithoutMongod(),
 }, async () => {
   await using set = await startReplicaSet({ members: 1 });

@@ -3,11 +3,11 @@ import type { CommandStartedEvent, Document } from 'mongodb';
 export type RecordedQuery = {
   database: string;
   label: string;
-  /** The `find` whose plan is that of the query. */
+  /** A `find` that has the same plan as the query. */
   find: Document;
 };
 
-/** Records what a store asks, each kind of question once. */
+/** Records each distinct kind of query that a store sends. */
 export function recordQueries() {
   const seen = new Map<string, RecordedQuery>();
   const actions = new Set<string>();
@@ -22,12 +22,12 @@ export function recordQueries() {
       }
     },
     all: (): readonly RecordedQuery[] => [...seen.values()],
-    /** The rights that were made use of, as `collection action`. */
+    /** The privileges that were used, as `collection action`. */
     actions: (): readonly string[] => [...actions].sort(),
   };
 }
 
-/** What a user must be allowed to do for this command on its collection. */
+/** Returns the actions that this command requires on its collection. */
 function actionsOf(name: string, command: Document): string[] {
   const upserts = [command, ...(command.updates ?? [])].some(({ upsert }) => upsert === true);
   const more = upserts ? ['insert'] : [];
@@ -38,7 +38,7 @@ function actionsOf(name: string, command: Document): string[] {
   return name === 'insert' ? ['insert'] : [];
 }
 
-/** The part of a command that looks for documents, as a `find` with the same hint. */
+/** Converts the query part of a command to a `find` with the same hint. */
 function findsOf(name: string, command: Document): Document[] {
   const { hint, sort } = command;
   const more = { ...(hint === undefined ? {} : { hint }), ...(sort === undefined ? {} : { sort }) };
@@ -55,7 +55,10 @@ function findsOf(name: string, command: Document): Document[] {
   }));
 }
 
-/** All that comes after the first stage works on what that has found. @throws Error for a pipeline that begins otherwise */
+/**
+ * Returns the filter of the first stage, since later stages only process its results.
+ * @throws Error if the pipeline starts with another kind of stage
+ */
 function matchOf({ pipeline }: Document): Document {
   const [first] = pipeline as Document[];
   if (first?.$match === undefined) throw new Error('a pipeline must begin with $match');
@@ -71,13 +74,13 @@ function shapeOf(find: Document): string {
   return JSON.stringify({ ...find, filter: mapOr(find.filter, blank) });
 }
 
-/** The branches of an `$or` have shapes of their own. */
+/** Each branch of an `$or` has its own shape. */
 function mapOr(filter: Document, blank: (value: unknown) => unknown): unknown {
   const { $or: branches, ...rest } = filter;
   return { ...(blank(rest) as object), ...(branches ? { $or: branches.map(blank) } : {}) };
 }
 
-/** The names of the stages of a plan that read something. */
+/** Returns the names of the plan's stages that read data. */
 export function leavesOf(plan: Document): string[] {
   const inner = [plan.inputStage, plan.queryPlan, plan.shards, ...(plan.inputStages ?? [])]
     .filter(Boolean)

@@ -42,7 +42,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
   const kill = async () => mongo.members[0]?.kill('SIGKILL');
   const restart = async () => mongo.members[0]?.restart();
 
-  test('kill -9 of the server loses nothing acknowledged, and the open store goes on', async () => {
+  test('kill -9 of the server loses no acknowledged write, and the open store recovers', async () => {
     await using store = await openMongoStore(options);
     await using reader = await openMongoReader(options);
     const acked: string[] = [];
@@ -74,10 +74,10 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
     }
   });
 
-  test('a server that is stopped makes calls unavailable instead of holding them; then all goes on', async () => {
+  test('calls to a frozen server fail as unavailable instead of hanging, and work again when it resumes', async () => {
     await using patient = await openMongoStore(options);
     await create(patient, 'p1');
-    // These two give up soon, so what must succeed with them is waited for.
+    // These two have short timeouts, so retry anything that must succeed.
     const hasty = { ...options, operationTimeoutMs: 1000, selectTimeoutMs: 1000, writeTimeoutMs: 1000 };
     await using store = await waitFor('the store', () => openMongoStore(hasty));
     await using reader = await openMongoReader(hasty);
@@ -92,7 +92,7 @@ describe('a server that comes and goes', { skip: await skipWithoutMongod() }, ()
     assert.ok(pids.includes('p1') && pids.includes('p3'));
   });
 
-  test('without a server a store does not open; a reader does, and works once there is one', async () => {
+  test('without a server, a store fails to open, but a reader opens and works once the server is up', async () => {
     await kill();
     assert.equal(await codeOf(openMongoStore(options)), 'unavailable');
     await using reader = await openMongoReader(options);

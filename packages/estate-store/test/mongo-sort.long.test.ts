@@ -9,7 +9,7 @@ import * as h from './adapter-suite/harness.ts';
 const skip = await skipWithoutMongod();
 const PATIENCE_MS = 60_000;
 
-test('a page of pillars may be larger than what MongoDB sorts in memory', { skip }, async () => {
+test("a page of pillars can exceed MongoDB's limit for sorting in memory", { skip }, async () => {
   await using set = await startReplicaSet({ members: 1 });
   await using client = new MongoClient(set.url);
   // MongoDB 5.0 sorts on disk only when it is asked to. Its limit of 100 MiB is less than the largest page.

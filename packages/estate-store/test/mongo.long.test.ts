@@ -17,9 +17,11 @@ let mongo: TestMongo | undefined;
 const queries = recordQueries();
 after(() => mongo?.[Symbol.asyncDispose]());
 
-/** On a busy machine a write, and finding the members, may take longer than a request would wait. */
+/** On a busy machine, a write or member discovery can take longer than the normal timeouts. */
 const PATIENCE_MS = 60_000;
-/** Databases whose tests are over: to make another one takes a second of the machine, to empty it a tenth. */
+/**
+ * Databases from finished tests. They are reused because creating one takes a second, and emptying one a tenth of that.
+ */
 const used: string[] = [];
 
 /** One server for the file, an empty database for each test. */
@@ -50,7 +52,7 @@ async function createHarness(): Promise<EstateHarness> {
     openReader: () => openMongoReader({ ...place(), onCommand: queries.record }),
     spawnWriter,
     [Symbol.asyncDispose]: async () => {
-      // A writer that was killed may have left a transaction that stands in the way for a minute.
+      // A killed writer may have left a transaction open, which blocks the database for a minute.
       if (!isLeftAlone || database === undefined) return;
       if (await emptyEstate(connect(mongo as TestMongo), database)) used.push(database);
     },
@@ -61,7 +63,10 @@ function connect({ url, user, password = '' }: TestMongo): MongoClient {
   return new MongoClient(url, user === undefined ? {} : { auth: { username: user, password } });
 }
 
-/** Leaves the estate as a first start makes it. @returns false when there is none */
+/**
+ * Resets the estate to its state after a first start.
+ * @returns false if there is no estate
+ */
 async function emptyEstate(connection: MongoClient, database: string): Promise<boolean> {
   await using client = connection;
   const db = client.db(database);
@@ -79,7 +84,7 @@ async function emptyEstate(connection: MongoClient, database: string): Promise<b
 
 runAdapterSuite('MongoDB', createHarness, { skip });
 
-test('a list of root pillars reads no pillar of a minion', { skip }, async () => {
+test("listing root pillars reads no minion's pillars", { skip }, async () => {
   mongo ??= await mongoForTests();
   const { url, user, password, freshDatabase } = mongo;
   const own = recordQueries();
@@ -125,7 +130,7 @@ test('while nobody writes, a reader gets rows without a transaction', {
   const newestClock = ['colonnade_meta', 'linearizable', false];
   const inSession = ['colonnade_meta', 'pillars'].map((table) => [table, 'majority', true]);
   assert.deepEqual((await readsOf(clock)).sort(), [newestClock, ...inSession]);
-  // With CACHE=off, a merger has no clock, and other programs write.
+  // With CACHE=off, a merger keeps no clock and other programs may be writing.
   assert.deepEqual((await readsOf(undefined)).slice(0, 2), [
     newestClock,
     ['colonnade_meta', 'snapshot', false],
@@ -134,7 +139,7 @@ test('while nobody writes, a reader gets rows without a transaction', {
   assert.deepEqual(Object.keys(sent.at(-1)?.readConcern), ['level'], 'the time stays in its session');
 });
 
-test('of all the queries above, none reads a whole collection', { skip }, async () => {
+test('none of the queries above scans a whole collection', { skip }, async () => {
   assert.ok(mongo !== undefined);
   await using client = connect(mongo);
   const asked = queries.all();
@@ -143,13 +148,13 @@ test('of all the queries above, none reads a whole collection', { skip }, async 
     const plan = await client.db(database).command({ explain: find, verbosity: 'queryPlanner' });
     const leaves = leavesOf(plan.queryPlanner.winningPlan);
     assert.ok(leaves.length > 0, label);
-    // EOF: a list without entries, for which nothing is read.
+    // EOF is the plan for an empty list, which reads nothing.
     for (const stage of leaves)
       assert.match(stage, /^(?:EXPRESS_)?(?:CLUSTERED_)?IXSCAN$|^IDHACK$|^EOF$/u, label);
   }
 });
 
-test('all of it is within the rights of apiRole, and it has none that nothing above made use of', {
+test('apiRole grants exactly the privileges that the tests above used', {
   skip,
 }, () => {
   const granted = apiRole('x').privileges.flatMap(({ resource, actions }) =>

@@ -52,7 +52,7 @@ async function assertRefused(
   return thrown;
 }
 
-/** A file system of 1 MB with ballast on it, where the rights suffice for one. */
+/** Mounts a 1 MB file system with a ballast file on it, if the process is allowed to. */
 function mountSmallDisk(at: string) {
   const ballast = join(at, 'ballast');
   let isMounted = false;
@@ -80,7 +80,7 @@ describe('the estate file', () => {
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-  test('only its owner may read it, its folder and its journals', async () => {
+  test('only the owner can read the file, its folder and its journals', async () => {
     await using store = await openSqliteStore({ path });
     await create(store, 'p1');
     assert.equal(modeOf(join(folder, 'data')), '700');
@@ -89,14 +89,14 @@ describe('the estate file', () => {
     for (const file of files) assert.equal(modeOf(join(folder, 'data', file)), '600', file);
   });
 
-  test('a file that is open to others is closed to them', async () => {
+  test('tightens the permissions of a file that others can read', async () => {
     mkdirSync(join(folder, 'data'));
     writeFileSync(path, '', { mode: 0o644 });
     await using _store = await openSqliteStore({ path });
     assert.equal(modeOf(path), '600');
   });
 
-  test('it is a WAL with full synchronisation, and holds no second table of ours by mistake', async () => {
+  test('uses WAL mode and has no foreign key violations', async () => {
     await using _store = await openSqliteStore({ path });
     const db = new DatabaseSync(path, { readOnly: true });
     assert.deepEqual({ ...db.prepare('PRAGMA journal_mode').get() }, { journal_mode: 'wal' });
@@ -108,7 +108,7 @@ describe('the estate file', () => {
     db.close();
   });
 
-  test('a file of an earlier schema is brought on with everything in it', async () => {
+  test('migrates a file with an earlier schema without losing data', async () => {
     mkdirSync(join(path, '..'), { recursive: true });
     const old = new DatabaseSync(path);
     for (const sql of MIGRATIONS.slice(0, 2)) old.exec(sql);
@@ -135,7 +135,7 @@ describe('the estate file', () => {
     assert.deepEqual([await ofMaster('m1'), await ofMaster('1')], [1, 0]);
   });
 
-  test('a table or column that is new is added once, and earlier programs still open the file', async () => {
+  test('adds a new table or column once, and earlier releases can still open the file', async () => {
     await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
     const db = openConnection(path, { readOnly: false, busyTimeoutMs: 1000 });
     const additions = {
@@ -151,14 +151,14 @@ describe('the estate file', () => {
     assert.equal(SCHEMA_VERSION, 10);
   });
 
-  test('many that open a new file at once all find it migrated, with one clock', async () => {
+  test('stores that open a new file concurrently all find it migrated, with the same clock', async () => {
     const stores = await Promise.all(Array.from({ length: 6 }, () => openSqliteStore({ path })));
     const clocks = await Promise.all(stores.map(async (store) => (await look(store)).clock));
     assert.equal(new Set(clocks.map(({ incarnation }) => incarnation)).size, 1);
     await Promise.all(stores.map((store) => store[Symbol.asyncDispose]()));
   });
 
-  test('the next schema is written and read, and keeps its number', async () => {
+  test('reads and writes a file with the next schema, and keeps its version number', async () => {
     await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
     using db = new DatabaseSync(path);
     db.exec('UPDATE meta SET schema_version = schema_version + 1');
@@ -168,7 +168,7 @@ describe('the estate file', () => {
     assert.equal(db.prepare('SELECT schema_version AS n FROM meta').get()?.n, SCHEMA_VERSION + 1);
   });
 
-  test('a newer schema is refused by writer and reader, and left as it is', async () => {
+  test('writers and readers refuse a newer schema and leave the file unchanged', async () => {
     await (await openSqliteStore({ path }))[Symbol.asyncDispose]();
     const db = new DatabaseSync(path);
     db.exec('UPDATE meta SET schema_version = 99');
@@ -184,7 +184,7 @@ describe('the estate file', () => {
     await reader[Symbol.asyncDispose]();
   });
 
-  test('a reader that is open while the file gets a newer schema stops reading it', async () => {
+  test('an open reader stops reading when the file gets a newer schema', async () => {
     await using _store = await openSqliteStore({ path });
     await using reader = await openSqliteReader({ path });
     await reader.ping();
@@ -194,7 +194,7 @@ describe('the estate file', () => {
     await assertRefused(reader.ping(), 'misconfigured', /schema 99/u);
   });
 
-  test('what changed is forgotten after the ticks it is kept for, and idempotent answers when they expire', async () => {
+  test('deletes changes after the configured number of ticks, and saved responses when they expire', async () => {
     await using store = await openSqliteStore({ path, changeTicksKept: 5 });
     for (let i = 0; i < 20; i++) await create(store, `p${i}`);
     const idempotency = { scope: 's', fingerprint: 'f', response: null, expiresAtMs: Date.now() - 1 };
@@ -209,7 +209,7 @@ describe('the estate file', () => {
     db.close();
   });
 
-  test('a database of something else is refused', async () => {
+  test('refuses an unrelated database', async () => {
     mkdirSync(join(folder, 'data'));
     const db = new DatabaseSync(path);
     db.exec('CREATE TABLE pillars (x); CREATE TABLE other (y)');
@@ -217,7 +217,7 @@ describe('the estate file', () => {
     await assertRefused(openSqliteStore({ path }), 'misconfigured', /not an estate/u);
   });
 
-  test('what is no database, or lies where no file can be, is unavailable with its cause', async () => {
+  test('reports a file that is not a database, or an impossible path, as unavailable with the cause', async () => {
     mkdirSync(join(folder, 'data'));
     writeFileSync(path, 'not a database, but long enough to be looked at as one'.repeat(100));
     const corrupt = await assertRefused(openSqliteStore({ path }), 'unavailable', /not a database/u);
@@ -228,7 +228,7 @@ describe('the estate file', () => {
     await assertRefused(openSqliteStore({ path: folder }), 'unavailable', /cannot be opened/u);
   });
 
-  test('a page that was damaged makes reads unavailable, not wrong', async () => {
+  test('a corrupt page makes reads unavailable rather than wrong', async () => {
     const store = await openSqliteStore({ path });
     for (let i = 0; i < 50; i++) await create(store, `p${i}`, 'x'.repeat(3000));
     await store[Symbol.asyncDispose]();
@@ -239,7 +239,7 @@ describe('the estate file', () => {
     await assertRefused(look(reader, ['base']), 'unavailable', /corrupt/u);
   });
 
-  test('writes beyond the size allowed are unavailable, whole, and the writer goes on', async () => {
+  test('a write beyond the size limit fails atomically as unavailable, and the writer keeps running', async () => {
     await using store = await openSqliteStore({ path, maxBytes: 400_000 });
     await create(store, 'small');
     const full = await assertRefused(
@@ -265,7 +265,7 @@ describe('the estate file', () => {
     assert.equal(seen.clock.tick, 4);
   });
 
-  test('a full disk refuses writes whole, and takes them again when there is room', async (t) => {
+  test('writes fail atomically on a full disk, and succeed again once there is room', async (t) => {
     mkdirSync(join(folder, 'data'));
     using disk = mountSmallDisk(join(folder, 'data'));
     t.diagnostic(disk.isMounted ? 'on a small tmpfs' : 'no right to mount: with a limit of the file instead');
@@ -296,7 +296,7 @@ describe('the estate file', () => {
     assert.equal(seen.clock.tick, acked.length);
   });
 
-  test('the writer is started anew when its thread ends, and nothing acknowledged is lost', async () => {
+  test('restarts the writer when its thread dies, and loses no acknowledged write', async () => {
     const workers: Worker[] = [];
     const onWorker = (worker: Worker) => workers.push(worker);
     process.on('worker', onWorker);
@@ -319,7 +319,7 @@ describe('the estate file', () => {
     );
   });
 
-  test('a lock that another process keeps makes writes unavailable, reads go on, and writes come back', async () => {
+  test('while another process holds the lock, reads work and writes are unavailable until it is released', async () => {
     await using store = await openSqliteStore({ path, busyTimeoutMs: 50 });
     await create(store, 'p1');
     const other = new DatabaseSync(path);
@@ -331,12 +331,12 @@ describe('the estate file', () => {
     assert.equal((await create(store, 'p2')).clock.tick, 2);
   });
 
-  test('jobs that wait for one lock wait together', async () => {
+  test('jobs that wait for the same lock share one timeout', async () => {
     await using store = await openSqliteStore({ path, busyTimeoutMs: 300 });
     await create(store, 'p0');
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
-    // One after the other, they would wait longer than a test may take.
+    // If they waited in turn, the test would time out.
     const writes = Array.from({ length: 1500 }, (_, i) => create(store, `q${i}`));
     await Promise.all(writes.map((write) => assertRefused(write, 'unavailable', /locked/u)));
     other.exec('ROLLBACK');
@@ -344,7 +344,7 @@ describe('the estate file', () => {
     assert.equal((await create(store, 'p1')).clock.tick, 2);
   });
 
-  test('a reader keeps its moment while the writer goes on, and holds none afterwards', async () => {
+  test('a reader keeps its snapshot while the writer continues, and releases it afterward', async () => {
     await using store = await openSqliteStore({ path });
     await create(store, 'p1');
     const other = new DatabaseSync(path, { readOnly: true });
@@ -366,7 +366,7 @@ describe('the estate file', () => {
     other.close();
   });
 
-  test('a file that was removed or replaced is noticed: not written to, and read anew', async () => {
+  test('detects a removed or replaced file, stops writing to it, and reopens it for reading', async () => {
     await using store = await openSqliteStore({ path });
     await using reader = await openSqliteReader({ path });
     await create(store, 'p1');
@@ -386,7 +386,7 @@ describe('the estate file', () => {
     );
   });
 
-  test('an older copy put in place without a new incarnation is refused by whoever saw the newer one', async () => {
+  test('a reader that saw newer data refuses an older copy restored without a new incarnation', async () => {
     const backup = join(folder, 'backup.db');
     await using reader = await openSqliteReader({ path });
     const store = await openSqliteStore({ path });
@@ -399,7 +399,7 @@ describe('the estate file', () => {
     await again[Symbol.asyncDispose]();
     for (const end of ['', '-wal', '-shm']) rmSync(`${path}${end}`, { force: true });
     copyFileSync(backup, path);
-    await assertRefused(look(reader), 'unavailable', /clock .* went back/u);
+    await assertRefused(look(reader), 'unavailable', /clock went back/u);
     await using _restored = await openSqliteStore({ path, newIncarnation: true });
     assert.deepEqual(
       (await look(reader, ['base'])).scopes.get('base')?.map(({ pid }) => pid),

@@ -34,7 +34,7 @@ const make = (store: EstateStore, id: string, minions = [{ master: 'm1', id: 'we
     ],
   });
 
-test('a task that was read is read anew after every write, by whichever store on the file', async () => {
+test('rereads a cached task after every write, whichever store made it', async () => {
   await using dir = await tempDir('kept');
   const file = path.join(dir.path, 'estate.sqlite');
   await using writer = await openSqliteStore({ path: file });
@@ -54,11 +54,11 @@ test('a task that was read is read anew after every write, by whichever store on
   }
 });
 
-test('one that is not there is looked for again when somebody has made it', async () => {
+test('finds a task that was cached as missing once it is created', async () => {
   await using dir = await tempDir('kept');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
   await fill(store);
-  // More than are kept.
+  // Read more tasks than the cache holds.
   for (let i = 0; i < 2500; i += 1) assert.equal(await store.getTask(`none-${i}`), undefined);
   await make(store, 'none-7');
   assert.equal((await store.getTask('none-7'))?.id, 'none-7');

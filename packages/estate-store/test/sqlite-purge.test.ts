@@ -8,14 +8,14 @@ import { type EstateStore, type Mutation, openSqliteStore } from '@colonnade/est
 import { waitFor } from '../../../test/support/wait-for.ts';
 
 const mark = (i: number) => `<<exposed-${String(i).padStart(4, '0')}>>`;
-/** Looks random and is fixed. */
+/** A deterministic pseudorandom number. */
 const scatter = (i: number) => Math.imul((i ^ (i >>> 16)) + 1, 0x45d9f3b) >>> 8;
 /** These sizes make SQLite move cells between pages, which leaves copies that no deletion clears. */
 const textOf = (i: number, round: number) =>
   mark(i) + 'x'.repeat(scatter(i * 2 + round) % (900 + round * 1600));
 const PILLARS = 600;
 
-describe('after a purge the files hold nothing of the values', () => {
+describe('a purge leaves no trace of the values in the files', () => {
   let folder = '';
   let path = '';
 
@@ -50,7 +50,7 @@ describe('after a purge the files hold nothing of the values', () => {
       isSecret: true,
     }) as const;
 
-  test('of pillars that became secrets, while the store is open and others stay as they are', async () => {
+  test('for pillars that became secrets, while the store is open and without affecting other pillars', async () => {
     await using store = await openSqliteStore({ path });
     await fill(store);
     assert.deepEqual(traces('<<exposed-').length > 0, true);
@@ -60,7 +60,7 @@ describe('after a purge the files hold nothing of the values', () => {
     assert.equal((await store.getPillar(pidOf(0)))?.value, textOf(0, 1));
   });
 
-  test('of pillars that were deleted', async () => {
+  test('for deleted pillars', async () => {
     await using store = await openSqliteStore({ path });
     await fill(store);
     await each(store, (i) => ({ kind: 'pillar.delete', pid: pidOf(i), expectTick: undefined }));
@@ -72,7 +72,7 @@ describe('after a purge the files hold nothing of the values', () => {
     assert.deepEqual(traces('<<exposed-'), []);
   });
 
-  test('once a reader that stood in the way is gone, without a further write', async () => {
+  test('once a blocking reader is gone, without another write', async () => {
     await using store = await openSqliteStore({ path, busyTimeoutMs: 50 });
     await write(store, [create(0)]);
     using reader = new DatabaseSync(path, { readOnly: true });
@@ -84,7 +84,7 @@ describe('after a purge the files hold nothing of the values', () => {
     await waitFor('nothing to be left', () => traces(mark(0)).length === 0);
   });
 
-  test('after a restart, if a reader stood in the way until then', async () => {
+  test('after a restart, if a reader blocked the scrub until then', async () => {
     const store = await openSqliteStore({ path, busyTimeoutMs: 50 });
     await fill(store);
     const reader = new DatabaseSync(path, { readOnly: true });

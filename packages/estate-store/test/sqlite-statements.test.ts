@@ -6,7 +6,7 @@ import { openSqliteStore } from '@colonnade/estate-store';
 import { tempDir } from '../../../test/support/temp.ts';
 import * as h from './adapter-suite/harness.ts';
 
-test('the reads of a scope, a minion and a pillar are compiled once, whatever they look for', async (t) => {
+test('the statements that read a scope, a minion and a pillar are compiled once, whatever their parameters', async (t) => {
   await using dir = await tempDir('statements');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
   const read = async (name: string) => {
@@ -15,7 +15,7 @@ test('the reads of a scope, a minion and a pillar are compiled once, whatever th
   };
   const prepare = t.mock.method(DatabaseSync.prototype, 'prepare');
   await read('a');
-  // SQLite asks the authorizer while it compiles. A new authorizer has every statement compiled once more.
+  // SQLite calls the authorizer while compiling. Setting a new one forces every statement to be compiled once more.
   const authorize = t.mock.fn(() => constants.SQLITE_OK);
   for (const db of new Set(prepare.mock.calls.map((call) => call.this as DatabaseSync)))
     db.setAuthorizer(authorize);

@@ -1,5 +1,5 @@
 import { openSqliteStore } from '@colonnade/estate-store';
 import { runSuiteWriter } from './adapter-suite/adapter-suite.ts';
 
-/** The process the adapter suite kills: writes to the estate file named as its argument until then. */
+/** The process that the adapter suite kills. It keeps writing to the estate file named in its argument. */
 await runSuiteWriter(await openSqliteStore({ path: process.argv[2] ?? '' }));

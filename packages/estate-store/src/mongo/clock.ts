@@ -8,17 +8,20 @@ import type { ClockDocument, Connection, Tables } from './connection.ts';
 import { toNumber } from './documents.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
-/** On MongoDB all writers write the clock, so what must hold for each of them stands beside it. */
+/** Every MongoDB writer updates the clock, so state that all writers must respect is stored in the same document. */
 export type ReadClock = AnyClock & ClaimMarks & { closedKids: readonly string[]; hasReviews: boolean };
 
-/** The clock in a session. As the first read of a transaction, it fixes its moment. @throws ColonnadeError */
+/**
+ * Reads the clock in a session. As a transaction's first read, this fixes the transaction's snapshot.
+ * @throws ColonnadeError
+ */
 export async function readClock(tables: Tables, within: { session: ClientSession }): Promise<ReadClock> {
   return toClock(await tables.meta.findOne({ _id: 'clock' }, within));
 }
 
 /**
- * Reads a clock that includes every write acknowledged before this call. The server asks the majority whether it is
- * still their primary.
+ * Reads a clock that includes every write acknowledged before this call. The server confirms with a majority that it is
+ * still the primary.
  * @throws ColonnadeError `unavailable`, also when there is no estate yet
  */
 export async function readNewestClock({ tables, limit }: Connection): Promise<ReadClock> {
@@ -33,7 +36,7 @@ function toClock(found: unknown): ReadClock {
   if (document.schema_version < SCHEMA_VERSION) {
     throw new ColonnadeError(
       'unavailable',
-      'the estate has an older schema: start pillar-api of this version to migrate it',
+      'the estate has an older schema: start this version of pillar-api to migrate it',
     );
   }
   return {
@@ -47,7 +50,9 @@ function toClock(found: unknown): ReadClock {
   };
 }
 
-/** Whether a moment holds all that another one does, as far as clocks tell. */
+/**
+ * Whether `clock` is at least as new as `other`. Clocks of different incarnations cannot be compared, and always pass.
+ */
 export function isAsNew(clock: Clock, other: Clock): boolean {
   return clock.incarnation !== other.incarnation || clock.tick >= other.tick;
 }

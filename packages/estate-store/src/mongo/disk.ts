@@ -1,7 +1,9 @@
 import { MongoServerError } from 'mongodb';
 import type { Connection } from './connection.ts';
 
-/** The file system of the primary's data. Undefined if the role lacks `dbStats`, or a hosted server hides the sizes. */
+/**
+ * Returns the disk space of the primary, or undefined if the role lacks `dbStats` or a hosted server hides the sizes.
+ */
 export async function readDisk({ db, limit }: Connection) {
   const stats = await db.command({ dbStats: 1, ...limit }).catch((thrown: unknown) => {
     if (thrown instanceof MongoServerError) return undefined;

@@ -11,13 +11,13 @@ import {
 } from 'mongodb';
 import { brokenKey, isConflict, isWorthRetrying, outdated, toMongoStoreError } from './errors.ts';
 
-/** As the driver throws it when the primary goes during an `insertMany`. */
+/** The error that the driver throws when it loses the primary during `insertMany`. */
 const brokenBulk = new MongoBulkWriteError(new MongoNetworkError('connection closed') as never, {} as never);
 
 const server = (code: number, more: object = {}) =>
   new MongoServerError({ message: 'E11000 dup key: { name: "a secret name" }', code, ...more });
 
-test('whatever is thrown becomes an error of ours', () => {
+test('converts anything thrown into a ColonnadeError', () => {
   const cases: readonly (readonly [unknown, ErrorCode])[] = [
     [server(112), 'unavailable'],
     [server(50), 'unavailable'],
@@ -45,12 +45,12 @@ test('whatever is thrown becomes an error of ours', () => {
   for (const [thrown, code] of cases) assert.equal(toMongoStoreError(thrown).code, code, String(thrown));
 });
 
-test('neither message nor cause repeats what the server wrote about a document', () => {
+test('neither the message nor the cause quotes what the server said about a document', () => {
   const error = toMongoStoreError(server(11000, { keyValue: { name: 'a secret name' } }));
   assert.doesNotMatch(`${error.message} ${String(error.cause)} ${JSON.stringify(error.cause)}`, /secret/u);
 });
 
-test('what is tried again is told from what is not', () => {
+test('distinguishes retryable errors from permanent ones', () => {
   const transient = { errorLabels: ['TransientTransactionError'] };
   for (const thrown of [server(112, transient), server(11601), outdated(), brokenBulk])
     assert.ok(isWorthRetrying(thrown));
@@ -60,7 +60,7 @@ test('what is tried again is told from what is not', () => {
   assert.ok(isConflict(server(112)) && !isConflict(server(11000)));
 });
 
-test('a broken key tells its index', () => {
+test('a duplicate key error identifies its index', () => {
   const keyPattern = { pid: 1 };
   assert.deepEqual(brokenKey(server(11000, { keyPattern })), ['pid']);
   assert.deepEqual(brokenKey(new MongoServerError({ code: new Int32(11000), keyPattern })), ['pid']);

@@ -4,11 +4,11 @@ import { MongoError, MongoNetworkError, MongoServerError } from 'mongodb';
 const DUPLICATE_KEY = 11000;
 const WRITE_CONFLICT = 112;
 const LOCK_TIMEOUT = 24;
-/** Somebody has ended the session of an operation that was under way, as another writer does that waits for too long. */
+/** The operation's session was killed, for example by another writer that had waited too long. */
 const INTERRUPTED = 11601;
 
 export const OTHER_INDEX =
-  'an index of another program, with other options, conflicts with an index of Colonnade: drop it';
+  "another program's index has different options and conflicts with one of Colonnade's: drop it";
 
 /** TransactionTooLarge, TransactionTooLargeForCache. */
 const TOO_LARGE = [257, 388];
@@ -17,41 +17,41 @@ const LIFETIME_EXCEEDED = 290;
 const ABORTED = [NO_SUCH_TRANSACTION, LIFETIME_EXCEEDED];
 
 export const TOO_MUCH =
-  "this is too much for one transaction of MongoDB, and nothing was written: import it in smaller parts, or raise MongoDB's cache and transactionLifetimeLimitSeconds";
+  "this is too much for one MongoDB transaction, so nothing was written: import it in smaller parts, or raise MongoDB's cache size and transactionLifetimeLimitSeconds";
 
-/** Codes of the server (its error_codes.yml) that no retry mends, with what they become. */
+/** Server error codes (from MongoDB's error_codes.yml) that a retry cannot fix, and the errors that they map to. */
 const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([
   [13, { code: 'misconfigured', message: 'the MongoDB user lacks a privilege: check its role' }],
-  [18, { code: 'misconfigured', message: 'the database refuses the user or the password' }],
-  [73, { code: 'misconfigured', message: 'the name of a database or collection cannot be used' }],
+  [18, { code: 'misconfigured', message: 'the database rejected the user name or password' }],
+  [73, { code: 'misconfigured', message: 'the database or collection name is invalid' }],
   [85, { code: 'misconfigured', message: OTHER_INDEX }],
   [86, { code: 'misconfigured', message: OTHER_INDEX }],
   [10334, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
   [17419, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
   [17420, { code: 'too_large', message: 'a document would exceed the size limit of the database' }],
   ...TOO_LARGE.map((code) => [code, { code: 'too_large', message: TOO_MUCH }] as const),
-  [DUPLICATE_KEY, { code: 'already_exists', message: 'a record with this key exists' }],
+  [DUPLICATE_KEY, { code: 'already_exists', message: 'a record with this key already exists' }],
 ]);
 
-/** Codes by which the server says: not now, or not here. */
+/** Error codes that mean the operation may succeed later, or on another member. */
 const UNAVAILABLE: ReadonlySet<number> = new Set([
   ...[6, 7, 24, 50, 64, 75, 79, 89, 91, 112, 134, 189, 202, 225, 234, 239, 246, 251, 262, 290, 317, 365],
   ...[9001, 10058, 10107, 11600, 11601, 11602, 13388, 13435, 13436, 14031],
 ]);
 
-/** Codes of Node.js about files that the driver reads itself, which are those of TLS. */
+/** Node.js error codes for files that the driver reads itself. Those are always TLS files. */
 const FAULT_OF_FILES = /^(?:ENOENT|EACCES|EPERM|EISDIR|ENOTDIR|ERR_OSSL_\w+)$/u;
 const FAULT_OF_NETWORK = /^(?:E[A-Z]+|ERR_STREAM_\w+|ERR_SOCKET_\w+)$/u;
 
-/** The driver's errors that mean a mistake of ours. All its other errors concern the connection. */
+/** Driver errors that indicate a bug in our code. All other driver errors are connection problems. */
 const FAULTS_OF_OURS: ReadonlySet<string> = new Set([
   ...['MongoInvalidArgumentError', 'MongoParseError', 'MongoMissingDependencyError', 'MongoTransactionError'],
   ...['MongoCompatibilityError', 'MongoBatchReExecutionError', 'MongoTailableCursorError'],
 ]);
 
 /**
- * Turns anything thrown below the adapter's edge into a ColonnadeError: ours stay, what the server or the way to it
- * cannot do now becomes `unavailable`. Messages of the server are dropped, since they repeat keys and documents.
+ * Converts anything thrown inside the adapter into a ColonnadeError. Our own errors pass through, and temporary server
+ * or network failures become `unavailable`. The server's messages are dropped because they quote keys and documents.
  */
 export function toMongoStoreError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
@@ -60,7 +60,7 @@ export function toMongoStoreError(thrown: unknown): ColonnadeError {
   return new ColonnadeError(code, message, { cause: describe(fault) });
 }
 
-/** The driver reports a bulk write that lost its connection as an answer of the server, which it is not. */
+/** Unwraps the network error of a bulk write, which the driver misreports as a server error. */
 function beneath(thrown: unknown): unknown {
   if (!(thrown instanceof MongoServerError) || thrown.code !== undefined) return thrown;
   return thrown.errorResponse instanceof MongoError ? thrown.errorResponse : thrown;
@@ -71,7 +71,7 @@ function classify(thrown: unknown): { code: ErrorCode; message: string } {
     const known = BY_CODE.get(codeOf(thrown));
     if (known !== undefined) return known;
     if (UNAVAILABLE.has(codeOf(thrown)) || isTransient(thrown) || isCommitUnknown(thrown)) {
-      return { code: 'unavailable', message: 'the database cannot do this now: try again later' };
+      return { code: 'unavailable', message: 'the database is temporarily unavailable: try again later' };
     }
     return { code: 'internal', message: `the database failed (${String(thrown.code)})` };
   }
@@ -80,16 +80,16 @@ function classify(thrown: unknown): { code: ErrorCode; message: string } {
   }
   const { code } = (thrown ?? {}) as { code?: unknown };
   if (typeof code !== 'string')
-    return { code: 'internal', message: 'an unexpected fault in the estate store' };
+    return { code: 'internal', message: 'an unexpected error in the estate store' };
   if (FAULT_OF_FILES.test(code)) {
-    return { code: 'misconfigured', message: `the TLS files of MongoDB cannot be used (${code})` };
+    return { code: 'misconfigured', message: `the MongoDB TLS files cannot be used (${code})` };
   }
-  // The driver wraps what the network says, but not while a connection is being made and breaks in between.
+  // The driver wraps network errors, except when a connection breaks while it is being established.
   if (FAULT_OF_NETWORK.test(code)) return { code: 'unavailable', message: 'the database cannot be reached' };
-  return { code: 'internal', message: 'an unexpected fault in the estate store' };
+  return { code: 'internal', message: 'an unexpected error in the estate store' };
 }
 
-/** What may be logged of it: never a document, a key or what the server wrote about them. */
+/** Returns a cause that is safe to log: it never includes a document, a key or the server's message about them. */
 function describe(thrown: unknown): Error {
   if (thrown instanceof MongoServerError) {
     return new Error(`${thrown.codeName ?? thrown.name} (${String(thrown.code)})`);
@@ -98,15 +98,15 @@ function describe(thrown: unknown): Error {
 }
 
 /**
- * The whole transaction may be tried again. The driver sets no label where the connection had been given up before, and the
- * server sets none where the session was ended.
+ * Whether the whole transaction can be retried. The error label is not enough: the driver omits it if the connection
+ * was already dropped, and the server omits it if the session was killed.
  */
 function isTransient(thrown: unknown): boolean {
   if (beneath(thrown) instanceof MongoNetworkError || codeOf(thrown) === INTERRUPTED) return true;
   return thrown instanceof MongoError && thrown.hasErrorLabel('TransientTransactionError');
 }
 
-/** The commit may be asked for again; whether it took place is not known. */
+/** Whether the outcome of the commit is unknown. The commit can then be retried. */
 export function isCommitUnknown(thrown: unknown): boolean {
   if (thrown instanceof MongoNetworkError || codeOf(thrown) === INTERRUPTED) return true;
   return thrown instanceof MongoError && thrown.hasErrorLabel('UnknownTransactionCommitResult');
@@ -117,30 +117,30 @@ export function isConflict(thrown: unknown): boolean {
   return [WRITE_CONFLICT, LOCK_TIMEOUT].includes(codeOf(thrown));
 }
 
-/** The server ended the transaction during an operation, because it was too old. The driver does not try again. */
+/** Whether the server ended the transaction mid-operation because it was too old. The driver does not retry this. */
 export function isOverdue(thrown: unknown): boolean {
   return codeOf(thrown) === LIFETIME_EXCEEDED;
 }
 
-/** The server has given a transaction up, as it does after a minute. */
+/** Whether the server aborted the transaction, as it does after a minute. */
 export function isAborted(thrown: unknown): boolean {
   return ABORTED.includes(codeOf(thrown));
 }
 
-/** The fields of the unique index that an insert broke; undefined for any other error. */
+/** Returns the fields of the unique index that an insert violated, or undefined for any other error. */
 export function brokenKey(thrown: unknown): readonly string[] | undefined {
   if (codeOf(thrown) !== DUPLICATE_KEY) return undefined;
   return Object.keys((thrown as { keyPattern?: object }).keyPattern ?? {});
 }
 
-/** Where numbers keep their kinds, the driver gives the code as an Int32. */
+/** On collections that preserve number types, the driver returns the code as an Int32. */
 function codeOf(thrown: unknown): number {
   return thrown instanceof MongoServerError ? Number(thrown.code) : Number.NaN;
 }
 
 const OUTDATED = Symbol('outdated');
 
-/** What was read misses a write that is acknowledged, as on a primary that has been replaced without noticing. */
+/** The error for a read that missed an acknowledged write, as on a primary that does not know it has been replaced. */
 export function outdated(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the database returned stale data: try again', {
     cause: OUTDATED,
@@ -153,7 +153,6 @@ export function undecided(cause?: unknown): ColonnadeError {
   return new ColonnadeError('unavailable', why, { cause });
 }
 
-/** Whether another attempt may well succeed. */
 export function isWorthRetrying(thrown: unknown): boolean {
   return isTransient(thrown) || (thrown instanceof ColonnadeError && thrown.cause === OUTDATED);
 }

@@ -14,10 +14,10 @@ import { INDEX } from './schema.ts';
 import { packStoredValue, readStoredValue, type StoredValue, unsetBeside } from './stored-value.ts';
 import { flush, type Group } from './transaction.ts';
 
-/** Documents of one step of the switch: a process holds one step in memory. */
+/** The number of staged documents applied per step. Only one step is held in memory at a time. */
 const STEP = 500;
 
-/** Values stand in staged changes as they will stand in the pillar. */
+/** Staged changes hold their values in the same form as a stored pillar. */
 type Create = { kind: 'pillar.create'; record: Omit<PillarDraft, 'value'> & { value: StoredValue } };
 type Update = {
   kind: 'pillar.update';
@@ -26,12 +26,12 @@ type Update = {
   value: StoredValue;
   isSecret: boolean;
 };
-/** What holds no value of a pillar is kept as text: the driver knows no `undefined`. */
+/** Changes without a pillar value are stored as JSON text, because the driver cannot store `undefined`. */
 type Other = { kind: string; body: string };
 
 type Database = Pick<Connection, 'tables' | 'limit'>;
 
-/** Adds documents to an import; the first ones make it. */
+/** Adds changes to an import, creating the import on the first call. */
 export async function stageImport(
   { tables, limit }: Database,
   id: string,
@@ -62,7 +62,7 @@ function toDocument(change: PackedMutation): Create | Update | Other {
   return { ...rest, ...expected } as Update;
 }
 
-/** What is staged, for the switch within one transaction. */
+/** Gives access to the staged changes, so that they can be applied in one transaction. */
 export function stagedImport(group: Group, id: string): Staged {
   const { tables, within } = group;
   const byRow = { ...within, hint: INDEX.importRow };
@@ -128,7 +128,10 @@ async function createPillars(
   }
 }
 
-/** Minions are many, so one query finds them all. @param checked the other targets that earlier steps have found */
+/**
+ * Checks all minions with one query, because there can be many.
+ * @param checked the other targets that earlier steps have already found
+ */
 async function checkTargets(tx: Tx, targets: readonly ResolvedTarget[], checked: Set<string>): Promise<void> {
   const minions = new Set<string>();
   for (const target of targets) {
@@ -173,18 +176,18 @@ async function updatePillars(
   }
 }
 
-/** A value is packed again before it is written, because the driver gives some keys of an object a meaning. */
+/** Repacks a value before it is written, because the driver treats some object keys specially. */
 function restored(stored: StoredValue): StoredValue {
   return packStoredValue(readStoredValue(stored as Document));
 }
 
-/** Deletes the documents of an import, the import itself first. */
+/** Deletes an import's documents, starting with the one that describes the import itself. */
 export async function dropImport({ tables, limit }: Database, id: string): Promise<void> {
   await tables.imports.deleteOne({ import_id: id, seq: 0 }, { ...limit, hint: INDEX.importRow });
   await tables.imports.deleteMany({ import_id: id }, { ...limit, hint: INDEX.importRow });
 }
 
-/** @returns how many were idle for so long */
+/** @returns the number of idle imports that were deleted */
 export async function sweepImports({ tables, limit }: Database, idleMs: number): Promise<number> {
   const idle = { touched_at: { $lt: new Date(Date.now() - idleMs) } };
   const found = await tables.imports.find(idle, { ...limit, hint: INDEX.importTouched }).toArray();

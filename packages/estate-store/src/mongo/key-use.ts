@@ -15,13 +15,13 @@ type Within = object;
 
 const COUNT_STEP = 20_000;
 
-/** Writes down the key of what another program has stored without it. */
+/** Fills in the key ID of secrets that another program stored without one. */
 export async function fillIn(tables: Tables, within: Within): Promise<void> {
   for (const table of [tables.pillars, tables.versions])
     await fillInKids(table as unknown as Collection<Document>, within);
 }
 
-/** @param step entries of an index that one query passes at most, so that none meets its time limit in a large estate */
+/** @param step the maximum number of index entries per query, so that no query times out in a large estate */
 export async function countKeyUse(
   tables: Tables,
   within: Within,
@@ -70,7 +70,7 @@ export async function listSealed(
 ): Promise<{ rows: SealedRow[]; next: string | undefined }> {
   const { table, pid, tick } = openSealedCursor(after);
   const collection = tables[table] as unknown as Collection<Document>;
-  // The range lets the index find the place, and the rest makes it exact.
+  // The range lets the index seek to the position, and the `$or` makes the condition exact.
   const which = {
     is_secret: true,
     kid,
@@ -93,8 +93,8 @@ export async function listSealed(
 }
 
 /**
- * Each document is swapped only if it still has the old value. One statement swaps all values of a table and counts only
- * documents, so they are found first.
+ * Swaps a document only if it still has the old value. One statement updates a whole table, but it reports only a
+ * document count, so the matching swaps are looked up first.
  */
 export async function swapSealed(
   group: Group,
@@ -130,7 +130,8 @@ export async function swapSealed(
 }
 
 /**
- * Runs in a transaction that writes the clock, like every write. So when two run at once, one sees what the other did.
+ * Like every write, this runs in a transaction that updates the clock, so of two concurrent writes, one always sees the
+ * other.
  */
 export async function closeKids(group: Group, kids: readonly string[]): Promise<void> {
   await flush(group);

@@ -17,7 +17,7 @@ export async function acquireLease(
   { name, holder, ttlMs }: { name: string; holder: string; ttlMs: number },
 ): Promise<Lease | undefined> {
   checkTtl(ttlMs);
-  // As numbers: servers that only speak MongoDB's protocol get the comparison of a stored date with $$NOW wrong.
+  // Compare as numbers, because MongoDB-compatible servers compare a stored date with $$NOW incorrectly.
   const isAlive = { $gt: [{ $toLong: '$expires_at' }, { $toLong: '$$NOW' }] };
   const isRefused = { $and: [isAlive, { $ne: ['$holder', { $literal: holder }] }] };
   const end = { $add: ['$$NOW', ttlMs] };
@@ -26,7 +26,7 @@ export async function acquireLease(
   const change = {
     holder: { $cond: [isRefused, '$holder', { $literal: holder }] },
     fence: { $cond: [isAlive, '$fence', next] },
-    // After the clock was set, the wait is still no longer than a lease lives.
+    // Cap the expiry, so that nobody waits longer than one TTL after the server's clock is set back.
     expires_at: { $cond: [{ $and: [isRefused, endsSooner] }, '$expires_at', end] },
   };
   const options = { ...within, upsert: true, returnDocument: 'after' } as const;
@@ -35,7 +35,7 @@ export async function acquireLease(
   return { name, holder, fence: lease.fence, expiresAtMs: lease.expires_at.getTime() };
 }
 
-/** Lets another take it at once; the document stays, since its fence must never go down. */
+/** Makes the lease available immediately. The document is kept because its fence must never decrease. */
 export async function releaseLease(
   leases: Collection<LeaseDocument>,
   within: object,
@@ -46,8 +46,8 @@ export async function releaseLease(
 }
 
 /**
- * The lease is written too, as the last thing: should it get another holder meanwhile, the transaction fails.
- * @throws ColonnadeError `conflict` when the fence is not the lease's newest: nothing is dropped.
+ * Also writes the lease, as the last step, so that the transaction fails if the holder changes in the meantime.
+ * @throws ColonnadeError `conflict` if the fence is outdated, in which case nothing is dropped
  */
 export async function dropOutbox(
   group: Group,

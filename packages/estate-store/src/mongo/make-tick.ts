@@ -8,7 +8,10 @@ import { createPillars } from './pillars.ts';
 import { createRows } from './rows.ts';
 import type { Group } from './transaction.ts';
 
-/** The open transaction as the rules know it. What a tick leaves behind is appended to the group. */
+/**
+ * Adapts the open transaction to the interface that mutations use. Each tick's changes and events are appended to the
+ * group.
+ */
 export function createTransaction(group: Group): Transaction {
   const rows = createRows(group.tables, group.within);
   const { incarnation } = group.clock;
@@ -16,7 +19,7 @@ export function createTransaction(group: Group): Transaction {
     rows,
     readClock: () => ({ incarnation, tick: group.tick }),
     readClosedKids: () => group.clock.closedKids,
-    // The clock is read already, so an estate without reviews pays no query for them.
+    // The clock has already been read, so an estate without reviews needs no extra query.
     readProtections: () => (group.clock.hasReviews ? rows.find('protections') : []),
     async makeTick({ by, atMs, events, basis }, run) {
       if (basis !== undefined) await checkBasis(basis, group.clock, (since) => readClaims(group, since));
@@ -28,7 +31,7 @@ export function createTransaction(group: Group): Transaction {
       const stored = Long.fromNumber(tick);
       const claims = claimsOf(basis);
       if (claims.length > 0) group.clock = { ...group.clock, ...markClaims(group.clock, claims, tick) };
-      // So many keys are told as `all`, and might not fit one document.
+      // This many keys are reported as `all` anyway, and might not fit in one document.
       if (changed.size > MAX_CHANGED) group.clock = { ...group.clock, changesFloor: tick };
       else if (changed.size + claims.length > 0)
         appended.changes.push({

@@ -12,15 +12,15 @@ import type { Group } from './transaction.ts';
 const LOOK_AGAIN_MS = 100;
 
 export type MigrateOptions = {
-  /** Whether a database with pillars, but without an estate, may become one: only adopting them does that. */
+  /** Allows creating an estate in a database that already holds another program's pillars. Only adoption sets this. */
   overForeignPillars: boolean;
   onMigrate?: ((schema: number) => void) | undefined;
 };
 
 /**
- * Brings the database to this program's schema, under a lock, so that of several processes one does it and the others
- * wait for it. Every step may be run again after it was cut short.
- * @throws ColonnadeError `misconfigured` for a newer schema, pillars of another program or a copy that is not whole
+ * Migrates the database to the current schema. A lock ensures that one process migrates while the others wait. Every
+ * step is safe to rerun after an interruption.
+ * @throws ColonnadeError `misconfigured` for a newer schema, another program's pillars or an unfinished copy
  */
 export async function migrate(connection: Connection, options: MigrateOptions): Promise<void> {
   while ((await readSchemaVersion(connection, options)) < SCHEMA_VERSION) {
@@ -47,12 +47,15 @@ async function runMigrations(connection: Connection, options: MigrateOptions): P
   );
 }
 
-/** 0 for a database without an estate. @throws ColonnadeError `misconfigured` */
+/**
+ * Returns 0 for a database without an estate.
+ * @throws ColonnadeError `misconfigured`
+ */
 async function readSchemaVersion(connection: Connection, options: MigrateOptions): Promise<number> {
   const { meta, pillars } = connection.tables;
   const found = await meta.find({}, { hint: INDEX.id, ...connection.limit }).toArray();
   if (found.some(({ _id }) => _id === 'copy')) {
-    throw new ColonnadeError('misconfigured', 'a copy into this database has not been finished: copy again');
+    throw new ColonnadeError('misconfigured', 'a copy into this database did not finish: copy again');
   }
   const clock = found.find(({ _id }) => _id === 'clock') as ClockDocument | undefined;
   if (clock !== undefined) {
@@ -63,13 +66,10 @@ async function readSchemaVersion(connection: Connection, options: MigrateOptions
     ? null
     : await pillars.findOne({}, { hint: INDEX.id, ...connection.limit });
   if (foreign === null) return 0;
-  throw new ColonnadeError(
-    'misconfigured',
-    'the database holds pillars of another program: adopt them first',
-  );
+  throw new ColonnadeError('misconfigured', "the database holds another program's pillars: adopt them first");
 }
 
-/** Nothing cached before a restore may be used after it, and no lease of that time is held any longer. */
+/** Invalidates all caches and leases from before a restore. */
 export async function renewIncarnation({ tables, within, clock }: Group): Promise<void> {
   const tick = Long.fromNumber(clock.tick + INCARNATION_JUMP);
   const renewed = { incarnation: randomUUID(), tick, changes_floor: tick };

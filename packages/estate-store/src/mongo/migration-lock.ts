@@ -7,9 +7,9 @@ export const MIGRATION_LOCK = 'colonnade:migration';
 const LOCK_MS = 30_000;
 
 /**
- * The lock of the process that creates, migrates, fills or adopts an estate. The work goes on if the lock runs out,
- * because each of its steps may be done twice.
- * @returns undefined while another process holds it
+ * Takes the lock for creating, migrating, filling or adopting an estate. The work continues if the lock expires,
+ * because every step is safe to repeat.
+ * @returns undefined while another process holds the lock
  */
 export async function acquireMigrationLock({
   tables,

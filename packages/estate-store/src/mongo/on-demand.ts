@@ -1,4 +1,4 @@
-// Loading MongoDB's driver takes longer than opening a SQLite store. Only a process that opens a MongoDB loads it.
+// Loading the MongoDB driver takes longer than opening a SQLite store, so it is loaded only when needed.
 import type * as Archive from './archive.ts';
 import type * as Store from './store.ts';
 

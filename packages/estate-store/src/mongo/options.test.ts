@@ -6,7 +6,7 @@ import { clientOptions } from './options.ts';
 
 const plain = { url: 'mongodb://a:1,b:2/?replicaSet=rs0', database: 'colonnade' };
 
-test('writes are durable on a majority, and nothing waits for ever', () => {
+test('writes are durable on a majority, and every wait has a timeout', () => {
   const options = clientOptions(plain);
   assert.deepEqual(options.writeConcern, { w: 'majority', journal: true, wtimeoutMS: 5000 });
   assert.deepEqual(options.readConcern, { level: 'majority' });
@@ -21,7 +21,7 @@ test('writes are durable on a majority, and nothing waits for ever', () => {
     assert.ok(Number((options as Record<string, unknown>)[name]) > 0, name);
 });
 
-test('user and password are taken, and TLS is spoken', () => {
+test('passes on the user and password, and enables TLS', () => {
   const tls = { caFile: '/ca.pem', certificateKeyFile: '/me.pem' };
   const options = clientOptions({ ...plain, user: 'u', password: 'p', tls });
   assert.deepEqual(options.auth, { username: 'u', password: 'p' });
@@ -29,7 +29,7 @@ test('user and password are taken, and TLS is spoken', () => {
   assert.equal(options.tls, true);
 });
 
-test('a url that would weaken a promise, or carries a password, is refused and not repeated', () => {
+test('rejects a URL that weakens a guarantee or contains a password, without quoting it', () => {
   const refused = [
     ...['mongodb://h/?w=1', 'mongodb://h/?journal=false', 'mongodb://h/?readPreference=secondary'],
     ...['mongodb://h/?tlsInsecure=true', 'mongodb://h/?tlsAllowInvalidCertificates=true'],
@@ -59,7 +59,7 @@ test('a url that would weaken a promise, or carries a password, is refused and n
   }
 });
 
-test("the driver gets the url's authSource, and a url may repeat what holds anyway", () => {
+test("passes the URL's authSource to the driver, and allows options that match the enforced values", () => {
   const url = 'mongodb://h/?authSource=colonnade&retryWrites=true&w=majority&ssl=true';
   const settled = (more: object) =>
     new MongoClient(url, clientOptions({ ...plain, url, user: 'u', password: 'p', ...more })).options;

@@ -2,27 +2,27 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { CommandStartedEvent, MongoClientOptions } from 'mongodb';
 
 export type MongoOptions = {
-  /** `mongodb://host:port,…` or `mongodb+srv://…`, of a replica set. It carries no password. */
+  /** The URL of a replica set, `mongodb://host:port,…` or `mongodb+srv://…`, without a password. */
   url: string;
   database: string;
   user?: string | undefined;
   password?: string | undefined;
-  /** Where the user is known. Default: the url's `authSource`, or else `admin`. */
+  /** The database that defines the user. Defaults to the URL's `authSource`, or else `admin`. */
   authDatabase?: string | undefined;
-  /** TLS is spoken when this is given, or when the url asks for it with `tls=true`. The files may be replaced while it runs. */
+  /** TLS is used if this is set or the URL has `tls=true`. The files can be replaced at runtime. */
   tls?:
     | {
-        /** CA that signed the servers' certificates; the system's when absent. */
+        /** The CA that signed the servers' certificates. Defaults to the system's CAs. */
         caFile?: string | undefined;
-        /** Our certificate with its key, PEM, where the servers ask for one. */
+        /** A PEM file with the client certificate and its key, for servers that require one. */
         certificateKeyFile?: string | undefined;
       }
     | undefined;
-  /** Connections at most. */
+  /** The maximum number of connections. */
   poolSize?: number | undefined;
-  /** How long to look for a primary before an operation is `unavailable`, milliseconds. */
+  /** How long to look for a primary before an operation fails with `unavailable`. */
   selectTimeoutMs?: number | undefined;
-  /** How long one operation may take on the server, milliseconds. */
+  /** How long one operation may take on the server. */
   operationTimeoutMs?: number | undefined;
   /** Called with every command before it is sent; for tests and traces. */
   onCommand?: ((event: CommandStartedEvent) => void) | undefined;
@@ -33,7 +33,7 @@ const SELECT_TIMEOUT_MS = 3000;
 const CONNECT_TIMEOUT_MS = 3000;
 const POOL_SIZE = 50;
 
-/** Durable on a majority, and never older than that. Nothing in a url may weaken it. */
+/** Writes must be durable on a majority. No URL option may weaken this. */
 export const WRITE_CONCERN = { w: 'majority', journal: true, wtimeoutMS: OPERATION_TIMEOUT_MS } as const;
 
 const URL_OPTIONS: ReadonlySet<string> = new Set([
@@ -41,7 +41,7 @@ const URL_OPTIONS: ReadonlySet<string> = new Set([
   ...['srvmaxhosts', 'srvservicename', 'appname'],
 ]);
 
-/** Options that a url may repeat, with the value that holds anyway. `ssl` is the old name of `tls`. */
+/** Options that a URL may set only to the value that is enforced anyway. `ssl` is the old name of `tls`. */
 const URL_VALUES: ReadonlyMap<string, string> = new Map([
   ['w', 'majority'],
   ['journal', 'true'],
@@ -52,11 +52,14 @@ const URL_VALUES: ReadonlyMap<string, string> = new Map([
   ['ssl', 'true'],
 ]);
 
-/** Without the TLS files. @throws ColonnadeError `misconfigured`; the url is not repeated */
+/**
+ * Builds the driver options, except for the TLS files.
+ * @throws ColonnadeError `misconfigured`, without quoting the URL
+ */
 export function clientOptions(options: MongoOptions): MongoClientOptions {
   const inUrl = readUrlOptions(options.url);
   if (!/^[A-Za-z0-9_-]{1,63}$/u.test(options.database)) {
-    throw new ColonnadeError('misconfigured', 'a database name has 1–63 of A–Z a–z 0–9 _ -');
+    throw new ColonnadeError('misconfigured', 'a database name must be 1–63 characters from A–Z a–z 0–9 _ -');
   }
   const operationMs = options.operationTimeoutMs ?? OPERATION_TIMEOUT_MS;
   return {
@@ -65,7 +68,7 @@ export function clientOptions(options: MongoOptions): MongoClientOptions {
     serverSelectionTimeoutMS: options.selectTimeoutMs ?? SELECT_TIMEOUT_MS,
     connectTimeoutMS: CONNECT_TIMEOUT_MS,
     waitQueueTimeoutMS: operationMs,
-    // A server that is stopped answers nothing; the server itself ends what takes longer than an operation may.
+    // This only catches a frozen server. A running server enforces the operation timeout itself.
     socketTimeoutMS: 2 * operationMs,
     readPreference: 'primary',
     readConcern: { level: 'majority' },
@@ -92,22 +95,25 @@ function credentials(
   };
 }
 
-/** By their names in lower case. @throws ColonnadeError `misconfigured` */
+/**
+ * Returns the URL's options, keyed by lowercase name.
+ * @throws ColonnadeError `misconfigured`
+ */
 function readUrlOptions(url: string): ReadonlyMap<string, string> {
   const match = /^mongodb(?:\+srv)?:\/\/(?:([^@/]*)@)?[^/?@]+(?:\/[^?]*)?(?:\?(.*))?$/u.exec(url);
   if (match === null)
-    throw new ColonnadeError('misconfigured', 'not a url of MongoDB: mongodb://host:port/…');
+    throw new ColonnadeError('misconfigured', 'not a MongoDB URL: expected mongodb://host:port/…');
   if (match[1] !== undefined) {
     throw new ColonnadeError(
       'misconfigured',
-      'the url of MongoDB holds a user: give user and password in their own settings',
+      'the MongoDB URL contains a user: put the user and password in their own settings',
     );
   }
   const options = [...new URLSearchParams(match[2] ?? '')];
   for (const [key, value] of options) {
     if (URL_OPTIONS.has(key.toLowerCase()) || URL_VALUES.get(key.toLowerCase()) === value) continue;
     const name = key.replace(/[^A-Za-z]/gu, '?').slice(0, 40);
-    throw new ColonnadeError('misconfigured', `the url of MongoDB may not set "${name}"`);
+    throw new ColonnadeError('misconfigured', `the MongoDB URL may not set "${name}"`);
   }
   return new Map(options.map(([key, value]) => [key.toLowerCase(), value]));
 }

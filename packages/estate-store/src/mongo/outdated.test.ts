@@ -8,8 +8,8 @@ import { createSnapshotReader } from './snapshot.ts';
 import { createWriteQueue } from './write-queue.ts';
 
 /**
- * A primary that was replaced and does not know it yet, which one server alone cannot be: its transactions see older
- * clocks, while the linearizable read goes to the majority.
+ * Simulates a primary that does not yet know it has been replaced, which a single real server cannot do. Its
+ * transactions see older clocks, while the linearizable read goes to the majority.
  */
 function staleConnection({
   newest,
@@ -59,17 +59,17 @@ const refuseAt = (tick: number) => async (group: { clock: { tick: number } }) =>
   return group.clock.tick;
 };
 
-test('a refusal decided on an older state does not count: the job is run again', async () => {
+test('reruns a job that was refused on the basis of stale data', async () => {
   const queue = createWriteQueue(staleConnection({ newest: 2, inTransactions: [1, 1, 2] }), OPTIONS);
   assert.equal(await queue.run(refuseAt(1)), 2);
 });
 
-test('a refusal decided on the newest state counts at once', async () => {
+test('returns a refusal immediately if it is based on the newest data', async () => {
   const queue = createWriteQueue(staleConnection({ newest: 2, inTransactions: [2, 3] }), OPTIONS);
   await assert.rejects(queue.run(refuseAt(2)), { code: 'precondition_failed' });
 });
 
-test('where only older states are to be had, neither refusals nor snapshots are given', async () => {
+test('returns neither refusals nor snapshots when only stale data is available', async () => {
   const connection = staleConnection({ newest: 2, inTransactions: [1] });
   const queue = createWriteQueue(connection, { ...OPTIONS, writeTimeoutMs: 200 });
   await assert.rejects(queue.run(refuseAt(1)), { code: 'unavailable' });
@@ -77,13 +77,13 @@ test('where only older states are to be had, neither refusals nor snapshots are 
   await assert.rejects(createSnapshotReader(connection, 200)(query), { code: 'unavailable' });
 });
 
-test('a snapshot is read again until it is as new as the clock that was read first', async () => {
+test('rereads a snapshot until it is as new as the clock that was read first', async () => {
   const connection = staleConnection({ newest: 5, inTransactions: [3, 4, 6] });
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
   assert.equal((await createSnapshotReader(connection, 30_000)(query)).clock.tick, 6);
 });
 
-/** Brings a reader to where it reads rows without a transaction, and returns its next read. */
+/** Warms up a reader until it reads rows without a transaction, and returns its next read. */
 async function quietRead(connection: Connection) {
   const read = createSnapshotReader(connection, 30_000);
   const query = { since: undefined, scopes: [], collections: false, masters: ['m1'], minions: [] };
@@ -92,12 +92,12 @@ async function quietRead(connection: Connection) {
   return () => read({ ...query, since });
 }
 
-test('rows that are read without a transaction do not count if a write came after the newest clock', async () => {
+test('discards rows read without a transaction if a write came after the newest clock', async () => {
   const read = await quietRead(staleConnection({ newest: 5, inTransactions: [5, 6] }));
   assert.equal((await read()).clock.tick, 6);
 });
 
-test('rows that are read without a transaction do not count if they are older than the newest clock', async () => {
+test('discards rows read without a transaction if they are older than the newest clock', async () => {
   const connection = staleConnection({ newest: 5, inTransactions: [5] });
   const read = await quietRead(connection);
   Object.assign(connection, staleConnection({ newest: 6, inTransactions: [5, 6] }));

@@ -10,8 +10,8 @@ import { INDEX } from './schema.ts';
 import type { Group } from './transaction.ts';
 
 /**
- * Changes many minions, with a few queries for all: the reads come first, and the writes last.
- * @throws what the changes throw
+ * Changes many minions with a few bulk queries: all reads first, then all writes.
+ * @throws any error that a change throws
  */
 export async function putMinions(
   { tables, within }: Group,
@@ -36,7 +36,7 @@ export async function putMinions(
 
   const known: Partial<Record<Table, Map<string, unknown>>> = { masters, minions, collections };
   const read = (table: Table, key: string) => {
-    if (!known[table]?.has(key)) throw new Error(`a row of ${table} was not read ahead`);
+    if (!known[table]?.has(key)) throw new Error(`a row of ${table} was not prefetched`);
     return known[table]?.get(key) as never;
   };
   const documents: Document[] = [];

@@ -4,9 +4,10 @@ import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 const BACKOFF: Backoff = { firstMs: 2, maxMs: 64, jitter: [0.5, 1.5] };
 
 /**
- * Waits before the attempt that follows `attempt` (from 0): longer each time, and by chance, so that rivals come apart.
- * @param deadlineMs by the clock of `performance.now()`
- * @returns false, at once, when there is no time for another attempt
+ * Waits before the retry that follows `attempt` (counted from 0). The delay grows, and is randomized so that competing
+ * writers spread out.
+ * @param deadlineMs a `performance.now()` time
+ * @returns false, without waiting, if there is no time for another attempt
  */
 export async function pauseBefore(attempt: number, deadlineMs: number): Promise<boolean> {
   const pauseMs = backoffMs(attempt + 1, BACKOFF);

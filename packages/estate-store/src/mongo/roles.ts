@@ -33,7 +33,7 @@ const API: Actions = {
 
 const READ = ['find'];
 
-/** No API tokens, no history, no outbox. */
+/** pillar-merger has no access to API tokens, history or the outbox. */
 const MERGER: Actions = {
   pillars: READ,
   collections: READ,
@@ -45,17 +45,17 @@ const MERGER: Actions = {
   tasks: READ,
 };
 
-/** The least rights of `openMongoStore`: pillar-api. It also makes collections and indexes. */
+/** The minimum privileges for `openMongoStore` (pillar-api), which also creates collections and indexes. */
 export function apiRole(database: string): RoleCommand {
   const make = ['createCollection', 'createIndex', 'listIndexes'];
   const command = roleCommand('colonnade_api', database, API, make);
-  // `dbStats` tells only sizes and counts. Without it, health does not see the disk.
+  // `dbStats` reveals only sizes and counts. The health check needs it to report disk space.
   const actions = ['listCollections', 'dbStats'];
   command.privileges.push({ resource: { db: database, collection: '' }, actions });
   return command;
 }
 
-/** The least rights of `openMongoReader`: pillar-merger. */
+/** The minimum privileges for `openMongoReader` (pillar-merger). */
 export function mergerRole(database: string): RoleCommand {
   return roleCommand('colonnade_merger', database, MERGER, []);
 }

@@ -20,7 +20,7 @@ import { fromPillar, toNumber, toPillar, toVersion } from './documents.ts';
 import { INDEX, SCHEMA_VERSION } from './schema.ts';
 import type { StoredValue } from './stored-value.ts';
 
-/** Versions looked at for one page of pids: as many as each pillar has in that scope. */
+/** The maximum number of versions scanned for one page of pids. A pillar can have many versions in a scope. */
 const ROWS_AT_ONCE = 1000;
 
 type Keys = Readonly<Record<string, 1>>;
@@ -40,7 +40,10 @@ const WRITE: { readonly [K in Kind]?: (field: never) => unknown } = {
   minions: (minions: readonly { master: string; id: string }[]) => minions.map(minionCursor),
 };
 
-/** What has a key of one text has it as its `_id`. What has a master is called by both, and has both as fields too. */
+/**
+ * Whether the table uses its key as `_id`. A key that includes a master joins both parts, and also stores them as
+ * fields.
+ */
 const isNamed = (table: Table) => !['pillars', 'versions', 'marks', 'outbox'].includes(table);
 
 function nameOf(table: Table, name: string): string {
@@ -48,7 +51,7 @@ function nameOf(table: Table, name: string): string {
   return snakeCase(name).replace(/_ms$/u, '');
 }
 
-/** A condition on one of these has an index; the first that is there is taken, else that of the keys. */
+/** The indexed fields of each table. A query uses the first one that it filters on, or else the key index. */
 const INDEXES: { readonly [T in Table]?: Readonly<Record<string, Keys>> } = {
   collections: { parentId: INDEX.collectionParent },
   minions: { collections: INDEX.minionCollections },
@@ -81,13 +84,13 @@ function toRow<T extends Table>(table: T, document: Document): RowOf[T] {
     const found = document[nameOf(table, name)] ?? undefined;
     const read = READ[kind];
     if (found !== undefined) row[name] = read === undefined ? found : read(found as never);
-    // Documents of earlier versions lack lists that were added since.
+    // Documents written by earlier releases lack the lists that were added later.
     else if (missing !== 'left out') row[name] = kind === 'plain' ? [] : undefined;
   }
   return row as RowOf[T];
 }
 
-/** The document of a whole row, whose values are as they are kept. */
+/** Builds the document for a complete row whose values are already in stored form. */
 export function toDocument(table: Table, row: object): Document {
   if (table === 'pillars') return fromPillar(row as RowOf['pillars'], (row as { value: StoredValue }).value);
   if (table === 'versions') {
@@ -151,7 +154,7 @@ const escaped = (text: string) => text.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&');
 const inEitherCase = (pattern: string) =>
   pattern.replace(/[A-Za-z]/gu, (letter) => `[${letter.toLowerCase()}${letter.toUpperCase()}]`);
 
-/** Behind a key, in the order of keys. */
+/** Restricts the filter to keys that sort after `after`. */
 function addAfter(table: Table, filter: Document, after: string): Document {
   if (keyFieldsOf(table).length === 1) {
     const name = nameOf(table, keyFieldsOf(table)[0] as string);
@@ -162,15 +165,15 @@ function addAfter(table: Table, filter: Document, after: string): Document {
   return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }
 
-/** The collection that holds a table. Marks are versions, and fences leases, seen in part. */
+/** Returns the collection that holds a table. Marks are a partial view of versions, and fences of leases. */
 export function collectionOf(tables: Tables, table: Table): Collection<Document> {
   const name = table === 'marks' ? 'versions' : table === 'fences' ? 'leases' : table;
   return tables[name] as unknown as Collection<Document>;
 }
 
 /**
- * A table whole, page by page, in the order of its keys or of another index.
- * @throws ColonnadeError `unavailable`, also when the moment of its transaction is too old
+ * Reads a whole table page by page, ordered by its key or another index.
+ * @throws ColonnadeError `unavailable`, also when the transaction's snapshot is too old
  */
 export async function* readPages<T extends Table>(
   { tables, use }: Pick<Connection, 'tables' | 'use'>,
@@ -190,7 +193,7 @@ export async function* readPages<T extends Table>(
   }
 }
 
-/** The tables of a database; `within` is the session and the time limit of every operation. */
+/** @param within the session and time limit for every operation */
 export function createRows(tables: Tables, within: object) {
   const of = (table: Table) => collectionOf(tables, table);
   const byKey = (table: Table, key: string): Document => ({ [table === 'pillars' ? 'pid' : '_id']: key });
@@ -219,9 +222,9 @@ export function createRows(tables: Tables, within: object) {
         sort: new Map(sort),
         limit,
         skip,
-        // Without a filter the order finds the index, and MongoDB would log a warning for each hint.
+        // Without a filter, the sort order selects the index, and MongoDB would log a warning for each hint.
         ...(Object.keys(wanted).length === 0 ? {} : { hint: indexFor(table, where) }),
-        // Few indexes have pillars in the order of pids, and a page may exceed what MongoDB 5.0 sorts in memory.
+        // Few indexes order pillars by pid, and a page may exceed MongoDB 5.0's limit for sorting in memory.
         ...(table === 'pillars' ? { allowDiskUse: true } : {}),
         ...(table === 'marks' ? { projection: { value: 0, value_json: 0 } } : {}),
       };
@@ -312,11 +315,11 @@ export function createRows(tables: Tables, within: object) {
       return found === null ? undefined : toNumber(found.tick);
     },
     async noteTokenUse(id, atMs) {
-      // $max on null: the server takes any date for larger.
+      // $max also works on null, which MongoDB sorts before any date.
       const change = { $max: { last_used_at: new Date(atMs) } };
       await tables.tokens.updateOne({ _id: id }, change, { ...within, hint: INDEX.id });
     },
-    /** The server compares all but the values, whose canonical text it does not have. */
+    /** Values are filtered here, because the server does not have their canonical text. It filters everything else. */
     async search(where, { after, limit, among }) {
       const inOrder = { ...within, hint: INDEX.pillarPid, sort: INDEX.pillarPid } as const;
       const ends = { ...inOrder, skip: among - 1, limit: 1, projection: { pid: 1 } };

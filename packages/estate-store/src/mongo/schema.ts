@@ -10,12 +10,12 @@ import { TABLE_NAMES } from './table-names.ts';
 type Keys = Record<string, 1>;
 
 /**
- * The indexes. A query by more than one equality or list names its index by these keys as a hint: when that is
- * missing, the query fails and does not read a whole collection instead.
+ * Any query on more than one equality or list passes one of these as a hint. If the index is missing, the query then
+ * fails instead of scanning the whole collection.
  */
 export const INDEX = {
   id: { _id: 1 },
-  /** Salt.Box's: what makes a pillar unique. */
+  /** The unique key of a pillar, as defined by Salt.Box. */
   pillarKey: { tgt_type: 1, tgt_id: 1, name: 1, pillarenv: 1 },
   pillarPid: { pid: 1 },
   pillarEnv: { pillarenv: 1, name: 1, pid: 1 },
@@ -41,14 +41,17 @@ export const INDEX = {
   importKid: { kid: 1 },
 } as const satisfies Record<string, Keys>;
 
-/** Sessions of writers that were not closed are forgotten after this; a living writer renews its own. */
+/**
+ * The record of a writer session that was never closed expires after this time. A running writer keeps renewing its
+ * own.
+ */
 const WRITER_KEPT_S = 24 * 60 * 60;
 
 type IndexPlan = { table: keyof Tables; keys: Keys; options?: CreateIndexesOptions };
 
 const FIRST_INDEXES: readonly IndexPlan[] = [
   { table: 'pillars', keys: INDEX.pillarKey, options: { unique: true } },
-  // Sparse: pillars another program wrote have no pid until they are adopted.
+  // Sparse, because another program's pillars have no pid until they are adopted.
   { table: 'pillars', keys: INDEX.pillarPid, options: { unique: true, sparse: true } },
   { table: 'pillars', keys: INDEX.pillarEnv },
   { table: 'pillars', keys: INDEX.pillarName },
@@ -77,15 +80,15 @@ const INVENTORY_INDEXES: readonly IndexPlan[] = [
   { table: 'inventories', keys: INDEX.inventoryState },
 ];
 
-/** Documents that get a new field at once. */
+/** The number of documents backfilled at a time. */
 const BACKFILL_CHUNK = 500;
 
-/** `kid` of a secret that is sealed under none. */
+/** The `kid` of a secret that is not encrypted with any key. */
 export const NO_KID = '';
 
 /**
- * The migrations: entry i brings the schema from version i to i + 1. Each may be run again after it was cut short.
- * Entries are never changed once released; a new need is a new entry.
+ * Entry i migrates the schema from version i to i + 1, and must be safe to rerun after an interruption. Never change a
+ * released entry; add a new one instead.
  */
 export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
   async (db) => {
@@ -120,16 +123,18 @@ export const MIGRATIONS: readonly ((db: Db) => Promise<void>)[] = [
 ];
 
 /**
- * The schema this program reads and writes. It stays at 7: earlier programs open no estate of a higher one, and during an upgrade they run beside this
- * program. A collection or field that is new needs no step; MongoDB makes it with the first document.
+ * The schema version that this release reads and writes. It must stay at 7, because earlier releases refuse a higher
+ * version and run alongside this one during an upgrade. A new collection or field needs no migration, because MongoDB
+ * creates it with the first document.
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 
 const UNAUTHORIZED = 13;
 
 /**
- * The collections that came after schema 7. Without the right to them, every change of a minion would fail later.
- * @throws ColonnadeError `misconfigured` for the role of an earlier release
+ * Creates the collections added after schema 7, and checks that they are accessible. Otherwise every change to a minion
+ * would fail later.
+ * @throws ColonnadeError `misconfigured` if the user still has the role of an earlier release
  */
 export async function addCollections(db: Db): Promise<void> {
   for (const table of [
@@ -147,13 +152,13 @@ export async function addCollections(db: Db): Promise<void> {
       await db.collection(name).findOne({ _id: '' as never });
     } catch (thrown) {
       if (Number((thrown as { code?: unknown }).code) !== UNAUTHORIZED) throw thrown;
-      const how = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole for createRole`;
+      const how = `run the commands that "node lib/provision.cjs mongo-roles ${db.databaseName}" prints, with updateRole instead of createRole`;
       throw new ColonnadeError('misconfigured', `the MongoDB user lacks a privilege on ${name}: ${how}`);
     }
   }
 }
 
-/** The indexes that came after schema 7. Earlier programs keep them up to date without knowing them. */
+/** Creates the indexes added after schema 7. MongoDB keeps them up to date even when an earlier release writes. */
 export async function addIndexes(db: Db): Promise<void> {
   await ensureIndex(db, { table: 'proposals', keys: INDEX.proposalState });
   const pillars = db.collection(TABLE_NAMES.pillars);
@@ -163,8 +168,8 @@ export async function addIndexes(db: Db): Promise<void> {
 }
 
 /**
- * `kid` of secrets that were written without one: before there was such a field, or by another program. What is purged, or
- * was never sealed, has none and says so.
+ * Backfills `kid` on secrets written before the field existed, or by another program. Purged or unencrypted values get
+ * `NO_KID`.
  */
 export async function fillInKids(table: Collection<Document>, limit: object = {}): Promise<void> {
   for (;;) {
@@ -179,7 +184,7 @@ export async function fillInKids(table: Collection<Document>, limit: object = {}
   }
 }
 
-/** `of_master` of pillars that were written before there was such a field; those nobody adopted have no pid. */
+/** Backfills `of_master` on pillars written before the field existed. Skips unadopted pillars, which have no pid. */
 async function fillInMasters(db: Db): Promise<void> {
   const pillars = db.collection(TABLE_NAMES.pillars);
   let after = '';
@@ -210,14 +215,14 @@ function unlessThere(thrown: { code?: unknown }): void {
   if (thrown.code !== NAMESPACE_EXISTS) throw thrown;
 }
 
-/** What makes an index leave documents out, or find others. */
+/** The index options that affect which documents a query finds. */
 type FoundIndex = Pick<CreateIndexesOptions, 'unique' | 'sparse' | 'hidden'> &
   Pick<CreateIndexesOptions, 'partialFilterExpression' | 'collation'> & { key: object };
 
 /**
- * Another program may have made the same index under a name of its own; then that one serves. Two of the same keys would make
- * our hints ambiguous.
- * @throws ColonnadeError `misconfigured` for one that leaves documents out
+ * Reuses an equivalent index that another program created under a different name, because two indexes on the same keys
+ * would make our hints ambiguous.
+ * @throws ColonnadeError `misconfigured` if the existing index has different options
  */
 async function ensureIndex(db: Db, { table, keys, options = {} }: IndexPlan): Promise<void> {
   const collection = db.collection(TABLE_NAMES[table]);

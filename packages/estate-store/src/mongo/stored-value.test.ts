@@ -15,7 +15,7 @@ const roundTrip = (text: string) => {
   return { stored, text: canonicalText(readStoredValue(asDriverReads(stored))) };
 };
 
-test('integers, floats and text stay what they are, as ordinary BSON', () => {
+test('stores integers, floats and strings as ordinary BSON and preserves their types', () => {
   const texts = [
     'null',
     'true',
@@ -39,7 +39,7 @@ test('integers, floats and text stay what they are, as ordinary BSON', () => {
   assert.ok(small.value instanceof Int32 && large.value instanceof Long);
 });
 
-test('keys that mean something to MongoDB, its driver or JavaScript are only keys', () => {
+test('keys that are special to MongoDB, its driver or JavaScript are treated as ordinary keys', () => {
   const keys = [
     '$enc',
     '$set',
@@ -60,7 +60,7 @@ test('keys that mean something to MongoDB, its driver or JavaScript are only key
   }
 });
 
-test('what BSON would not give back the same is kept as text, and no value stands beside it', () => {
+test('a value that BSON would alter is stored as text, without a value field', () => {
   const deep = `${'['.repeat(120)}1${']'.repeat(120)}`;
   for (const text of ['{"a\\u0000b":1}', '{"$id":1,"$ref":"a.b"}', '[{"$db":1}]', deep]) {
     const { stored, text: back } = roundTrip(text);
@@ -69,7 +69,7 @@ test('what BSON would not give back the same is kept as text, and no value stand
   }
 });
 
-test('any value comes back the same', () => {
+test('every value survives a round trip', () => {
   fc.assert(
     fc.property(arbitraryValue(), (value) => {
       assert.equal(roundTrip(canonicalText(value)).text, canonicalText(value));
@@ -78,11 +78,11 @@ test('any value comes back the same', () => {
   );
 });
 
-test('a type that JSON does not have, or a number that is none, is no value', () => {
+test('rejects non-JSON types and NaN', () => {
   const foreign = [new ObjectId(), new Date(0), Decimal128.fromString('1'), Number.NaN, /a/u, undefined];
   for (const value of foreign) {
     const read = () => readStoredValue(asDriverReads({ value }));
-    // BSON has no undefined; the driver writes null for it only where it stands in a list.
+    // BSON has no undefined. The driver writes it as null only inside a list.
     if (value === undefined) assert.throws(() => readStoredValue({}), ColonnadeError);
     else assert.throws(read, { code: 'internal' }, String(value));
   }

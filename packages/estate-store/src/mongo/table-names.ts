@@ -1,6 +1,6 @@
 import { RECORD_TABLES } from '../records/records.ts';
 
-/** The estate's collections, as the code calls them. */
+/** The names that the code uses for the estate's collections. */
 export const TABLE_KEYS = [
   ...RECORD_TABLES,
   ...([
@@ -16,7 +16,7 @@ export const TABLE_KEYS = [
   ] as const),
 ];
 
-/** Their names in the database. */
+/** The names of the collections in the database. */
 export const TABLE_NAMES = Object.fromEntries(
   TABLE_KEYS.map((key) => [key, key === 'pillars' ? key : `colonnade_${key}`]),
 ) as { readonly [K in (typeof TABLE_KEYS)[number]]: string };

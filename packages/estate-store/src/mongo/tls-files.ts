@@ -8,13 +8,16 @@ type Material = { ca: Buffer[]; cert: Buffer[]; key: Buffer[] };
 type TlsFiles = NonNullable<MongoOptions['tls']>;
 
 /**
- * The CA and the certificate of a client as lists that the driver hands to each new connection as they are then. So they can be
- * replaced while it runs: files are read again when they have changed.
- * @throws Error when a file is missing or holds no certificate
+ * Loads the CA and client certificate into arrays that the driver reads for each new connection. The arrays are
+ * refilled when the files change, so certificates can be replaced at runtime.
+ * @throws Error if a file is missing or contains no certificate
  */
 export function readTlsFiles(files: TlsFiles): {
   options: MongoClientOptions;
-  /** Looks at the files before each connection of this client. One that cannot be used leaves everything as it was. */
+  /**
+   * Checks the files before each of this client's connections. If a file is unusable, the previous certificates stay in
+   * use.
+   */
   follow(client: MongoClient): void;
 } {
   const lists: Material = { ca: [], cert: [], key: [] };
@@ -27,7 +30,7 @@ export function readTlsFiles(files: TlsFiles): {
       fill(lists, read(files));
       seen = stamp;
     } catch {
-      // It is being replaced, or is no certificate: the next connection looks again.
+      // The file is being replaced or is invalid. The next connection checks again.
     }
   };
   return {
@@ -36,7 +39,7 @@ export function readTlsFiles(files: TlsFiles): {
       ...(files.certificateKeyFile === undefined ? {} : { cert: lists.cert, key: lists.key }),
     },
     follow(client) {
-      // Monitoring connections announce themselves by a heartbeat, and all others by their own event.
+      // Monitoring connections emit only heartbeat events, so both events are needed.
       client.on('serverHeartbeatStarted', refresh);
       client.on('connectionCreated', refresh);
     },
@@ -48,18 +51,21 @@ function read({ caFile, certificateKeyFile }: TlsFiles): Material {
     file === undefined ? [] : [readFileSync(file)],
   ) as [Buffer[], Buffer[]];
   for (const pem of ca) checkAuthorities(pem.toString('latin1'));
-  // Throws for what is no certificate, or a key that is another's.
+  // Throws if the certificate is invalid or the key does not match it.
   createSecureContext({ cert: pair, key: pair });
   return { ca, cert: pair, key: pair };
 }
 
-/** Node.js takes whatever is no certificate for an empty list, and trusts nobody then. @throws Error */
+/**
+ * Node.js silently treats an invalid CA file as an empty list, and then trusts no server.
+ * @throws Error
+ */
 function checkAuthorities(pem: string): void {
   const begun = pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----/gu) ?? [];
   const whole =
     pem.match(/-----BEGIN [A-Z0-9 ]*CERTIFICATE-----.*?-----END [A-Z0-9 ]*CERTIFICATE-----/gsu) ?? [];
   if (whole.length === 0 || whole.length < begun.length)
-    throw new Error('no certificate, or an incomplete one');
+    throw new Error('the certificate is missing or incomplete');
   for (const one of whole) new X509Certificate(one);
 }
 
@@ -67,7 +73,7 @@ function fill(lists: Material, now: Material): void {
   for (const name of ['ca', 'cert', 'key'] as const) lists[name].splice(0, lists[name].length, ...now[name]);
 }
 
-/** Changes when a file is written or replaced. */
+/** Returns a stamp that changes whenever a file is written or replaced. */
 function stampOf({ caFile, certificateKeyFile }: TlsFiles): string {
   const stamps = [caFile, certificateKeyFile].map((file) => {
     if (file === undefined) return '';

@@ -3,23 +3,23 @@ import { type ClientSession, UUID } from 'mongodb';
 import type { Connection } from './connection.ts';
 
 /**
- * A process that is killed inside a transaction leaves it open. The server ends it after a minute
- * (`transactionLifetimeLimitSeconds`), and until then its documents are locked, the clock among them. So every writer
- * registers its session, and a writer that is blocked for too long ends the others' sessions. A living writer just
- * begins its transaction again. A writer with a long transaction marks it for as long as it lives.
+ * A process that is killed during a transaction leaves it open. The server aborts it after a minute
+ * (`transactionLifetimeLimitSeconds`), but until then its documents, including the clock, stay locked. So every writer
+ * registers its session, and a writer that is blocked for too long kills the other sessions. A writer that is still
+ * running simply retries. A writer protects a long transaction by renewing a marker while it runs.
  */
 
 const RENEW_AFTER_MS = 60 * 60 * 1000;
-/** A long transaction is left alone for so long after its process last said that it lives. */
+/** How long a long transaction stays protected after its process's last heartbeat. */
 const HELD_MS = 8000;
 const HOLD_EVERY_MS = 2000;
 
 export type WriterEntry = {
-  /** Makes this session known, and again when that was long ago. */
+  /** Registers this session, or refreshes a registration that is getting old. */
   renew(): Promise<void>;
-  /** Keeps others from ending the transactions of this session until it is disposed of. */
+  /** Stops other writers from killing this session's transactions until the result is disposed of. */
   hold(): Promise<AsyncDisposable>;
-  /** Ends the transactions of all other writers, but for the long ones. */
+  /** Kills the transactions of all other writers, except protected long ones. */
   unblock(): Promise<void>;
   remove(): Promise<void>;
 };
@@ -41,7 +41,7 @@ export function createWriterEntry({ db, tables, limit }: Connection, session: Cl
         await tables.writers.updateOne({ _id: own }, change as object, { upsert: true, ...limit });
       };
       await held(HELD_MS);
-      // The transaction itself reports a database that is away.
+      // Errors can be ignored here, because the transaction itself reports an unreachable database.
       return startJob({
         everyMs: HOLD_EVERY_MS,
         waitsFirst: true,
@@ -56,7 +56,7 @@ export function createWriterEntry({ db, tables, limit }: Connection, session: Cl
         .filter(({ held_until: until }) => until === undefined || until.getTime() <= now)
         .map(({ _id }) => toUuid(_id))
         .filter((id) => !id.equals(own));
-      // A user may always end sessions of its own; all writers are the same user.
+      // A user may always kill their own sessions, and all writers connect as the same user.
       if (others.length > 0) await db.command({ killSessions: others.map((id) => ({ id })) });
     },
     async remove() {

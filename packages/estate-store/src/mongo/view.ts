@@ -11,9 +11,9 @@ import { TRANSACTION } from './transaction.ts';
 const PAGE_ROWS = 100;
 
 /**
- * A transaction that only reads: all its queries are of one moment, which the server keeps for a minute
- * (`transactionLifetimeLimitSeconds`); after that it is `unavailable`. A snapshot session would be kept for five, but
- * not every server that speaks MongoDB's protocol has them.
+ * Opens a read-only transaction, so that all queries see the same snapshot. The server keeps it for a minute
+ * (`transactionLifetimeLimitSeconds`), after which reads fail with `unavailable`. A snapshot session would last five
+ * minutes, but not every MongoDB-compatible server supports those.
  */
 export async function openView(connection: Connection): Promise<EstateView> {
   const newest = await readNewestClock(connection);

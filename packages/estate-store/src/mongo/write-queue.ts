@@ -15,18 +15,18 @@ import { pauseBefore } from './retry.ts';
 import { type Group, runTransaction } from './transaction.ts';
 import { createWriterEntry } from './unblock.ts';
 
-/** Writes one thing inside a transaction. It is run again when the transaction is tried again. */
+/** One write inside a transaction. It runs again whenever the transaction is retried. */
 export type WriteJob<T> = (group: Group) => Promise<T>;
 
 export type WriteQueue = {
   /**
    * Resolves after the commit.
-   * @param options `long`: it takes seconds. It has a transaction of its own, and when others write meanwhile, it is tried
-   *   again in such a way that they wait for it
-   * @throws ColonnadeError, the job's own or `unavailable` | `overloaded`
+   * @param options `long` marks a job that takes seconds. It gets its own transaction, and after a conflict it is
+   * retried in a way that makes other writers wait
+   * @throws ColonnadeError from the job, or `unavailable` | `overloaded`
    */
   run<T>(job: WriteJob<T>, options?: { long: boolean }): Promise<T>;
-  /** Lets what was asked finish. */
+  /** Waits for the queued jobs to finish. */
   close(): Promise<void>;
 };
 
@@ -37,19 +37,19 @@ type Waiting = {
   reject: (error: unknown) => void;
 };
 
-/** Jobs that wait at most; more are refused as `overloaded`, so that memory stays bounded. */
+/** The queue limit, which bounds memory use. Further jobs fail with `overloaded`. */
 const MAX_WAITING = 4096;
-/** A transaction takes no further job after so many, or after this long. */
+/** A transaction stops taking jobs after `GROUP_JOBS` jobs or `GROUP_MS`, whichever comes first. */
 const GROUP_JOBS = 64;
 const GROUP_MS = 50;
-/** Conflicts without a break for this long: another writer may have died within its transaction. */
+/** After this long with nothing but conflicts, assume that another writer died during its transaction. */
 const STUCK_MS = 1000;
-/** A long job is not begun again after this. */
+/** A long job is not retried after this time. */
 const LONG_MS = 180_000;
 
 /**
- * Writes of one process, one transaction after the other: all of them write the clock, so at once they would only
- * conflict. Jobs that wait share a transaction; when one of them is refused, they are run again one by one.
+ * Runs a process's writes one transaction at a time. They all update the clock, so running them in parallel would only
+ * cause conflicts. Waiting jobs share a transaction. If one of them is refused, they are rerun individually.
  */
 export function createWriteQueue(
   connection: Connection,
@@ -91,7 +91,7 @@ export function createWriteQueue(
     async run(job, { long } = { long: false }) {
       if (closed) throw new ColonnadeError('unavailable', 'the estate store is closed');
       if (waiting.length >= MAX_WAITING) {
-        throw new ColonnadeError('overloaded', 'too many writes wait for the estate store');
+        throw new ColonnadeError('overloaded', 'too many writes are waiting for the estate store');
       }
       const { promise, resolve, reject } = Promise.withResolvers<never>();
       waiting.push({ job: long ? refuseTooMuch(job) : job, long, resolve, reject });
@@ -108,16 +108,13 @@ export function createWriteQueue(
 }
 
 /**
- * Callers that wait for a commit, and those behind them, get an answer in time, even while the driver still looks for a
+ * Times out the callers of a slow commit and those queued behind them, even while the driver is still looking for a
  * server that knows the outcome.
  */
 function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
   let timer: NodeJS.Timeout | undefined;
   const refuseBehind = (): void => {
-    const stuck = new ColonnadeError(
-      'unavailable',
-      'the database does not confirm writes now: try again later',
-    );
+    const stuck = new ColonnadeError('unavailable', 'the database is not confirming writes: try again later');
     for (const { reject } of waiting.splice(jobs.length)) reject(stuck);
   };
   return {
@@ -128,7 +125,7 @@ function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: W
         refuseBehind();
       }, limitMs);
     },
-    /** Throws what ended the transaction. */
+    /** Rethrows the error that ended the transaction. */
     fail(thrown: unknown): never {
       if (timer !== undefined && toMongoStoreError(thrown).code === 'unavailable') refuseBehind();
       throw thrown;
@@ -138,8 +135,8 @@ function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: W
 }
 
 /**
- * A long job does not fit into a transaction if the server ends it for its age, or gives it up twice with no other
- * writer to blame. More runs would only keep the other writers waiting.
+ * Rejects a long job as too large if the server aborts it because of its age, or aborts it twice with no other writer
+ * to blame. Further retries would only keep the other writers waiting.
  */
 function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
   let failures = 0;
@@ -149,7 +146,7 @@ function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
     const isAlone = group.clock.tick === lastTick;
     lastTick = group.clock.tick;
     return job(group).catch((thrown: unknown) => {
-      // A full cache is reported as a conflict too. The conflict with a dead writer ends with `unblock`.
+      // MongoDB also reports a full cache as a conflict. A conflict with a dead writer is resolved by `unblock`.
       const isFull = isConflict(thrown) && isAlone && performance.now() - startedMs > STUCK_MS;
       throw isOverdue(thrown) || ((isFull || isAborted(thrown)) && ++failures > 1)
         ? new ColonnadeError('too_large', TOO_MUCH)
@@ -158,14 +155,17 @@ function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
   };
 }
 
-/** Those at the front that may share a transaction; a long one shares with nobody. */
+/** Returns the jobs at the front of the queue that can share a transaction. A long job always runs alone. */
 function nextGroup(waiting: readonly Waiting[]): Waiting[] {
   if (waiting[0]?.long === true) return waiting.slice(0, 1);
   const end = waiting.findIndex(({ long }) => long);
   return waiting.slice(0, Math.min(GROUP_JOBS, end < 0 ? waiting.length : end));
 }
 
-/** Answers the jobs from the front that one transaction took, or one by one. Gives how many. */
+/**
+ * Settles the leading jobs that fit in one transaction, or runs them individually if one is refused. Returns the number
+ * settled.
+ */
 async function settle(
   jobs: readonly Waiting[],
   commitGroup: (jobs: readonly Waiting[]) => Promise<unknown[]>,
@@ -185,8 +185,8 @@ async function settle(
 }
 
 /**
- * @param longestMs no further job is taken after this; it shrinks with each conflict, or two busy writers would never
- * commit
+ * @param longestMs the time after which no further job is started. It shrinks with each conflict, because otherwise two
+ * busy writers might never commit
  */
 async function runJobs(group: Group, jobs: readonly Waiting[], longestMs = GROUP_MS): Promise<unknown[]> {
   const deadlineMs = performance.now() + longestMs;
@@ -198,7 +198,7 @@ async function runJobs(group: Group, jobs: readonly Waiting[], longestMs = GROUP
   return answers;
 }
 
-/** A refusal counts only when it was decided on everything that is acknowledged. */
+/** Runs a single job. A refusal is final only if the job saw every acknowledged write. */
 async function runAlone(connection: Connection, group: Group, jobs: readonly Waiting[]): Promise<unknown[]> {
   try {
     return await runJobs(group, jobs);

@@ -23,17 +23,17 @@ export type WriteBatch = WriteHead & {
 };
 
 /**
- * A written batch, or the answer of an earlier write with the same idempotency scope and fingerprint.
- * The same scope with another fingerprint throws `idempotency_mismatch`.
+ * The result of a write, or the saved response of an earlier write with the same idempotency scope and fingerprint.
+ * Reusing a scope with a different fingerprint throws `idempotency_mismatch`.
  */
 export type WriteResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: Value; tick: number };
 
-/** A batch with its values as they are kept. */
+/** A batch whose values are in stored form. */
 export type PackedBatch = BatchHead & {
   mutations: readonly PackedMutation[];
-  /** Under which keys it brings values in. */
+  /** The keys that encrypt the batch's values. */
   kids: readonly string[];
   answer: Packed<AnswerDraft> | undefined;
 };
@@ -43,8 +43,8 @@ export function packEvents(events: readonly OutboxDraft[]): BatchHead['events'] 
 }
 
 /**
- * Takes the batch as it is now, so that the caller may go on with its objects.
- * @throws ColonnadeError `value_invalid` for a value that has no canonical text.
+ * Copies the batch into stored form, so that the caller can keep modifying its own objects.
+ * @throws ColonnadeError `value_invalid` for a value that has no canonical text
  */
 export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknown): PackedBatch {
   const { mutations, events, by, atMs, idempotency, reason, clearance, basis } = batch;
@@ -62,8 +62,8 @@ export function packBatch(batch: WriteBatch, packValue: (value: Value) => unknow
 }
 
 /**
- * Applies one batch inside the open transaction: tick + 1, rows, versions, change keys, outbox rows and the kept answer.
- * What it throws undoes all of that, which is for the caller to do.
+ * Applies one batch in the open transaction: advances the tick, and writes the rows, versions, change keys, outbox rows
+ * and saved response. If it throws, the caller must roll back.
  */
 export async function applyBatch(transaction: Transaction, batch: PackedBatch): Promise<WriteResult> {
   const { rows } = transaction;

@@ -3,9 +3,9 @@ import { keyOf, type Records } from '../records/records.ts';
 import type { Tx } from './tx.ts';
 
 /**
- * Keeps a record that this tick changes or deletes. Every new tick of a record needs a row, because readers take a
- * missing one for a gap.
- * @param found undefined for a new record, which leaves no row
+ * Saves the previous state of a record that this tick changes or deletes. Every new tick of a record needs such a row,
+ * because readers treat a missing one as a gap.
+ * @param found undefined for a new record, which needs no row
  */
 export async function keepFormer<T extends keyof Remembered>(
   { rows, tick, by: endedBy, atMs: endedAtMs }: Tx,
@@ -19,7 +19,7 @@ export async function keepFormer<T extends keyof Remembered>(
   await rows.put('former', { id, was, isDeleted, endedBy, endedAtMs, tick });
 }
 
-/** Keeps the reason of this tick, if it has one. */
+/** Stores the reason for this tick, if there is one. */
 export async function keepReason({ rows, tick }: Tx, reason: string | undefined): Promise<void> {
   if (reason !== undefined) await rows.put('notes', { id: tickKey(tick), reason, tick });
 }

@@ -16,22 +16,22 @@ import type { PackedMutation, WatchedTx } from './mutations.ts';
 import type { BatchHead, Transaction } from './transaction.ts';
 import type { Tx } from './tx.ts';
 
-/** What the guard has seen of a tick. */
+/** The changes that the guard has observed during a tick. */
 type Seen = {
   keys: Set<string>;
-  /** All collections before the first change of one. */
+  /** All collections, as they were before the first change to any of them. */
   collections?: readonly CollectionRecord[];
   inventories: string[];
-  /** The tasks that got another state. They may have been live before. */
+  /** The tasks whose state changed. They may have been live before the change. */
   advanced: Set<string>;
   /** The protections and repositories whose settings change, such as `repository main`. */
   settings: Set<string>;
 };
 
 /**
- * Makes a tick that stands only if no protection holds it. The guard judges the keys that every change must file for
- * the mergers' caches, so no route can pass it by.
- * @throws HeldError, ColonnadeError `conflict` (a rule on facts in a protected tree), and what `run` throws
+ * Makes a tick that commits only if no protection holds it. The guard checks the change keys that every write must
+ * record for the mergers' caches, so no route can bypass it.
+ * @throws HeldError, ColonnadeError `conflict` (a rule in a protected tree uses facts), or any error from `run`
  */
 export async function makeGuardedTick(
   transaction: Transaction,
@@ -39,7 +39,7 @@ export async function makeGuardedTick(
   run: (tx: WatchedTx) => Promise<void>,
 ): Promise<Clock> {
   const { passes = [], isAutomatic, isTrial } = head.clearance ?? {};
-  // They are read first, so a protection judges its own change as it was.
+  // Read the protections first, so that a change to a protection is checked against its old settings.
   const protections = isAutomatic ? [] : await transaction.readProtections();
   const isPassed = ({ protection: { id, tick }, isRoutine }: Hit) =>
     passes.some((pass) => pass.id === id && pass.tick === tick && (isRoutine || !pass.onlyRoutine));
@@ -58,7 +58,7 @@ export async function makeGuardedTick(
     if (isTrial || held.length > 0) throw new HeldError(held);
   });
 
-  /** Notes what the keys do not tell. */
+  /** Records the details that the change keys do not reveal. */
   async function watch({ rows }: Tx, seen: Seen, mutation: PackedMutation): Promise<void> {
     const [table = ''] = mutation.kind.split('.');
     if (table === 'collection' && protections.length > 0) seen.collections ??= await rows.find('collections');
@@ -116,7 +116,7 @@ async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
     if (task !== undefined && isLive(task)) tasks.push(task);
   }
   return {
-    // What the guard cannot judge counts as a change for everybody.
+    // Treat a change that the guard cannot classify as affecting every minion.
     scopes: hasUnknown ? ['base'] : idsOf('scope:'),
     collections: [seen.collections ?? collections, collections],
     minions: await readSides(tx, 'minions', idsOf('minion:')),
@@ -126,7 +126,7 @@ async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
   };
 }
 
-/** Records that this tick has changed, as they were and as they are. */
+/** Reads the before and after states of records that this tick changed. */
 async function readSides<T extends keyof Remembered>({ rows, tick }: Tx, table: T, keys: readonly string[]) {
   type Side = Remembered[T] | undefined;
   const sides = new Map<string, readonly [Side, Side]>();

@@ -12,14 +12,13 @@ import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
 type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
-/** Only the files of a repository make these. */
+/** Only applying a repository's files produces these changes. */
 type OfRepository =
   | ('pillar.delete' | 'collection.delete' | 'schema.delete' | 'minion.ruled')
   | ('scope.requireUnchanged' | 'repository.applied');
-/** A proposal of a rule is staged with the memberships that it gives. */
+/** A proposed rule is staged together with the memberships that it produces. */
 type OfProposal = 'collection.rule';
 
-/** What an import may change. */
 export type ImportChange = Exclude<
   Extract<Mutation, { kind: Additions | OfRepository | OfProposal }>,
   { kind: 'token.put' | 'repository.put' | 'protection.put' }
@@ -29,23 +28,26 @@ export type PackedChange = Packed<ImportChange>;
 
 export type MinionChange = Extract<PackedMutation, { kind: 'minion.put' | 'minion.ruled' }>;
 
-/** A minion with a quota must count those before it, so it is put alone. */
+/** A minion that is subject to a quota must count the ones before it, so it cannot be written in bulk. */
 const isPlainMinionChange = (change: PackedMutation): change is MinionChange =>
   change.kind === 'minion.ruled' || (change.kind === 'minion.put' && change.maxOfMaster === undefined);
 
-/** The staged changes of one import, as an adapter keeps them. */
+/** An adapter's access to the staged changes of one import. */
 export type Staged = {
-  /** How many there are; undefined: there is no such import. */
+  /** Returns the number of staged changes, or undefined if the import does not exist. */
   count(): Await<number | undefined>;
-  /** One of these keys, under which it brings a value in. */
+  /** Returns one of these keys that encrypts a staged value, if any does. */
   findKid(kids: readonly string[]): Await<string | undefined>;
-  /** All but the new and the changed pillars, in their order. */
+  /** Yields all changes except pillar creations and updates, in order. */
   readOthers(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
-  /** Has the effect of applying each, with fewer queries. */
+  /** Equivalent to applying each change, but with fewer queries. */
   putMinions?(tx: Tx, changes: readonly MinionChange[]): Promise<void>;
-  /** Creates and changes the pillars, many at a time. @throws what tells that a pillar is not as expected any more */
+  /**
+   * Creates and updates the staged pillars in bulk.
+   * @throws ColonnadeError if a pillar is no longer as expected
+   */
   movePillars(tx: Tx): Promise<void>;
-  /** From then on there is no such import. */
+  /** Deletes the import. */
   forget(): Await<void>;
 };
 
@@ -55,15 +57,21 @@ export function packChanges(
   packValue: (value: Value) => unknown,
 ): PackedChange[] {
   if (changes.length > LIMITS.importStageRows) {
-    throw new ColonnadeError('bad_request', `at most ${LIMITS.importStageRows} changes are staged at a time`);
+    throw new ColonnadeError(
+      'bad_request',
+      `at most ${LIMITS.importStageRows} changes can be staged at a time`,
+    );
   }
   return changes.map((change) => packMutation(change, packValue) as PackedChange);
 }
 
 export type ImportBatch = WriteHead & {
-  /** How many changes were staged, so that nothing is applied in part. */
+  /** The expected number of staged changes, which prevents a partial import. */
   changes: number;
-  /** Changes without a pillar value that follow the staged ones. Unlike those, they can differ in the next try. */
+  /**
+   * Changes to apply after the staged ones. They carry no pillar values and, unlike staged changes, can differ on a
+   * retry.
+   */
   last?: readonly ImportChange[];
   events: readonly OutboxDraft[];
 };
@@ -103,7 +111,7 @@ export async function applyImport(
   });
 }
 
-/** Somebody wrote between the comparison and the switch. */
+/** The error for a write that happened between comparing an import and applying it. */
 export function estateChanged(): ColonnadeError {
   return new ColonnadeError(
     'precondition_failed',
@@ -111,7 +119,7 @@ export function estateChanged(): ColonnadeError {
   );
 }
 
-/** Expectations that are broken at the switch are about the estate, not about one record of the request. */
+/** Reports a failed expectation as a change to the estate, because no single record of the request is at fault. */
 function asImportError(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   return thrown.code === 'already_exists' || thrown.code === 'precondition_failed' ? estateChanged() : thrown;

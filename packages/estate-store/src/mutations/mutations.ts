@@ -33,7 +33,7 @@ const HANDLERS: Handlers<Mutation> = {
   ...protectionMutations,
 };
 
-/** @throws ColonnadeError what the mutation says of itself; what it has changed by then is for the caller to undo */
+/** @throws ColonnadeError as documented for each mutation. The caller must roll back any partial changes */
 export async function applyMutation(tx: WatchedTx, mutation: PackedMutation): Promise<void> {
   await tx.watch?.(mutation);
   await HANDLERS[mutation.kind](tx, mutation as never);
@@ -47,13 +47,16 @@ export function packMutation(mutation: Mutation, packValue: (value: Value) => un
   return packed as PackedMutation;
 }
 
-/** The value of a pillar that this brings in. */
+/** Returns the pillar value that a mutation writes, if any. */
 export function pillarValueOf(mutation: Mutation): Value | undefined {
   const fields = 'record' in mutation ? mutation.record : mutation;
   return 'value' in fields ? fields.value : undefined;
 }
 
-/** What it changes: one record is changed at most once in a batch, so that (record, tick) names one state of it. */
+/**
+ * Identifies the record that a mutation changes. A batch may change a record only once, so that (record, tick)
+ * identifies one state.
+ */
 export function recordKey(mutation: PackedMutation): string {
   const type = mutation.kind.slice(0, mutation.kind.indexOf('.'));
   const record: Record<string, unknown> = 'record' in mutation ? mutation.record : mutation;

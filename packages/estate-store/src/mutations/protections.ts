@@ -7,17 +7,22 @@ import type { Expect, Handlers, Tx } from './tx.ts';
 export type ProtectionDraft = Omit<ProtectionRecord, 'createdTick' | 'tick'>;
 
 export type ProtectionMutation =
-  /** Its collection and its repository must exist (not_found). Refused (conflict) while reviews are off. */
+  /** The collection and repository must exist (not_found). Fails with `conflict` while reviews are off. */
   | { kind: 'protection.put'; expect: Expect; record: ProtectionDraft }
   | { kind: 'protection.delete'; id: string; expect: number }
-  /** A new open one brings its `content`, which is dropped when it ends. Refused (conflict) while reviews are off. */
+  /**
+   * A new open proposal includes its `content`, which is deleted when the proposal ends. Creating one fails with
+   * `conflict` while reviews are off.
+   */
   | {
       kind: 'proposal.put';
       expect: number | 'absent';
       record: Omit<ProposalRecord, 'tick'>;
       content?: string;
     }
-  /** Changes nothing here. It shows the guard that crypto-kms is to rotate a CA whose certificates these scopes hold. */
+  /**
+   * Writes nothing. It tells the guard that crypto-kms is about to rotate a CA whose certificates are in these scopes.
+   */
   | { kind: 'authority.rotate'; id: string; step: number; scopes: readonly string[] };
 
 export const protectionMutations: Handlers<ProtectionMutation> = {
@@ -53,7 +58,9 @@ export const protectionMutations: Handlers<ProtectionMutation> = {
   async 'authority.rotate'() {},
 };
 
-/** A proposal may hold the plain value of a pillar that is sealed or purged now. */
+/**
+ * Closes the open proposals for a pillar that was just encrypted or purged, because they may contain its plain value.
+ */
 export async function closeProposalsOf({ rows, tick }: Tx, pid: string): Promise<void> {
   for (const { id, pids } of await rows.find('proposals', { where: { state: 'open' } })) {
     if (!pids.includes(pid)) continue;

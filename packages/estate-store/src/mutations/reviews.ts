@@ -8,9 +8,9 @@ import type { Expect, Handlers } from './tx.ts';
 export type RepositoryDraft = Pick<RepositoryRecord, 'id' | 'owner' | 'owns' | 'trusts'>;
 
 export type ReviewMutation =
-  /** Switching them off is refused (conflict) while there is a record that needs them. */
+  /** Turning reviews off fails with `conflict` while any record needs them. */
   | { kind: 'reviews.switch'; isOn: boolean }
-  /** What it has applied stays. Refused (conflict) while reviews are off. */
+  /** Keeps the record of the last applied commit. Fails with `conflict` while reviews are off. */
   | { kind: 'repository.put'; expect: Expect; record: RepositoryDraft }
   | { kind: 'repository.applied'; id: string; expect: number; commit: string; comparedTick: number }
   | { kind: 'repository.delete'; id: string; expect: number | undefined };

@@ -7,9 +7,9 @@ import type { Expect, Handlers, Tx } from './tx.ts';
 
 export type SchemaDraft = Omit<SchemaRecord, 'updatedBy' | 'updatedAtMs' | 'tick'>;
 
-/** Each files the change key of its scope, as a pillar of that scope does. */
+/** Like a pillar mutation, each of these records the change key of its scope. */
 export type SchemaMutation =
-  /** Refused (conflict) while reviews are off, because earlier programs would write past the schema. */
+  /** Fails with `conflict` while reviews are off, because earlier releases would write without checking the schema. */
   | { kind: 'schema.put'; expect: Expect; record: SchemaDraft }
   | { kind: 'schema.delete'; id: string; expect: number | undefined };
 
@@ -22,7 +22,7 @@ export const schemaMutations: Handlers<SchemaMutation> = {
     checkExpect('schema', found, expect);
     const most = LIMITS.pillarSchemas;
     if (found === undefined && (await rows.count('schemas', {}, most)) === most)
-      throw new ColonnadeError('too_large', `an estate has at most ${most} schemas; delete some first`);
+      throw new ColonnadeError('too_large', `an estate can have at most ${most} schemas; delete some first`);
     await changeScope(tx, record);
     await keepFormer(tx, 'schemas', found);
     await rows.put('schemas', { ...record, updatedBy, updatedAtMs, tick });
@@ -36,7 +36,7 @@ export const schemaMutations: Handlers<SchemaMutation> = {
   },
 };
 
-/** Call it while the collection still exists. */
+/** Must be called while the collection still exists. */
 export async function deleteSchemasOf(tx: Tx, collectionId: string): Promise<void> {
   for (const found of await tx.rows.find('schemas', { where: { collectionId } }))
     await deleteSchema(tx, found);

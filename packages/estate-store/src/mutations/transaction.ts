@@ -5,22 +5,22 @@ import type { Basis } from '../rules/claims.ts';
 import type { Clearance } from '../rules/protection.ts';
 import type { Packed, Tx } from './tx.ts';
 
-/** What a batch and an import have in common. */
+/** The fields shared by batches and imports. */
 export type WriteHead = {
-  /** User sub or service name; becomes createdBy/updatedBy. */
+  /** The user's sub or the service's name, stored as `createdBy` and `updatedBy`. */
   by: string;
   /** Milliseconds since the epoch. */
   atMs: number;
-  /** Why the user writes it. */
+  /** The user's reason for the change. */
   reason?: string | undefined;
   clearance?: Clearance | undefined;
-  /** Without it, the write makes no claims and no claim can refuse it. */
+  /** A write without a basis makes no claims, and cannot be refused because of another's. */
   basis?: Basis | undefined;
 };
 
 export type BatchHead = WriteHead & { events: readonly Packed<OutboxDraft>[] };
 
-/** An open transaction, as an adapter has it. */
+/** An open transaction, implemented by each adapter. */
 export type Transaction = {
   rows: Rows;
   readClock(): Await<Clock>;

@@ -3,9 +3,9 @@ import type { Rows } from '../records/rows.ts';
 import { checkRetention, cutOf, TRIM_PILLARS, TRIM_VERSIONS } from '../rules/retention.ts';
 
 /**
- * One batch of a trimming. It needs no transaction: it removes only old versions, which nothing but a purge writes
- * again. That a pillar is forgotten is stored before its versions go.
- * @returns how many versions were removed, and the pid to go on after; undefined when all were looked at
+ * Trims one batch of history. This needs no transaction, because it removes only old versions, which only a purge ever
+ * modifies. The history floor is raised before a deleted pillar's versions are removed.
+ * @returns the number of versions removed, and the pid to continue after (undefined when done)
  */
 export async function trimHistory(
   rows: Rows,
@@ -21,14 +21,16 @@ export async function trimHistory(
       return { removed, next: removed === TRIM_VERSIONS ? (done ?? '') : undefined };
     }
     removed += await trimOne(rows, next.pid, retention, TRIM_VERSIONS - removed);
-    // The pillar may have more to remove: the next batch begins with it.
+    // This pillar may have more versions to remove, so the next batch starts with it.
     if (removed === TRIM_VERSIONS) return { removed, next: done ?? '' };
     done = next.pid;
   }
   return { removed, next: done };
 }
 
-/** Former minions, collections and masters go after the versions of pillars, and only for their age. */
+/**
+ * Trims the former states of minions, collections and masters, by age only. Runs after the pillar versions are trimmed.
+ */
 async function trimFormer(rows: Rows, { beforeMs }: Retention, room: number): Promise<number> {
   if (beforeMs === undefined) return 0;
   const old = await rows.find('former', { where: { endedAtMs: { below: beforeMs } }, limit: room });

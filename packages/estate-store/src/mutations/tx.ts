@@ -4,22 +4,25 @@ import type { JsonField } from '../records/records.ts';
 import type { Await, Rows } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
 
-/** `tick` a record must have now; `absent`: it must not exist; undefined: it must exist. */
+/**
+ * The tick that a record must have. `absent` means that it must not exist, and undefined that it must exist at any
+ * tick.
+ */
 export type Expect = number | 'absent' | undefined;
 
-/** What a mutation gets: the open transaction and what is the same for the whole batch. */
+/** The context of a mutation: the open transaction, and the values shared by the whole batch. */
 export type Tx = {
   rows: Rows;
   pillars: Pillars;
-  /** The tick this batch makes. */
+  /** The tick of this batch. */
   tick: number;
   by: string;
   atMs: number;
-  /** Files the change, so that readers drop exactly what they cached under this key. */
+  /** Records a change key, so that readers drop exactly what they cached under it. */
   change(key: ChangeKey): void;
 };
 
-/** A mutation as it is applied: the values of pillars are as the adapter keeps them, all others are text. */
+/** A mutation ready to apply. Pillar values are in the adapter's stored form, and all other values are text. */
 export type Packed<M> = {
   [F in keyof M]: F extends 'record'
     ? Packed<M[F]>
@@ -30,40 +33,42 @@ export type Packed<M> = {
         : M[F];
 };
 
-/** What a packed value no longer shows. */
+/** Facts about a value that cannot be seen once it is packed. */
 type OfValue = { isOutline?: true };
 
-/** What applies each of these mutations. */
 export type Handlers<M extends { kind: string }> = {
   readonly [K in M['kind']]: (tx: Tx, mutation: Packed<Extract<M, { kind: K }>> & OfValue) => Promise<void>;
 };
 
-/** A pillar without what the write itself says of it. */
+/** A pillar without the fields that the write fills in. */
 export type PillarDraft = PillarPlace & Pick<PillarRecord, 'pid' | 'isSecret'> & { value: Value };
 
 /** A pillar as it was before a change. */
 export type Before = Pick<PillarRecord, 'pillarenv' | 'isSecret' | 'tick'>;
 
-/** Pillars with their versions, as an adapter writes them. Each change has the tick, the user and the time of the batch. */
+/** An adapter's write operations on pillars and their versions. Each change gets the batch's tick, user and time. */
 export type Pillars = {
-  /** Versions remember the pids that are gone. */
+  /** Also true for deleted pillars, because their versions remain. */
   isUsed(pid: string): Await<boolean>;
-  /** The newest version, also of a pillar that is gone. */
+  /** Returns the newest version, even of a deleted pillar. */
   last(pid: string): Await<Pick<PillarRecord, 'tick' | 'createdBy' | 'createdAtMs'> | undefined>;
-  /** With its first version. @throws ColonnadeError already_exists | conflict (pid used before) */
+  /**
+   * Inserts a pillar and its first version.
+   * @throws ColonnadeError already_exists | conflict (pid used before)
+   */
   insert(draft: Packed<PillarDraft>, made: { by: string; atMs: number }, op: VersionOp): Await<void>;
   /**
-   * With a version of what it is then. Nothing is changed when there is none.
-   * @returns what it was: a refusal that comes after it undoes the change with the whole batch
+   * Updates a pillar and records a version. Does nothing if the pillar does not exist.
+   * @returns the previous state, which is safe to check afterward because a refusal rolls back the whole batch
    * @throws ColonnadeError already_exists
    */
   change(pid: string, change: Partial<Packed<PillarDraft>>, op: VersionOp): Await<Before | undefined>;
-  /** Leaves a version of its last contents. */
+  /** Deletes a pillar and records a version with its last contents. */
   delete(pid: string): Await<Before | undefined>;
-  /** With its whole history. */
+  /** Deletes a pillar and its whole history. */
   purge(pid: string): Await<Before | undefined>;
-  /** Empties the values of versions: the plain ones and outlines, or all but the one it is now. */
+  /** Erases the values of either the plain versions and outlines, or all versions except the current one. */
   empty(pid: string, which: 'plain' | 'earlier'): Await<void>;
-  /** Whether a scope changed after a tick; undefined: nobody knows any more. */
+  /** Whether a scope changed after a tick, or undefined if that is no longer known. */
   hasChanged(pillarenv: string, since: number): Await<boolean | undefined>;
 };

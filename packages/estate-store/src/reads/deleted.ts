@@ -2,10 +2,13 @@ import type { PillarVersion } from '../records/pillars.ts';
 import type { Rows } from '../records/rows.ts';
 import { checkLimit, type Page, type PageAsk } from '../rules/page.ts';
 
-/** Versions looked at for one page. No index has the deletions, so this bounds the time of a read. */
+/** The number of versions scanned per page. Deletions have no index, so this bounds the time of a read. */
 const SLICE = 2000;
 
-/** Pillars whose last version is their deletion. @throws ColonnadeError `bad_request` for a wrong limit */
+/**
+ * Lists the pillars whose last version is a deletion.
+ * @throws ColonnadeError `bad_request` for an invalid limit
+ */
 export async function listDeleted(
   rows: Rows,
   { name }: { name?: string },

@@ -1,14 +1,14 @@
 import { formerPrefix, type Remembered, type State, tickKey } from '../records/former.ts';
 import type { Rows } from '../records/rows.ts';
 
-/** The states of a record that are kept, the oldest first. */
+/** Returns the stored states of a record, oldest first. */
 export async function readStates<T extends keyof Remembered>(
   rows: Rows,
   table: T,
   key: string,
 ): Promise<State<Remembered[T]>[]> {
   const prefix = formerPrefix(table, key);
-  // The colon follows the digits.
+  // ":" sorts right after the digits.
   const former = await rows.find('former', { where: { id: { above: prefix, below: `${prefix}:` } } });
   const states = former.map(
     ({ was, tick, endedBy: by, endedAtMs: atMs, isDeleted }): State<Remembered[T]> => ({

@@ -12,7 +12,7 @@ import { createPickReads } from './picks.ts';
 import { createRecordReads, type Read, type RecordReads, readPage } from './records.ts';
 import { findScopeChange, readScopeHistory, readScopePage } from './scope-history.ts';
 
-/** The reads of the port that are the same on every database. */
+/** The reads that are implemented the same way on every database. */
 type Reads = RecordReads &
   PickReads &
   Pick<
@@ -24,7 +24,7 @@ type Reads = RecordReads &
 
 /**
  * @param read runs one query
- * @param readMoment runs several that see the same moment
+ * @param readMoment runs several queries against the same snapshot
  */
 export function createReads(
   read: Read,
@@ -80,21 +80,23 @@ export function createReads(
   };
 }
 
-/** Pillars that another program wrote and nobody adopted have no pid, and are not listed. */
+/** Another program's pillars have no pid until they are adopted, and are not listed. */
 function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageAsk) {
-  // Minions have nearly all pillars. With a condition on the target, MongoDB takes the index that skips them.
+  // Nearly all pillars belong to minions. A condition on the target makes MongoDB use the index that skips them.
   const tgtId = rest.tgtId ?? (tgtTypes.includes('minion') ? undefined : { from: '' });
   const where = { ...rest, tgtId, ofMaster: master, tgtType: tgtTypes };
   return readPage(rows, 'pillars', where, { ...page, after: page.after ?? '' });
 }
 
-/** On MongoDB, an earlier program leaves the index's field behind when it replaces a value. */
+/**
+ * Rechecks each value, because on MongoDB an earlier release leaves the indexed flag set when it replaces an outline.
+ */
 async function listOutlines(rows: Rows, page: PageAsk) {
   const found = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
   return { ...found, rows: found.rows.filter(({ value }) => hasOutline(value)) };
 }
 
-/** Only the named scopes or the next slice are looked at, so that the time does not grow with the estate. */
+/** Scans only the named scopes or the next slice, so that the time does not grow with the estate. */
 async function searchPillars(
   rows: Rows,
   search: PillarSearch,
@@ -112,7 +114,7 @@ async function searchPillars(
     value: { contains: value },
     ...(value === undefined ? {} : { isSecret: false }),
   };
-  // Scopes have an index. MongoDB cannot compare values, so a search for one goes by slices.
+  // Scopes are indexed. MongoDB cannot match values, so a value search scans slice by slice.
   if (pillarenvs !== undefined && value === undefined)
     return await readPage(rows, 'pillars', where, { after, limit });
   const found = await rows.search(where, { after, limit, among: SEARCH_SLICE });
@@ -121,7 +123,7 @@ async function searchPillars(
   return { rows: first, next: first.length === limit ? first.at(-1)?.pid : found.last };
 }
 
-/** The outlines of a slice that hold a text. Their `$enc` is not searched. */
+/** Finds the outlines in a slice that contain a string. Their `$enc` is not searched. */
 async function searchOutlines(rows: Rows, where: Where, part: string, after: string) {
   const ofOutlines = { ...where, value: {}, isSecret: true, hasOutline: true };
   const found = await rows.search(ofOutlines, { after, limit: SEARCH_SLICE, among: SEARCH_SLICE });
@@ -131,7 +133,7 @@ async function searchOutlines(rows: Rows, where: Where, part: string, after: str
   });
 }
 
-/** Root first, the collection itself last. */
+/** Returns the path from the root to the collection. */
 async function readBranch(rows: Rows, id: string): Promise<CollectionRecord[]> {
   const branch: CollectionRecord[] = [];
   for (let at: string | undefined = id; at !== undefined && branch.length <= LIMITS.collectionDepth; ) {

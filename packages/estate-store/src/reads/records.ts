@@ -7,9 +7,9 @@ export type Read = <T>(run: (rows: Rows) => Await<T>) => Promise<T>;
 
 export type MinionFilter = {
   master?: string;
-  /** A part of the id, with A to Z in either case. */
+  /** A substring of the ID. ASCII letters match in either case. */
   search?: string;
-  /** Direct members of any of these. */
+  /** Only direct members of any of these collections. */
   collections?: readonly string[];
 };
 export type TaskFilter = { templateId?: string; state?: TaskState };
@@ -19,7 +19,7 @@ const COUNT_MAX = 1_000_000;
 
 export type RecordReads = ReturnType<typeof createRecordReads>;
 
-/** The part of the port that reads records, on every database. Pages and lists are in the order of their keys. */
+/** The record reads shared by all databases. Pages and lists are in key order. */
 export function createRecordReads(read: Read) {
   const page = <T extends Table>(table: T, where: Where, ask: PageAsk) =>
     read((rows) => readPage(rows, table, where, ask));
@@ -35,8 +35,8 @@ export function createRecordReads(read: Read) {
     hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
     countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
     /**
-     * Pillars of all minions and of collections whose names begin with the prefix. Those of single minions are left out:
-     * they are most of the store, and SQLite would read them all.
+     * Counts the base and collection pillars whose names start with the prefix. Minions' own pillars are left out,
+     * because they make up most of the store and SQLite would read them all.
      */
     countPillarsNamed: (prefix: string) =>
       read((rows) =>
@@ -54,7 +54,7 @@ export function createRecordReads(read: Read) {
     listServices: (ask: PageAsk) => page('services', {}, ask),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
     listSchemas: (ask: PageAsk) => page('schemas', {}, ask),
-    /** @param names of pillars. Left out: any */
+    /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
     hasReviews: () => read((rows) => rows.hasReviews()),
     getRepository: (id: string) => read((rows) => rows.get('repositories', id)),
@@ -62,7 +62,7 @@ export function createRecordReads(read: Read) {
     getProtection: (id: string) => read((rows) => rows.get('protections', id)),
     listProtections: () => read((rows) => rows.find('protections')),
     getProposal: (id: string) => read((rows) => rows.get('proposals', id)),
-    /** The newest first. */
+    /** Lists proposals, newest first. */
     listProposals: (state: ProposalState | undefined, { after: below, limit }: PageAsk) =>
       read(async (rows) => {
         checkLimit(limit);

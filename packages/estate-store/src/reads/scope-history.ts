@@ -3,11 +3,11 @@ import type { VersionMark } from '../records/pillars.ts';
 import type { Rows } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 
-/** What a scope held: the pillars that ever stood in it, and their versions without values, of one moment. */
+/** Consistent reads of a scope's history: the pillars that were ever in it, and their versions without values. */
 
-/** Pillars whose versions are asked for at once. */
+/** The number of pillars whose versions are read in one query. */
 const PIDS_AT_ONCE = 500;
-/** Versions of one pillar, on the average, up to which all of them are read at once. */
+/** If pillars average at most this many versions, one query reads them all. */
 const VERSIONS_EACH = 10;
 
 export async function readScopeHistory(
@@ -47,7 +47,7 @@ export async function readScopePage(
   if (all.length <= max) {
     for (const versions of Map.groupBy(all, ({ pid }) => pid).values()) marks.push(...pick(versions, ask.at));
   } else {
-    // Pillars with long histories: three versions of each are found by the key.
+    // The histories are long, so look up just three versions of each pillar by key.
     for (const pid of pids) {
       const first = await rows.find('marks', { where: { pid }, limit: 1 });
       const then = { pid, tick: { upTo: ask.at } };
@@ -59,7 +59,9 @@ export async function readScopePage(
   return { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor(), marks, next };
 }
 
-/** Picks from ordered versions the first, the last up to a tick, and the last, each once. */
+/**
+ * Picks the first version, the last one up to a tick, and the newest, without duplicates. `versions` must be sorted.
+ */
 function pick(versions: readonly VersionMark[], at: number): VersionMark[] {
   const then = versions.findLast(({ tick }) => tick <= at);
   const kept = [versions[0], then, versions.at(-1)].filter((one) => one !== undefined);

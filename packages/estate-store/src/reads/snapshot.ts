@@ -4,7 +4,7 @@ import type { Clock } from '../records/traces.ts';
 import { changedWithoutReading, MAX_CHANGED, type ReadClock } from '../rules/clock.ts';
 import { minionCursor } from '../rules/page.ts';
 
-/** The snapshot where the clock tells all that is asked for; undefined: there is more to read. */
+/** Returns the snapshot if the clock alone answers the query, or undefined if rows must be read. */
 export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSnapshot | undefined {
   const { scopes, masters, minions, tasks = [], inventories = [] } = query;
   if (
@@ -19,7 +19,7 @@ export function snapshotOfClock(clock: ReadClock, query: EstateQuery): EstateSna
   return { clock: { incarnation, tick }, changed, collections: undefined, ...none };
 }
 
-/** Reads one snapshot, one query after the other: a transaction or a session takes no two at once. */
+/** Reads one snapshot. The queries run in sequence, because a transaction or session cannot run two at once. */
 export async function readSnapshot(
   rows: Rows,
   clock: ReadClock,

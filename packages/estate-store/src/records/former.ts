@@ -1,6 +1,6 @@
 import type { CollectionRecord, MasterRecord, MinionRecord, SchemaRecord } from './records.ts';
 
-/** The records that have a history beside pillars, by their tables. */
+/** The records other than pillars that have a history, by table. */
 export type Remembered = {
   minions: MinionRecord;
   collections: CollectionRecord;
@@ -8,19 +8,19 @@ export type Remembered = {
   schemas: SchemaRecord;
 };
 
-/** A record as it was or is. */
+/** A past or current state of a record. */
 export type State<R> = {
   record: R;
-  /** Undefined: it is the present one. */
+  /** Undefined for the current state. */
   end: { tick: number; by: string; atMs: number; isDeleted: boolean } | undefined;
 };
 
-/** No key holds a control character, so no prefix begins with another. */
+/** Keys contain no control characters, so the newline ensures that one record's prefix never matches another's. */
 export function formerPrefix(table: keyof Remembered, key: string): string {
   return `${table}:${key}\n`;
 }
 
-/** A tick as text that sorts like the number. */
+/** Formats a tick as a string that sorts numerically. */
 export function tickKey(tick: number): string {
   return String(tick).padStart(16, '0');
 }

@@ -1,11 +1,11 @@
 import type { TgtType } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 
-/** Where a pillar stands. No two have the same. */
+/** The location of a pillar, which is unique. */
 export type PillarPlace = { tgtType: TgtType; tgtId: string; pillarenv: string; name: string };
 
 export type PillarRecord = PillarPlace & {
-  /** Stable identity of a pillar; never reused, also not when the pillar is made again. */
+  /** The pillar's stable identity. It is never reused, even if the pillar is deleted and recreated. */
   pid: string;
   /** The plain value, or `{ "$enc": … }` when isSecret. */
   value: Value;
@@ -15,11 +15,11 @@ export type PillarRecord = PillarPlace & {
   /** Milliseconds since the epoch. */
   createdAtMs: number;
   updatedAtMs: number;
-  /** Tick of the last change: with the pid it makes the ETag. */
+  /** The tick of the last change. Together with the pid, it forms the ETag. */
   tick: number;
 };
 
-/** `move`: another name, target or both. `restore`: what an earlier version says, also of a pillar that was deleted. */
+/** `move` changes the name, the target or both. `restore` brings back an earlier version, even of a deleted pillar. */
 export type VersionOp = 'create' | 'update' | 'delete' | 'move' | 'restore';
 
 /** A purged version keeps everything but its value, which is null. */
@@ -31,5 +31,8 @@ export type VersionMark = Pick<
   'pid' | 'tick' | 'op' | 'purged' | 'tgtType' | 'tgtId' | 'pillarenv' | 'name' | 'isSecret' | 'updatedAtMs'
 >;
 
-/** The newest deletion whose pillar is forgotten whole: before it a scope may have held what nobody knows of. */
+/**
+ * The latest deletion whose pillar has been dropped from the history. A scope's contents before this point are not
+ * fully known.
+ */
 export type HistoryFloor = { tick: number; atMs: number };

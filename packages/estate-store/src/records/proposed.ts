@@ -2,13 +2,16 @@ import type { Mutation } from '../mutations/mutations.ts';
 import { packFields, packText, unpackFields } from './text.ts';
 import type { OutboxDraft } from './traces.ts';
 
-/** A write that was stopped before the store. */
+/** A write that was held back before it was stored. */
 export type Proposed = {
   mutations: readonly Mutation[];
   events: readonly OutboxDraft[];
 };
 
-/** The text that is kept of a proposed write. Its further fields must be plain JSON. @throws ColonnadeError `value_invalid` */
+/**
+ * Serializes a proposed write for storage. Any additional fields must be plain JSON.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function writeProposed(proposed: Proposed): string {
   return JSON.stringify(mapFields(proposed, (fields) => packFields(fields, packText)));
 }

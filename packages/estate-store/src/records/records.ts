@@ -10,17 +10,17 @@ import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
 import type { FormerRow, KeptAnswer, Lease, NoteRow, OutboxRow } from './traces.ts';
 
 /**
- * The one description of what an estate keeps: first the records, then how each of their fields is kept. Columns, documents,
- * copies and rights follow from it.
+ * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,
+ * copies and privileges are derived from it.
  */
 
 export type CollectionRecord = {
   id: string;
   name: string;
   parentId: string | undefined;
-  /** User sub; the whole tree below a root collection has one owner. */
+  /** The owner's user sub. All collections in a tree have the same owner. */
   owner: string;
-  /** Canonical JSON of the rule that makes minions members; absent: there is none. */
+  /** The membership rule as canonical JSON, if there is one. */
   rule?: string;
   tick: number;
 };
@@ -28,12 +28,12 @@ export type CollectionRecord = {
 export type MasterRecord = {
   /** The logical master id; a failover group shares one. */
   id: string;
-  /** Plain environments its minions may ask for, beside `base`. */
+  /** The plain environments that the master's minions may request, besides `base`. */
   envs: readonly string[];
-  /** jti of the tokens that are valid now. */
+  /** The jti of each currently valid token. */
   tokenIds: readonly string[];
   onUnknownMinion: 'register' | 'refuse';
-  /** Its minions get only what their hooks accepted. Absent: they get the present pillars. */
+  /** If set, minions get only the pillars that their hooks accepted. Otherwise they get the current pillars. */
   serve?: 'generation';
   tick: number;
 };
@@ -41,7 +41,7 @@ export type MasterRecord = {
 export type MinionRecord = {
   master: string;
   id: string;
-  /** Direct memberships, those by rule (`byRule`; absent: none) before those by name: a later one wins. */
+  /** Direct memberships, where later ones win. Memberships by rule (also listed in `byRule`) come before named ones. */
   collections: readonly string[];
   byRule?: readonly string[];
   registeredBy: string;
@@ -55,30 +55,30 @@ export type ApiTokenRecord = {
   /** Hex SHA-256 of the whole token; the token has 256 random bits, so no salt is needed. */
   hash: string;
   sub: string;
-  /** For the whole estate. */
+  /** Roles that apply to the whole estate. */
   roles: readonly Role[];
-  /** For parts of it. */
+  /** Roles that apply to a part of the estate. */
   scopedRoles: readonly ScopedRole[];
   createdAtMs: number;
   expiresAtMs: number | undefined;
-  /** Written now and then, outside of the clock: see `noteTokenUse`. */
+  /** Updated occasionally, without advancing the clock. See `noteTokenUse`. */
   lastUsedAtMs: number | undefined;
-  /** This person or job signed in at an issuer. Absent: the token is no such sign-in. */
+  /** The person or job that signed in through an issuer. Absent if the token did not come from such a sign-in. */
   identity?: SignInIdentity;
-  /** This signed-in person created the token, or the first token that led to it. */
+  /** The signed-in person who created this token, or the first token in the chain that led to it. */
   madeBy?: SignInIdentity;
-  /** The API token that was traded for this sign-in. */
+  /** The API token that was exchanged for this sign-in. */
   parentId?: string;
-  /** The tokens that led to this one, as text that pillar-api reads. */
+  /** The chain of tokens that led to this one, serialized by pillar-api. */
   makers?: string;
   tick: number;
 };
 
 export type TemplateRecord = {
   id: string;
-  /** For people. */
+  /** The display name. */
   name: string;
-  /** A JSON Schema; what is one is for the caller to say. */
+  /** A JSON Schema. The store does not validate it. */
   schema: Value;
   createdBy: string;
   updatedBy: string;
@@ -106,11 +106,14 @@ export type TaskRecord = TaskTargets & {
   /** Milliseconds since the epoch. */
   createdAtMs: number;
   updatedAtMs: number;
-  /** From then on nobody gets its pillars, whatever its state; undefined: as long as it has not ended. */
+  /**
+   * After this time no minion gets the task's pillars, whatever its state. If undefined, they are served until the task
+   * ends.
+   */
   expiresAtMs: number | undefined;
-  /** When it came to one of the states that are an end. */
+  /** When the task reached an end state. */
   endedAtMs: number | undefined;
-  /** Which token its minions get, as text that pillar-api reads. Absent: none. */
+  /** The token that the task's minions get, if any, serialized by pillar-api. */
   delivery?: string;
   tick: number;
 };
@@ -123,83 +126,86 @@ export type InventoryRecord = {
   receivedBy: string;
   /** Milliseconds since the epoch. */
   receivedAtMs: number;
-  /** Its minion is registered with the master. False: it waits for somebody to accept it. */
+  /** True if the minion is registered with the master, false while it is waiting to be accepted. */
   accepted: boolean;
-  /** The tick at which it was last received or accepted. */
+  /** The tick at which the inventory was last received or accepted. */
   tick: number;
 };
 
 export type ServiceRecord = {
-  /** Its name. */
+  /** The service's name. */
   id: string;
-  /** What it may publish; what that says is for the caller. */
+  /** The event types that the service may publish. The store does not interpret them. */
   types: Value;
-  /** Ids of the enrolments that count now. */
+  /** The IDs of the currently valid enrolments. */
   enrolmentIds: readonly string[];
-  /** What it receives, as text that pillar-api reads. */
+  /** The events that the service receives, serialized by pillar-api. */
   subscription?: string;
   tick: number;
 };
 
-/** A folder in git whose files say what some scopes hold. */
+/** A folder in git whose files define the contents of some scopes. */
 export type RepositoryRecord = {
   id: string;
-  /** The user who owns the trees of collections that its files create. */
+  /** The user who owns the collection trees that the repository's files create. */
   owner: string;
   owns: readonly RepositoryScope[];
   trusts: readonly RepositoryTrust[];
-  /** The tick at which it got the scopes that it has now. Files that were pulled earlier may lack some. */
+  /** The tick at which the repository got its current scopes. Files that were pulled earlier may lack some of them. */
   ownsSince: number;
-  /** The last applied commit. The two ticks come with it. */
+  /** The last applied commit. `comparedTick` and `appliedTick` are set along with it. */
   appliedCommit?: string;
-  /** The clock of the estate with which that commit was compared. */
+  /** The estate's tick when that commit was compared with it. */
   comparedTick?: number;
   appliedTick?: number;
   tick: number;
 };
 
-/** What some minions get changes only with approvals. Users stand here by their names. */
+/** Requires approval for changes that affect certain minions. Users are listed by name. */
 export type ProtectionRecord = {
   id: string;
-  /** It covers the members of this collection and of all below it. Absent: all minions. */
+  /** The protection covers the members of this collection and its descendants, or all minions if absent. */
   collection?: string;
   approvers: readonly string[];
   approvals: number;
   /** The repository whose CI needs no approval. */
   via?: string;
-  /** They may make routine changes. */
+  /** Users who may make routine changes without approval. */
   trusted: readonly string[];
   onCall: readonly string[];
-  /** API tokens that count under their own names, although they are younger than the protection. */
+  /** API tokens that count under their own names, even though they were created after the protection. */
   tokens: readonly string[];
   createdTick: number;
   tick: number;
 };
 
-/** A write that waits for approvals, or has waited. */
+/** A write that is or was waiting for approval. */
 export type ProposalRecord = {
   /** Later proposals have greater ids. */
   id: string;
   state: ProposalState;
-  /** The stored pillars that it changes. */
+  /** The existing pillars that the proposal changes. */
   pids: readonly string[];
-  /** Its author, reason and approvals, as text that pillar-api reads. */
+  /** The author, reason and approvals, serialized by pillar-api. */
   about: string;
   tick: number;
 };
 
-/** What an open proposal would write, under its id. It stands apart, so that lists do not read values. */
+/**
+ * The content of an open proposal, under the proposal's ID. It is stored separately so that listing proposals reads no
+ * values.
+ */
 export type ProposedRow = { id: string; content: string; tick: number };
 
-/** What the merged pillar of one name must be, for the minions of `base` or of a collection. */
+/** The required shape of one merged pillar, for the minions of `base` or of a collection. */
 export type SchemaRecord = {
-  /** `schemaIdOf` its collection and its name. */
+  /** Derived from the collection and the name by `schemaIdOf`. */
   id: string;
-  /** Undefined: it stands in `base`. */
+  /** Undefined for a schema in `base`. */
   collectionId: string | undefined;
   name: string;
   isRequired: boolean;
-  /** The JSON Schema, as JSON. The store runs none. */
+  /** The JSON Schema, as JSON text. The store never evaluates it. */
   document: string;
   updatedBy: string;
   /** Milliseconds since the epoch. */
@@ -207,7 +213,7 @@ export type SchemaRecord = {
   tick: number;
 };
 
-/** What is kept alike: by a key, whole, with the tick of its last change. */
+/** The records that are all stored the same way: whole, under a key, with the tick of their last change. */
 export type Records = {
   collections: CollectionRecord;
   masters: MasterRecord;
@@ -226,25 +232,26 @@ export type Records = {
   notes: NoteRow;
 };
 
-/** All that makes an estate, beside its clock. */
+/** Everything that makes up an estate, apart from its clock. */
 export type RowOf = Records & {
   pillars: PillarRecord;
   versions: PillarVersion;
-  /** The versions again, without their values. */
+  /** A view of the versions without their values. */
   marks: VersionMark;
   outbox: OutboxRow;
   answers: KeptAnswer;
   leases: Lease;
-  /** A copy keeps only the fence of a lease, which must never go down. */
+  /** A copy keeps only a lease's fence, which must never decrease. */
   fences: Pick<Lease, 'name' | 'fence'>;
 };
 export type Table = keyof RowOf;
 export type RecordTable = keyof Records;
 
 /**
- * How a field is kept. `json`: a value as canonical text, which nobody searches in. `value`: that of a pillar, which
- * others may read. `minions`: as `master/id`. `plain`: objects of text. `count`: a small number, `number`: also a large one.
- * With `?` it may be undefined; with `??` it is left out of the record then.
+ * How a field is stored. `json` is a value as canonical text, which is never searched. `value` is a pillar's value,
+ * which other programs may read. `minions` is a list of `master/id`. `plain` holds objects of strings. `count` is a
+ * small number, and `number` may be large. The suffix `?` allows undefined, and `??` omits the field from the record
+ * when it is unset.
  */
 export type Kind =
   | ('text' | 'number' | 'count' | 'flag' | 'time')
@@ -262,7 +269,7 @@ const pillar = {
   tick: 'number',
 } as const;
 
-/** In the order in which documents have their fields. Columns and fields are called as these, in snake case. */
+/** Fields are listed in document order. Columns and document fields use these names in snake case. */
 const TABLES = {
   collections: { id: 'text', name: 'text', parentId: 'text?', owner: 'text', rule: 'text??', tick: 'number' },
   masters: {
@@ -382,12 +389,12 @@ const TABLES = {
 
 type Fields = { [T in Table]: { [F in keyof (typeof TABLES)[T]]: (typeof TABLES)[T][F] } };
 type JsonFieldOf<T> = { [F in keyof T]: T[F] extends 'json' ? F : never }[keyof T];
-/** Fields with these names are kept as text, in every table. */
+/** Fields with these names are stored as text in every table. */
 export type JsonField = { [T in Table]: JsonFieldOf<Fields[T]> }[Table];
 
 export const ALL_TABLES = Object.keys(TABLES) as readonly Table[];
 
-/** The fields that tell one row of a table from another, and its order; `id` where nothing else is said. */
+/** The fields that identify and order each table's rows. The default is `id`. */
 const KEYS: { readonly [T in Table]?: readonly string[] } = {
   minions: ['master', 'id'],
   inventories: ['master', 'id'],
@@ -405,12 +412,12 @@ export const RECORD_TABLES = ALL_TABLES.filter((table): table is RecordTable =>
   keyFieldsOf(table).includes('id'),
 );
 
-/** A field as adapters need it. */
+/** A field's definition in the form that the adapters use. */
 export type StoredField = {
   name: string;
   column: string;
   kind: Kind;
-  /** What a record says where nothing is stored. */
+  /** How the field appears in a record when nothing is stored. */
   missing: 'never' | 'undefined' | 'left out';
 };
 
@@ -421,7 +428,7 @@ export const FIELDS = ofEach(ALL_TABLES, (table) =>
   }),
 );
 
-/** The record that holds a key, where keys are text: an id, or `master/id`. */
+/** Returns a row's key as a string: an ID, or `master/id`. */
 export function keyOf(table: Table, row: object): string {
   return keyFieldsOf(table)
     .map((name) => (row as Record<string, string>)[name])
@@ -432,7 +439,7 @@ export function snakeCase(name: string): string {
   return name.replace(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
 }
 
-/** One of something for each of these. */
+/** Builds an object with one entry for each key. */
 export function ofEach<K extends string, V>(
   keys: readonly K[],
   make: (key: K) => V,

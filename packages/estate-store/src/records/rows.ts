@@ -2,50 +2,49 @@ import type { HistoryFloor, PillarRecord } from './pillars.ts';
 import type { JsonField, Records, RecordTable, RowOf, Table } from './records.ts';
 import type { ChangeKey } from './traces.ts';
 
-/** SQLite answers at once, MongoDB later. */
+/** SQLite returns results synchronously, and MongoDB asynchronously. */
 export type Await<T> = T | Promise<T>;
 
 type Plain = string | number | boolean;
 
-/** A value, one of a list, or a range. On a list field, one item must match. */
+/** Matches a value, any value in a list, or a range. A list field matches if any of its items does. */
 export type Condition = Plain | readonly string[] | Range;
-/** `like` finds a part of a text, with A to Z in either case. */
+/** `like` matches a substring, ignoring the case of ASCII letters. */
 export type Range = {
   readonly [O in 'above' | 'from' | 'upTo' | 'below' | 'begins' | 'contains' | 'like']?: Plain | undefined;
 };
 
-/** What fields must be; what is undefined is not asked for. */
+/** Conditions by field name. Undefined conditions are ignored. */
 export type Where = Readonly<Record<string, Condition | undefined>>;
 
 export type Query = {
   where?: Where;
-  /** Only what comes after this key. */
+  /** Return only the rows after this key. */
   after?: string | undefined;
-  /** In the order of the table's keys; `last`: from the end. */
+  /** `first` is ascending key order, and `last` is descending. */
   order?: 'first' | 'last';
   limit?: number;
-  /** How many rows to skip. */
   skip?: number;
 };
 
 /**
- * All that the rules need of a database, inside an open transaction: the adapters have it, and know no rules. A key is an
- * id, or `master/id`.
+ * The database operations that the rules need inside an open transaction. Adapters implement them and know nothing
+ * about the rules. A key is an ID, or `master/id`.
  */
 export type Rows = {
   get<T extends Table>(table: T, key: string): Await<RowOf[T] | undefined>;
-  /** Each of these keys with its record, where there is one. */
+  /** Maps each key to its record, or to undefined if there is none. */
   getAll<T extends Table>(table: T, keys: readonly string[]): Await<Map<string, RowOf[T] | undefined>>;
   /** The tick of a record, without reading the rest of it. */
   getTick(table: RecordTable | 'pillars', key: string): Await<{ tick: number } | undefined>;
   find<T extends Table>(table: T, query?: Query): Await<readonly RowOf[T][]>;
   has(table: Table, where: Where): Await<boolean>;
   hasMinion(ask: MinionAsk): Await<boolean>;
-  /** At most `max`. */
+  /** Stops counting at `max`. */
   count(table: Table, where: Where, max: number): Await<number>;
-  /** Whole, whether it is there or not. */
+  /** Inserts or replaces a whole record. */
   put<T extends RecordTable | 'answers'>(table: T, record: PackedRow<RowOf[T]>): Await<void>;
-  /** Some of its fields, where it is there and as said. */
+  /** Updates some fields of a record, if it exists and matches `where`. */
   set<T extends RecordTable>(
     table: T,
     key: string,
@@ -53,26 +52,26 @@ export type Rows = {
     where?: Where,
   ): Await<void>;
   delete(table: RecordTable, key: string): Await<void>;
-  /** @returns how many */
+  /** @returns the number of rows removed */
   remove(table: 'versions' | 'former', where: Where): Await<number>;
-  /** The pillars of each of these scopes, by name and pid. */
+  /** Returns the pillars of each scope, sorted by name and pid. */
   readScopes(pillarenvs: readonly string[]): Await<Map<string, PillarRecord[]>>;
-  /** What changed after a tick; `undefined`: more than `max` keys. */
+  /** Returns the keys that changed after a tick, or undefined if there are more than `max`. */
   readChanges(since: number, max: number): Await<readonly ChangeKey[] | undefined>;
-  /** Whether reviews are enabled. The schema number says so: see `REVIEW_STEP`. */
+  /** Whether reviews are enabled, which is encoded in the schema number. See `REVIEW_STEP`. */
   hasReviews(): Await<boolean>;
-  /** Call it only to change that. */
+  /** Not idempotent: call it only when `isOn` differs from the current setting. */
   switchReviews(isOn: boolean): Await<void>;
   readHistoryFloor(): Await<HistoryFloor>;
   raiseHistoryFloor(floor: HistoryFloor): Await<void>;
   /**
-   * Pillars that ever stood in a scope, in the order of their pids, of these only when they are named.
-   * @returns `next`: the last one looked at, when there may be more
+   * Finds the pillars that were ever in a scope, in pid order, restricted to `pids` if given.
+   * @returns the pids, and as `next` the last one scanned if there may be more
    */
   findStood(pillarenv: string, page: ScopeAsk): Await<{ pids: string[]; next: string | undefined }>;
   /** The first tick that changed one of these pillars after a time (epoch ms). */
   findChange(pids: readonly string[], afterMs: number): Await<number | undefined>;
-  /** Outside of the clock: nothing that anybody may have cached changes. Never an earlier time than is noted. */
+  /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */
   noteTokenUse(id: string, atMs: number): Await<void>;
   /**
    * Reads the next `among` pillars after a pid, and returns at most `limit` that match. `last` is the last one read.
@@ -83,11 +82,13 @@ export type Rows = {
   ): Await<{ rows: PillarRecord[]; last: string | undefined }>;
 };
 
-/** A minion of one of these masters, if any are named, that is a direct member of a collection in each list. */
+/**
+ * Matches a minion that is a direct member of a collection from each list, and belongs to one of `masters` if given.
+ */
 export type MinionAsk = { masters?: readonly string[]; inEach: readonly (readonly string[])[] };
 
 export type ScopeAsk = { pids: readonly string[] | undefined; after: string | undefined; limit: number };
 
-/** A record as it is written: its values are text already. */
+/** A record ready to write, with its values already serialized. */
 type PackedRow<R> = { [F in keyof R]: F extends JsonField ? string : R[F] };
 type PackedChange<R> = { [F in keyof R]?: PackedRow<R>[F] | undefined };

@@ -3,22 +3,22 @@ import { canonicalText, orderedText, parseValue, type Value, ValueError } from '
 import { ALL_TABLES, FIELDS } from './records.ts';
 
 /**
- * The text that is kept of a value: its keys in their order. A sealed value has canonical text, because a rewrap finds it
- * by its text, whichever version wrote it.
- * @throws ColonnadeError `value_invalid` for what is no value
+ * Serializes a value for storage, preserving key order. Encrypted values use canonical text, because a rewrap must find
+ * them by their text no matter which release wrote them.
+ * @throws ColonnadeError `value_invalid` if it is not a valid value
  */
 export function packText(value: Value): string {
   try {
     return hasEncMarker(value) ? canonicalText(value) : orderedText(value);
   } catch (thrown) {
     if (!(thrown instanceof ValueError)) throw thrown;
-    throw new ColonnadeError('value_invalid', `not a value that can be stored: ${thrown.message}`, {
+    throw new ColonnadeError('value_invalid', `the value cannot be stored: ${thrown.message}`, {
       cause: thrown,
     });
   }
 }
 
-/** What was a value when it was written is not held to the limits of today. */
+/** Uses generous limits, so that a value that was valid when written can always be read. */
 export function readText(text: string): Value {
   return parseValue(text, { maxDepth: 512 });
 }
@@ -27,7 +27,7 @@ const JSON_FIELDS: ReadonlySet<string> = new Set(
   ALL_TABLES.flatMap((table) => FIELDS[table].filter(({ kind }) => kind === 'json').map(({ name }) => name)),
 );
 
-/** The fields with their values as they are kept: those of pillars in the adapter's own way, all others as text. */
+/** Converts the fields to stored form. Pillar values use the adapter's format, and all other values become text. */
 export function packFields(fields: object, packValue: (value: Value) => unknown): Record<string, unknown> {
   const packed: Record<string, unknown> = { ...fields };
   for (const [name, field] of Object.entries(fields)) {
@@ -37,7 +37,7 @@ export function packFields(fields: object, packValue: (value: Value) => unknown)
   return packed;
 }
 
-/** Undoes `packFields`, where the values of pillars are text too. */
+/** Reverses `packFields`, provided that pillar values were packed as text too. */
 export function unpackFields(packed: object): Record<string, unknown> {
   const fields: Record<string, unknown> = { ...packed };
   for (const [name, text] of Object.entries(packed))

@@ -1,11 +1,11 @@
 import type { Value } from '@colonnade/value';
 
-/** What writes leave beside the records. */
+/** The data that writes store besides the records themselves. */
 
-/** The one clock of the estate. A restore changes the incarnation, and then nothing cached may be used. */
+/** The estate's clock. A restore changes the incarnation, which invalidates all caches. */
 export type Clock = { incarnation: string; tick: number };
 
-/** What a cached piece of the estate is filed under; the merger drops exactly these when they change. */
+/** The cache key for a part of the estate. The merger drops exactly the entries whose keys changed. */
 export type ChangeKey =
   | `scope:${string}`
   | 'collections'
@@ -13,45 +13,45 @@ export type ChangeKey =
   | `master:${string}`
   | `task:${string}`;
 
-/** An event to be published, without what only the transaction knows (clock, position in the batch). */
+/** An event to publish, before the transaction assigns its clock and position in the batch. */
 export type OutboxDraft = { type: string; subject: string; data: Value };
 
 export type OutboxRow = OutboxDraft & {
   tick: number;
   /** Position within the tick, from 0. */
   index: number;
-  /** Milliseconds since the epoch, of the write. */
+  /** The time of the write, in milliseconds since the epoch. */
   timeMs: number;
 };
 
 export type AnswerDraft = {
-  /** Principal and route and key, already joined by the caller. */
+  /** The principal, route and idempotency key, already joined by the caller. */
   scope: string;
   /** HMAC of the request body. */
   fingerprint: string;
-  /** The answer to give again; the tick of the write is put in for `ticks` readers by the caller afterwards. */
+  /** The response to replay. The caller fills in the write's tick afterward. */
   response: Value;
   expiresAtMs: number;
 };
 
-/** An answer kept for a repeated request. */
+/** A response saved for replaying to a repeated request. */
 export type KeptAnswer = AnswerDraft & { tick: number };
 
 export type Lease = { name: string; holder: string; fence: number; expiresAtMs: number };
 
-/** A record that was changed or deleted. */
+/** The previous state of a record that was changed or deleted. */
 export type FormerRow = {
-  /** `formerPrefix` and `tickKey`, so that the rows of a record stand together, the oldest first. */
+  /** `formerPrefix` followed by `tickKey`, so that a record's rows sort together, oldest first. */
   id: string;
-  /** The record as JSON. It held from its own tick on. */
+  /** The record as JSON. It was valid from its own tick onward. */
   was: string;
   isDeleted: boolean;
   endedBy: string;
   /** Milliseconds since the epoch. */
   endedAtMs: number;
-  /** The first tick at which it did not hold any more. */
+  /** The first tick at which this state was no longer valid. */
   tick: number;
 };
 
-/** Why a tick was made. `id` is its `tickKey`. */
+/** The reason given for a tick. `id` is its `tickKey`. */
 export type NoteRow = { id: string; reason: string; tick: number };

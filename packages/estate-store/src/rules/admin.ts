@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 
-/** @throws ColonnadeError conflict: the token is gone, expired or no admin's */
+/** @throws ColonnadeError conflict if the token is deleted, expired or not an admin token */
 export function checkAdmin(
   token: { roles: readonly string[]; expiresAtMs: number | undefined } | undefined,
   atMs: number,

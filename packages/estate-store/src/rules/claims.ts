@@ -15,7 +15,7 @@ export const LINK = 'link:';
 const MAX_CLAIMS = 1000;
 
 export type Basis = {
-  /** No later than the first read of the change's check. */
+  /** Must be no later than the first read of the change's check. */
   clock: Clock;
   /** Claims that would invalidate the check. */
   dependsOn: readonly string[];
@@ -27,7 +27,7 @@ export type Basis = {
 export type ClaimMarks = { claimedTick: number; linkedTick: number };
 
 /**
- * @param readClaims the claims of all commits after a tick; it is only called if the marks leave a doubt
+ * @param readClaims returns the claims of all commits after a tick. It is called only if the marks are inconclusive
  * @throws ColonnadeError `conflict` with the reason `raced`
  */
 export async function checkBasis(
@@ -47,7 +47,7 @@ export async function checkBasis(
   throw new ColonnadeError('conflict', why, { reason: 'raced' });
 }
 
-/** The claims as they are stored. A change with too many claims everything. */
+/** Returns the claims to store. A change that has too many is stored as claiming everything. */
 export function claimsOf(basis: Pick<Basis, 'claims'> | undefined): readonly string[] {
   const claims = new Set(basis?.claims);
   return claims.size > MAX_CLAIMS ? [CLAIM_ALL] : [...claims];

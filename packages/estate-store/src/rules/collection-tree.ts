@@ -1,14 +1,14 @@
 import { ColonnadeError, LIMITS, missing } from '@colonnade/contracts/basics';
 import type { CollectionRecord } from '../records/records.ts';
 
-/** What an adapter finds out about the place a collection is put in; asked for only when it has a parent. */
+/** Facts about a collection's new position in the tree. Only needed when it has a parent. */
 export type TreePlace = {
   parent: { owner: string } | undefined;
-  /** The parent is the collection itself or stands below it. */
+  /** Whether the parent is the collection itself or one of its descendants. */
   isBelowItself: boolean;
   /** Level of the parent; 1 for a root collection. */
   parentLevel: number;
-  /** Levels of the collection with all below it; 1 when it is a leaf or new. */
+  /** The height of the collection's subtree, which is 1 for a leaf or a new collection. */
   height: number;
 };
 
@@ -24,7 +24,9 @@ export function checkTreePlace(
     throw new ColonnadeError('conflict', 'the collection would be below itself', { field: 'parentId' });
   }
   if (place.parent?.owner !== record.owner) {
-    throw new ColonnadeError('conflict', 'a collection has the owner of its parent', { field: 'owner' });
+    throw new ColonnadeError('conflict', 'a collection must have the same owner as its parent', {
+      field: 'owner',
+    });
   }
   if (place.parentLevel + place.height <= LIMITS.collectionDepth) return;
   throw new ColonnadeError('conflict', `the tree would be deeper than ${LIMITS.collectionDepth} levels`, {
@@ -33,7 +35,8 @@ export function checkTreePlace(
 }
 
 /**
- * The owner is part of a collection's pillarenv and so of the AAD of its secrets: with pillars it stays.
+ * The owner is part of a collection's pillarenv, and therefore of its secrets' AAD, so it cannot change while there are
+ * pillars.
  * @throws ColonnadeError conflict
  */
 export function checkOwnerMayChange(treeHasPillars: boolean): void {

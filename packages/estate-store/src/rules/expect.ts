@@ -10,16 +10,19 @@ export function checkExpect(
   expect: number | 'absent' | undefined,
 ): void {
   if (expect === 'absent') {
-    if (found !== undefined) throw new ColonnadeError('already_exists', `the ${what} exists`);
+    if (found !== undefined) throw new ColonnadeError('already_exists', `the ${what} already exists`);
     return;
   }
   if (found === undefined) throw new ColonnadeError('not_found', `no such ${what}`, missing(what));
   if (expect !== undefined && expect !== found.tick) {
-    throw new ColonnadeError('precondition_failed', `the ${what} has changed meanwhile`);
+    throw new ColonnadeError('precondition_failed', `the ${what} has changed since it was read`);
   }
 }
 
-/** To delete what must be absent is a mistake of the caller. @throws ColonnadeError bad_request */
+/**
+ * Deleting a record while expecting it to be absent is a bug in the caller.
+ * @throws ColonnadeError bad_request
+ */
 export function checkDeletable(expect: number | 'absent' | undefined): void {
   if (expect !== 'absent') return;
   throw new ColonnadeError('bad_request', 'a delete cannot expect the record to be absent');
@@ -30,11 +33,14 @@ export function checkUnchanged(isUnchanged: boolean): void {
   if (isUnchanged) return;
   throw new ColonnadeError(
     'precondition_failed',
-    'the scope has changed meanwhile, or you read it too long ago: read it again',
+    'the scope has changed since you read it, or you read it too long ago: read it again',
   );
 }
 
-/** A record that others depend on is not deleted. @throws ColonnadeError conflict that names them */
+/**
+ * Prevents deleting a record that others depend on.
+ * @throws ColonnadeError conflict, naming the dependents
+ */
 export function checkFree(what: string, hanging: Readonly<Record<string, boolean>>): void {
   for (const [name, isThere] of Object.entries(hanging)) {
     if (!isThere) continue;

@@ -1,20 +1,20 @@
 import { ColonnadeError, ENC_MARKER } from '@colonnade/contracts/basics';
 import type { Value } from '@colonnade/value';
 
-/** The key a value is sealed under; undefined: it is not sealed. */
+/** Returns the ID of the key that encrypts a value, or undefined if the value is not encrypted. */
 export function kidOf(value: Value): string | undefined {
   const enc = asObject(value)?.[ENC_MARKER];
   const kid = enc === undefined ? undefined : asObject(enc)?.kid;
   return typeof kid === 'string' ? kid : undefined;
 }
 
-/** The keys under which these values are sealed, each once. */
+/** Returns the distinct IDs of the keys that encrypt these values. */
 export function kidsOf(values: readonly (Value | undefined)[]): readonly string[] {
   const kids = values.map((value) => (value === undefined ? undefined : kidOf(value)));
   return [...new Set(kids.filter((kid) => kid !== undefined))];
 }
 
-/** @throws ColonnadeError `conflict`: sealed under a key that is being given up */
+/** @throws ColonnadeError `conflict` if a value is encrypted with a key that is being retired */
 export function refuseClosed(kids: readonly string[], closed: readonly string[]): void {
   const kid = kids.find((one) => closed.includes(one));
   if (kid === undefined) return;
@@ -24,7 +24,7 @@ export function refuseClosed(kids: readonly string[], closed: readonly string[])
   );
 }
 
-/** @throws ColonnadeError `conflict`: it cannot be given up yet */
+/** Returns the `conflict` error for a key that is still in use and cannot be retired yet. */
 export function stillUsed(kid: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',

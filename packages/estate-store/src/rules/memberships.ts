@@ -4,14 +4,14 @@ import type { MinionRecord } from '../records/records.ts';
 
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
 
-/** The memberships by name, in their order. */
+/** Returns the named memberships in order, leaving out those by rule. */
 export function namedCollections({ collections, byRule = [] }: Memberships): readonly string[] {
   return byRule.length === 0 ? collections : collections.filter((id) => !byRule.includes(id));
 }
 
 /**
- * Joins both kinds of membership. Those by rule come first, so that those by name win. One that is both counts as by
- * name.
+ * Combines both kinds of membership. Memberships by rule come first, so that named ones win. A collection in both lists
+ * counts as named.
  */
 export function joinMemberships(named: readonly string[], byRule: readonly string[]): Memberships {
   const ruled = byRule.filter((id) => !named.includes(id));
@@ -32,18 +32,18 @@ export function checkRoomForMinion(count: number, max: number): void {
   );
 }
 
-/** @throws ColonnadeError bad_request (a collection twice, too many) */
+/** @throws ColonnadeError bad_request (duplicate or too many collections) */
 export function checkMembershipList(collections: readonly string[]): void {
   if (new Set(collections).size !== collections.length) {
     throw new ColonnadeError('bad_request', 'a collection is named twice', { field: 'collections' });
   }
   if (collections.length > LIMITS.collectionsPerMinion) {
-    const why = `a minion is a member of at most ${LIMITS.collectionsPerMinion} collections`;
+    const why = `a minion can be a member of at most ${LIMITS.collectionsPerMinion} collections`;
     throw new ColonnadeError('bad_request', why, { field: 'collections' });
   }
 }
 
-/** @throws ColonnadeError not_found, with the place of the first collection that is not there */
+/** @throws ColonnadeError not_found, with the index of the first missing collection */
 export function checkMembershipsKnown(
   collections: readonly string[],
   isThere: (id: string) => boolean,

@@ -1,23 +1,27 @@
 import { ColonnadeError, LIMITS } from '@colonnade/contracts/basics';
 
 export type PageAsk = { after: string | undefined; limit: number };
-/** A page; `next` goes into the following call. Order is by key, so rows that change do not move. */
+/**
+ * Pass `next` to the following call to get the next page. Rows are in key order, so a row that changes does not move.
+ */
 export type Page<T> = { rows: readonly T[]; next: string | undefined };
 
 /** @throws ColonnadeError bad_request */
 export function checkLimit(limit: number): void {
   if (Number.isInteger(limit) && limit >= 1 && limit <= LIMITS.pageRows) return;
-  throw new ColonnadeError('bad_request', `a page has 1 to ${LIMITS.pageRows} rows`, { field: 'limit' });
+  throw new ColonnadeError('bad_request', `a page must have 1 to ${LIMITS.pageRows} rows`, {
+    field: 'limit',
+  });
 }
 
-/** One row more than the page was asked for: it only says that there is a next page. */
+/** `found` should be read with one row more than `limit`. The extra row only shows that there is a next page. */
 export function cutPage<T>(found: readonly T[], limit: number, cursorOf: (row: T) => string): Page<T> {
   const page = found.slice(0, limit);
   const last = page.at(-1);
   return { rows: page, next: found.length > limit && last !== undefined ? cursorOf(last) : undefined };
 }
 
-/** Minions are ordered by master and id; the cursor is `master/id`, and neither holds a slash. */
+/** Minions are ordered by master and ID. The cursor is `master/id`, and neither part contains a slash. */
 export function minionCursor({ master, id }: { master: string; id: string }): string {
   return `${master}/${id}`;
 }
@@ -26,7 +30,7 @@ export function minionCursor({ master, id }: { master: string; id: string }): st
 export function readMinionCursor(after: string | undefined): { master: string; id: string } {
   const text = after ?? '/';
   if (!text.includes('/'))
-    throw new ColonnadeError('bad_request', 'not a cursor of this list', { field: 'after' });
+    throw new ColonnadeError('bad_request', 'not a valid cursor for this list', { field: 'after' });
   return splitMinionKey(text);
 }
 

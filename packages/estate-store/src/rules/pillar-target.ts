@@ -14,9 +14,9 @@ export type NeededTarget =
   | { kind: 'task' | 'task_tpl'; id: string };
 
 /**
- * What must be there for a pillar of this target, in the very transaction that creates it: the caller resolved it
- * before, and meanwhile it may have been deleted or handed to another owner.
- * @throws ColonnadeError bad_request for a minion with a pillarenv of something else
+ * Returns the target that must exist for this pillar. It is checked in the transaction that creates the pillar, because
+ * it may have been deleted or given to another owner since the caller resolved it.
+ * @throws ColonnadeError bad_request if the pillarenv does not match the minion
  */
 export function neededTarget({ tgtType, tgtId, pillarenv }: ResolvedTarget): NeededTarget | undefined {
   if (tgtType === 'root') return undefined;
@@ -30,13 +30,13 @@ export function neededTarget({ tgtType, tgtId, pillarenv }: ResolvedTarget): Nee
   return { kind: 'minion', master: env.master, id: tgtId };
 }
 
-/** The master of a minion's pillar; undefined for every other. */
+/** Returns the master of a minion's pillar, or undefined for any other pillar. */
 export function masterOf(tgtType: string, tgtId: string, pillarenv: string): string | undefined {
   const prefix = minionEnv(tgtId, '');
   return tgtType === 'minion' && pillarenv.startsWith(prefix) ? pillarenv.slice(prefix.length) : undefined;
 }
 
-/** @throws ColonnadeError not_found | conflict (pillarenv of another owner) */
+/** @throws ColonnadeError not_found | conflict (the pillarenv names another owner) */
 export function checkCollectionTarget(
   { tgtId, pillarenv }: ResolvedTarget,
   found: { owner: string } | undefined,
@@ -56,12 +56,15 @@ export function checkMinionTarget(isThere: boolean): void {
   throw new ColonnadeError('unknown_minion', 'the master has no such minion', { field: 'tgtId' });
 }
 
-/** A pid is its pillar's identity for ever. @throws ColonnadeError conflict */
+/**
+ * A pid identifies one pillar permanently.
+ * @throws ColonnadeError conflict
+ */
 export function checkPidUnused(isUsed: boolean): void {
   if (isUsed) throw new ColonnadeError('conflict', 'the pid was used before');
 }
 
-/** The twin of a new pillar has the same target, name and pillarenv. */
+/** The error for a pillar that has the same target, name and pillarenv as an existing one. */
 export function twinExists(): ColonnadeError {
-  return new ColonnadeError('already_exists', 'the target has a pillar of this name');
+  return new ColonnadeError('already_exists', 'the target already has a pillar with this name');
 }

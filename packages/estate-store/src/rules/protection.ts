@@ -10,21 +10,24 @@ import type { Await, MinionAsk } from '../records/rows.ts';
 import { namedCollections } from './memberships.ts';
 import { minionCursor } from './page.ts';
 
-// Which protections a change hits. The store's guard and the planner of files share this rule.
+// Determines which protections a change affects. The store's guard and the file planner share this rule.
 
-/** A protection that a write may pass, while the protection has this tick. */
+/** Permission to pass a protection, valid as long as the protection still has this tick. */
 export type Pass = { id: string; tick: number; onlyRoutine?: boolean };
 
 /** How a write gets past protections. */
 export type Clearance = {
   passes?: readonly Pass[];
-  /** No user decides it: a first registration, a membership by rule, a generated value that is missing or due. */
+  /**
+   * The change is not a user's decision: a first registration, a membership by rule, or a generated value that is
+   * missing or due.
+   */
   isAutomatic?: boolean;
-  /** The write is always undone, and throws a `HeldError` unless it has another fault. */
+  /** A dry run. The write is always rolled back, and throws a `HeldError` unless it fails for another reason. */
   isTrial?: boolean;
 };
 
-/** These protections hold a write. After a trial, there may be none. */
+/** Lists the protections that hold a write. After a dry run, the list may be empty. */
 export class HeldError extends ColonnadeError {
   readonly protections: readonly string[];
 
@@ -43,40 +46,40 @@ type Both<T> = readonly [before: T, after: T];
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
 type Collection = Pick<CollectionRecord, 'id' | 'parentId' | 'rule'>;
 
-/** What a change touches. Minions stand as `master/id`. */
+/** The parts of the estate that a change touches. Minions are identified as `master/id`. */
 export type Touched = {
-  /** The pillarenvs whose pillars or schemas change. Those of tasks stand in `tasks`. */
+  /** The pillarenvs whose pillars or schemas change. Task scopes are covered by `tasks` instead. */
   scopes: Iterable<string>;
   /** All collections. */
   collections: Both<readonly Collection[]>;
   /** The changed minions. A side is undefined where the minion does not exist. */
   minions: ReadonlyMap<string, Both<Memberships | undefined>>;
-  /** The masters whose minions may ask for other environments, or are served otherwise. */
+  /** The masters whose allowed environments or serving mode change. */
   masters?: readonly string[];
-  /** The changed tasks that are live before or after. */
+  /** The changed tasks that are live before or after the change. */
   tasks?: readonly TaskTargets[];
   /** The minions whose new inventories may change their memberships or pillars. */
   inventories?: readonly string[];
 };
 
-/** The rule asks these about what the change leaves as it is. */
+/** Lookups for the parts of the estate that the change does not touch. */
 export type Fleet = {
   listMasters(): Await<readonly MasterRecord[]>;
   pickMinions(keys: readonly string[]): Await<ReadonlyMap<string, Memberships | undefined>>;
   hasMinion(ask: MinionAsk): Await<boolean>;
 };
 
-/** A routine change is one of tasks, of memberships by rule, or the deletion of a minion. */
+/** A change is routine if it only affects tasks or memberships by rule, or deletes a minion. */
 export type Hit = { protection: ProtectionRecord; isRoutine: boolean };
 
-/** The minions that a part of a change reaches. */
+/** The minions that one part of a change affects. */
 type Reach = {
   isEverybody: boolean;
   masters: Set<string>;
-  /** With all members in and below them. */
+  /** The affected collections, which include all their direct and indirect members. */
   collections: Set<string>;
   hasMinion: boolean;
-  /** The collections of the single minions that it reaches. */
+  /** The collections that the individually affected minions belong to. */
   memberships: Set<string>;
 };
 
@@ -126,7 +129,7 @@ async function findReaches(touched: Touched, fleet: Fleet): Promise<Record<'revi
   const owners = await addScopes(reviewed, touched.scopes, fleet);
   for (const key of owners) {
     const [before, after] = touched.minions.get(key) ?? [];
-    // A deleted minion takes its generated values along.
+    // A minion's generated values are deleted along with it.
     addMinions(after === undefined ? routine : reviewed, [before, after]);
   }
   const unchanged = owners.filter((key) => !touched.minions.has(key));
@@ -163,7 +166,7 @@ function addMinions(reach: Reach, minions: readonly (Memberships | undefined)[])
   }
 }
 
-/** @returns the minions whose own scopes are among them */
+/** @returns the minions whose own scopes are in `scopes` */
 async function addScopes(reach: Reach, scopes: Iterable<string>, fleet: Fleet): Promise<string[]> {
   const owners: string[] = [];
   const envs = new Set<string>();
@@ -187,7 +190,7 @@ async function readMinions(fleet: Fleet, keys: readonly string[]): Promise<(Memb
   return found;
 }
 
-/** Gives a function that finds some collections and all below them. */
+/** Returns a function that expands a set of collections to include their descendants. */
 function createSubtrees(collections: readonly Collection[]): (tops: Iterable<string>) => Set<string> {
   const children = Map.groupBy(collections, ({ parentId }) => parentId);
   return (tops) => {

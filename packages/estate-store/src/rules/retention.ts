@@ -2,22 +2,24 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Retention } from '../port-history.ts';
 import type { VersionOp } from '../records/pillars.ts';
 
-/** Pillars that one batch of a trimming looks at, and versions it removes at most: a transaction stays short. */
+/** The most pillars that one trim batch scans, and the most versions that it removes. Both keep transactions short. */
 export const TRIM_PILLARS = 100;
 export const TRIM_VERSIONS = 200;
 
-/** What an adapter finds out about the versions of one pillar. */
+/** The versions of one pillar that determine where its history is cut. */
 export type FoundVersions = {
   newest: { tick: number; op: VersionOp };
-  /** The newest one that the number to keep has no room for. */
+  /** The tick of the newest version that exceeds the number to keep. */
   beyondKeep: number | undefined;
-  /** The newest one written before the time: what is older was replaced before it. */
+  /**
+   * The tick of the newest version written before the cutoff time. All older versions were replaced before that time.
+   */
   beforeTime: number | undefined;
 };
 
 /**
- * Versions up to this tick are not kept; `whole`: the pillar is gone, and so is all of its history.
- * The newest version is kept, unless it is a deletion that is old enough.
+ * Returns the tick up to which versions are removed. The newest version is kept unless it is a deletion that is old
+ * enough. In that case `whole` is true, and the pillar's entire history is removed.
  */
 export function cutOf({ newest, beyondKeep, beforeTime }: FoundVersions): { upTo: number; whole: boolean } {
   if (newest.op === 'delete' && beforeTime === newest.tick) return { upTo: newest.tick, whole: true };
@@ -30,5 +32,8 @@ export function checkRetention({ keep, beforeMs }: Retention): void {
   const isCount = keep === undefined || (Number.isSafeInteger(keep) && keep >= 1);
   const isTime = beforeMs === undefined || Number.isSafeInteger(beforeMs);
   if (isCount && isTime) return;
-  throw new ColonnadeError('bad_request', 'a retention keeps at least one version, and ends at a whole time');
+  throw new ColonnadeError(
+    'bad_request',
+    'a retention policy must keep at least one version, and its cutoff must be in whole milliseconds',
+  );
 }

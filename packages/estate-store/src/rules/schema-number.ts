@@ -1,15 +1,15 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 
 /**
- * An estate with reviews has a schema number that is higher by this. Programs that know no reviews open at most the
- * next schema, so they refuse it.
+ * Enabling reviews raises the schema number by this much. Releases without reviews open at most the next schema, so
+ * they refuse such an estate.
  */
 export const REVIEW_STEP = 2;
 
 /**
- * The next schema may only add to this one, so that this program can run beside the next release.
- * @param own the schema that this program writes
- * @throws ColonnadeError `misconfigured` for a schema after the next
+ * Accepts the next schema, which may only add to the current one, so that this release can run alongside the next.
+ * @param own the schema that this release writes
+ * @throws ColonnadeError `misconfigured` for any later schema
  */
 export function checkNotNewer(version: number, own: number): void {
   const newest = own + 1 + REVIEW_STEP;

@@ -1,6 +1,6 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 
-/** Where a walk over sealed values is: pillars by pid, then versions by pid and tick. */
+/** A position in the list of encrypted values, which has pillars by pid and then versions by pid and tick. */
 export type SealedCursor = { table: 'pillars' | 'versions'; pid: string; tick: number };
 
 /** @throws ColonnadeError `bad_request` */
@@ -8,11 +8,11 @@ export function openSealedCursor(after: string | undefined): SealedCursor {
   if (after === undefined) return { table: 'pillars', pid: '', tick: -1 };
   const [table, tick, ...pid] = after.split(' ');
   if ((table !== 'pillars' && table !== 'versions') || !/^-?\d+$/u.test(tick ?? ''))
-    throw new ColonnadeError('bad_request', 'not a cursor of the list of secrets');
+    throw new ColonnadeError('bad_request', 'not a valid cursor for the list of secrets');
   return { table, tick: Number(tick), pid: pid.join(' ') };
 }
 
-/** @param last undefined at the end of a table: the walk goes on with the next one, or is over */
+/** @param last undefined at the end of a table, which moves the cursor to the next table or ends the list */
 export function writeSealedCursor(
   table: SealedCursor['table'],
   last: { pid: string; tick: number } | undefined,

@@ -16,7 +16,7 @@ const AFTER: Readonly<Record<TaskState, readonly TaskState[]>> = {
   cancelled: [],
 };
 
-/** Whether a task in this state is over for good. */
+/** Whether this state is final. */
 export function isEndState(state: TaskState): boolean {
   return AFTER[state].length === 0;
 }
@@ -35,7 +35,7 @@ export function checkNextState(from: TaskState, to: TaskState): void {
   throw new ColonnadeError('conflict', `a task that is ${from} cannot become ${to}`);
 }
 
-/** @throws ColonnadeError bad_request (nobody, somebody twice, too many) */
+/** @throws ColonnadeError bad_request (no targets, a duplicate, or too many) */
 export function checkTaskDraft({ minions, collections }: TaskTargets): void {
   if (minions.length + collections.length === 0) {
     throw new ColonnadeError('bad_request', 'a task needs a minion or a collection', { field: 'minions' });
@@ -47,12 +47,12 @@ export function checkTaskDraft({ minions, collections }: TaskTargets): void {
 
 function checkList(field: string, keys: readonly string[], max: number): void {
   if (keys.length > max)
-    throw new ColonnadeError('bad_request', `this list of a task has at most ${max} entries`, { field });
+    throw new ColonnadeError('bad_request', `a task can have at most ${max} entries in this list`, { field });
   if (new Set(keys).size === keys.length) return;
   throw new ColonnadeError('bad_request', 'an entry is named twice in the list', { field });
 }
 
-/** @throws ColonnadeError not_found, with the place of the template or of the first collection that is not there */
+/** @throws ColonnadeError not_found, with the field of the missing template or of the first missing collection */
 export function checkTaskFor(
   draft: TaskTargets,
   has: { template: boolean; minion: (at: number) => boolean; collection: (at: number) => boolean },
@@ -74,7 +74,10 @@ export function checkTaskFor(
   );
 }
 
-/** @throws ColonnadeError bad_request (nobody, somebody twice, too many, an end that is none) | not_found (template) */
+/**
+ * @throws ColonnadeError bad_request (no targets, a duplicate, too many, or an end time that contradicts the state) |
+ * not_found (template)
+ */
 export function checkTaskCopy(
   copy: TaskTargets & Pick<TaskRecord, 'state' | 'endedAtMs'>,
   hasTemplate: boolean,
@@ -95,7 +98,7 @@ export function checkTaskCopy(
   }
 }
 
-/** @throws ColonnadeError not_found | conflict (it has ended) | bad_request (pillarenv of something else) */
+/** @throws ColonnadeError not_found | conflict (the task has ended) | bad_request (the pillarenv does not match) */
 export function checkTaskTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   found: { state: TaskState; isNew?: boolean } | undefined,
@@ -106,7 +109,7 @@ export function checkTaskTarget(
   if (pillarenv !== taskEnv(tgtId)) throw wrongEnv('task');
 }
 
-/** @throws ColonnadeError not_found | bad_request (pillarenv of something else) */
+/** @throws ColonnadeError not_found | bad_request (the pillarenv does not match) */
 export function checkTemplateTarget(
   { tgtId, pillarenv }: { tgtId: string; pillarenv: string },
   isThere: boolean,

@@ -10,7 +10,7 @@ const WRITE: { readonly [K in Kind]?: (field: never) => SQLInputValue } = {
   minions: (minions: readonly { master: string; id: string }[]) => canonicalText(minions.map(minionCursor)),
 };
 
-/** A field as the values of its columns. */
+/** Converts a field to its column values. */
 export function toColumns(kind: Kind, field: unknown): SQLInputValue[] {
   if (kind === 'value') return valueColumns(field as string);
   if (field === undefined) return [null];
@@ -18,18 +18,20 @@ export function toColumns(kind: Kind, field: unknown): SQLInputValue[] {
   return [write === undefined ? (field as SQLInputValue) : write(field as never)];
 }
 
-/** A secret's `$order` has the column `key_order`, because earlier programs accept nothing beside `$enc`. */
+/**
+ * A secret's `$order` is stored in the `key_order` column, because earlier releases accept no other key next to `$enc`.
+ */
 const ORDER = ',"$order":';
 
-/** The columns `value` and `key_order` for the text of a value. */
+/** Splits a serialized value into the `value` and `key_order` columns. */
 export function valueColumns(text: string): [value: string, keyOrder: string | null] {
   const at = text.startsWith('{"$enc":') ? text.lastIndexOf(ORDER) : -1;
   return at === -1 ? [text, null] : [`${text.slice(0, at)}}`, JSON.parse(text.slice(at + ORDER.length, -1))];
 }
 
 /**
- * The expression that joins both columns again. A reader may open a file to which no writer has added the column yet.
- * The name `key_order` then means the NULL of the enclosing query.
+ * Returns the SQL expression that rejoins the two columns. A reader may open a file before any writer has added
+ * `key_order`, in which case the name resolves to the NULL in the enclosing query.
  */
 export function selectValue(table: string): string {
   const joined = `SELECT json_set(o.value, '$."$order"', key_order) FROM main.${table} o
@@ -37,7 +39,7 @@ export function selectValue(table: string): string {
   return `coalesce(iif(is_secret, (SELECT (${joined}) FROM (SELECT NULL AS key_order)), NULL), value)`;
 }
 
-/** A column of a record, which may be missing in the same way. */
+/** Selects a column that older files may lack, with the same fallback as `selectValue`. */
 export function selectAdded(table: string, column: string): string {
   return `(SELECT (SELECT ${column} FROM main.${table} o WHERE o.id = ${table}.id) FROM (SELECT NULL AS ${column}))`;
 }

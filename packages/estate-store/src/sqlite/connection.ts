@@ -5,15 +5,15 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import { canonicalText } from '@colonnade/value';
 import { readText } from '../records/text.ts';
 
-/** One connection with its prepared statements. Never an iterator: an open one pins an old snapshot. */
+/** A connection with its prepared statements. It offers no iterators, because an open iterator pins an old snapshot. */
 export type Db = {
   get<T>(sql: string, ...params: SQLInputValue[]): T | undefined;
   all<T>(sql: string, ...params: SQLInputValue[]): T[];
-  /** The rows as lists of their columns, which takes half the time. */
+  /** Returns the rows as arrays, which takes half the time of `all`. */
   lists(sql: string, ...params: SQLInputValue[]): unknown[][];
-  /** Number of rows changed. */
+  /** Returns the number of rows changed. */
   run(sql: string, ...params: SQLInputValue[]): number;
-  /** Statements without parameters and without rows. */
+  /** Runs statements that take no parameters and return no rows. */
   exec(sql: string): void;
   readonly inTransaction: boolean;
   /** Throws `unavailable` when the path no longer leads to the file this connection has open. */
@@ -22,8 +22,8 @@ export type Db = {
 };
 
 /**
- * Opens the estate file. A connection follows the file, not the path: one that was replaced or removed is noticed
- * by `checkFile`, since both reading and writing the old one would be wrong.
+ * Opens the estate file. A connection stays attached to the file even if its path is replaced or removed. Reading or
+ * writing the old file would be wrong, so `checkFile` detects that case.
  */
 export function openConnection(path: string, options: { readOnly: boolean; busyTimeoutMs: number }): Db {
   const before = fileIdentity(path);
@@ -79,9 +79,9 @@ function fileIdentity(path: string): string {
 }
 
 /**
- * Makes the directory (0700) and an empty file (0600); SQLite gives its `-wal` and `-shm` the mode of the file.
- * A file that exists is only chmod-ed, never opened and closed here: closing any descriptor of a file drops the
- * POSIX locks that other connections of this process hold on it.
+ * Creates the directory (0700) and an empty file (0600). SQLite gives `-wal` and `-shm` the same mode as the file. An
+ * existing file only has its mode set and is never opened here, because closing any descriptor of a file drops the
+ * POSIX locks that this process's other connections hold on it.
  */
 export function createEstateFile(path: string): void {
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });

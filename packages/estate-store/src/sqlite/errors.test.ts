@@ -6,7 +6,7 @@ import { packError, toStoreError, unpackError } from './errors.ts';
 const sqlite = (errcode: number) =>
   Object.assign(new Error('said by SQLite'), { code: 'ERR_SQLITE_ERROR', errcode });
 
-test('whatever is thrown becomes an error of ours', () => {
+test('converts anything thrown into a ColonnadeError', () => {
   const cases: readonly (readonly [unknown, ErrorCode])[] = [
     [sqlite(5), 'unavailable'],
     [sqlite(261), 'unavailable'],
@@ -29,7 +29,7 @@ test('whatever is thrown becomes an error of ours', () => {
   for (const [thrown, code] of cases) assert.equal(toStoreError(thrown).code, code, String(thrown));
 });
 
-test('an error keeps its code, field and cause on its way between threads', () => {
+test('an error keeps its code, field and cause when passed between threads', () => {
   const sent = structuredClone(packError(new ColonnadeError('conflict', 'why', { field: 'parentId' })));
   const { code, message, field, cause } = unpackError(sent);
   assert.deepEqual(

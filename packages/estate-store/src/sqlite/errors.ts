@@ -2,7 +2,7 @@ import type { Reasoned } from '@colonnade/contracts';
 import { ColonnadeError, type ErrorCode, reasonOf } from '@colonnade/contracts/basics';
 import { HeldError } from '../rules/protection.ts';
 
-/** Primary result codes of SQLite (https://sqlite.org/rescode.html) that say: not now, or not with this file. */
+/** SQLite's primary result codes (https://sqlite.org/rescode.html) for a temporary failure or an unusable file. */
 const UNAVAILABLE = new Map<number, string>([
   [3, 'access to the estate file is denied'],
   [5, 'the estate file is locked by another writer'],
@@ -10,12 +10,12 @@ const UNAVAILABLE = new Map<number, string>([
   [7, 'the estate store is out of memory'],
   [8, 'the estate file is read-only'],
   [9, 'the operation was interrupted'],
-  [10, 'the disk of the estate file failed'],
+  [10, 'a disk I/O error occurred on the estate file'],
   [11, 'the estate file is corrupt'],
-  [13, 'the disk of the estate file is full'],
+  [13, 'the disk that holds the estate file is full'],
   [14, 'the estate file cannot be opened'],
-  [15, 'the locks of the estate file cannot be taken'],
-  [17, 'the schema of the estate file changed meanwhile'],
+  [15, 'the estate file cannot be locked'],
+  [17, "the estate file's schema changed during the operation"],
   [22, 'the estate file needs a feature this host lacks'],
   [23, 'access to the estate file is denied'],
   [26, 'the estate file is not a database'],
@@ -25,8 +25,8 @@ export const CONSTRAINT_PRIMARYKEY = 1555;
 export const CONSTRAINT_UNIQUE = 2067;
 
 /**
- * Turns anything thrown below the adapter's edge into a ColonnadeError: ours stay, what SQLite or the file system
- * says becomes `unavailable`, a broken unique key `already_exists`, and the rest `internal`.
+ * Converts anything thrown inside the adapter into a ColonnadeError. Our own errors pass through. SQLite and file
+ * system failures become `unavailable`, a unique key violation becomes `already_exists`, and the rest `internal`.
  */
 export function toStoreError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
@@ -34,7 +34,7 @@ export function toStoreError(thrown: unknown): ColonnadeError {
   return new ColonnadeError(code, message, { cause: thrown });
 }
 
-/** @throws ColonnadeError, whatever is thrown within */
+/** @throws ColonnadeError in place of any error from `run` */
 export function guard<T>(run: () => T): T {
   try {
     return run();
@@ -47,17 +47,17 @@ function classify(thrown: unknown): { code: ErrorCode; message: string } {
   const { errcode, code } = readFields(thrown);
   if (typeof errcode === 'number') {
     if (errcode === CONSTRAINT_UNIQUE || errcode === CONSTRAINT_PRIMARYKEY) {
-      return { code: 'already_exists', message: 'a record with this key exists' };
+      return { code: 'already_exists', message: 'a record with this key already exists' };
     }
     const reason = UNAVAILABLE.get(errcode & 0xff);
     if (reason !== undefined) return { code: 'unavailable', message: reason };
     return { code: 'internal', message: `the estate store failed (SQLite ${errcode})` };
   }
   if (typeof code === 'string' && /^E[A-Z0-9]+$/u.test(code) && !code.startsWith('ERR_')) {
-    return { code: 'unavailable', message: `the estate file cannot be reached (${code})` };
+    return { code: 'unavailable', message: `the estate file cannot be accessed (${code})` };
   }
   if (code === 'ERR_INVALID_STATE') return { code: 'unavailable', message: 'the estate store is closed' };
-  return { code: 'internal', message: 'an unexpected fault in the estate store' };
+  return { code: 'internal', message: 'an unexpected error in the estate store' };
 }
 
 function readFields(thrown: unknown): { errcode?: unknown; code?: unknown } {
@@ -68,7 +68,7 @@ export function isBrokenKey(thrown: unknown): boolean {
   return [CONSTRAINT_PRIMARYKEY, CONSTRAINT_UNIQUE].includes(Number(readFields(thrown).errcode));
 }
 
-/** An error as it crosses from the writer's thread: structured clone would lose its class. */
+/** An error as plain data for passing between threads, because a structured clone would lose its class. */
 export type ErrorMessage = {
   code: ErrorCode;
   message: string;

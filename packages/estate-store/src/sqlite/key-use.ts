@@ -6,7 +6,7 @@ import { openSealedCursor, writeSealedCursor } from '../rules/sealed-cursor.ts';
 import type { Db } from './connection.ts';
 import type { Jobs } from './protocol.ts';
 
-/** Wherever a sealed value may stand. */
+/** The tables that can contain encrypted values. */
 const TABLES = ['pillars', 'pillar_versions', 'import_rows'] as const;
 
 export function countKeyUse(db: Db): ReadonlyMap<string, number> {
@@ -31,7 +31,7 @@ export function listSealed(
 ): { rows: SealedRow[]; next: string | undefined } {
   const { table, pid, tick } = openSealedCursor(after);
   const name = table === 'pillars' ? 'pillars' : 'pillar_versions';
-  // The place alone first: a page of values is as large as it may be, and no larger.
+  // Read only keys and sizes first, so that no more values are loaded than fit on a page.
   const places = db.all<Row>(
     `SELECT pid, tick, octet_length(value) AS bytes FROM ${name} WHERE kid = ? AND (pid, tick) > (?, ?)
      ORDER BY kid, pid, tick LIMIT ?`,
@@ -48,7 +48,7 @@ export function listSealed(
   return { rows, next: writeSealedCursor(table, isEnd ? undefined : last) };
 }
 
-/** Gives at least one, whatever its size. */
+/** Returns the leading rows that fit in SEALED_BYTES, but always at least one. */
 function fitting(places: readonly Row[]): readonly Row[] {
   let bytes = 0;
   const over = places.findIndex((place, i) => {
@@ -69,7 +69,7 @@ function toSealed({ pid, tgt_type, tgt_id, pillarenv, name, value }: Row): Seale
   };
 }
 
-/** Inside the open transaction: texts are compared whole. */
+/** Runs in the open transaction. A value is swapped only if its whole text matches. */
 export function swapSealed(db: Db, swaps: Jobs['swapSealed']['ask']): number {
   let swapped = 0;
   for (const { pid, from, to } of swaps) {
@@ -90,7 +90,7 @@ export function readClosedKids(db: Db): readonly string[] {
   return JSON.parse(db.get<{ closed_kids: string }>('SELECT closed_kids FROM meta')?.closed_kids ?? '[]');
 }
 
-/** Inside the open transaction: no other write can come between the look and the closing. */
+/** Runs in the open transaction, so no other write can come between the check and the update. */
 export function closeKids(db: Db, kids: Jobs['closeKids']['ask']): undefined {
   const before = readClosedKids(db);
   for (const kid of kids.filter((one) => !before.includes(one)))

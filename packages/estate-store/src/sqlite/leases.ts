@@ -15,7 +15,7 @@ export function acquireLease(db: Db, ask: Jobs['acquireLease']['ask'], nowMs: nu
   const row = db.get<LeaseRow>('SELECT holder, fence, expires_at_ms FROM leases WHERE name = ?', name);
   const alive = row !== undefined && row.expires_at_ms > nowMs;
   if (alive && row.holder !== holder) {
-    // After a clock was set, the wait is still no longer than a lease lives.
+    // Cap the expiry, so that nobody waits longer than one TTL after the system clock is set back.
     if (row.expires_at_ms > nowMs + ttlMs)
       db.run('UPDATE leases SET expires_at_ms = ? WHERE name = ?', nowMs + ttlMs, name);
     return undefined;
@@ -26,12 +26,12 @@ export function acquireLease(db: Db, ask: Jobs['acquireLease']['ask'], nowMs: nu
   return { name, holder, fence, expiresAtMs };
 }
 
-/** Lets another take it at once; the row stays, since its fence must never go down. */
+/** Makes the lease available immediately. The row is kept because its fence must never decrease. */
 export function releaseLease(db: Db, { name, holder }: Jobs['releaseLease']['ask']): void {
   db.run('UPDATE leases SET expires_at_ms = 0 WHERE name = ? AND holder = ?', name, holder);
 }
 
-/** @throws ColonnadeError `conflict` when the fence is not the lease's newest: nothing is dropped. */
+/** @throws ColonnadeError `conflict` if the fence is outdated, in which case nothing is dropped */
 export function dropOutbox(db: Db, { tick, index, lease, fence }: Jobs['dropOutbox']['ask']): void {
   const row = db.get<{ fence: number }>('SELECT fence FROM leases WHERE name = ?', lease);
   checkFence(row?.fence === fence);

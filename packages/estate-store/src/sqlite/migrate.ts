@@ -7,9 +7,9 @@ import type { Db } from './connection.ts';
 import { ADDITIONS, MIGRATIONS, SCHEMA_VERSION } from './schema.ts';
 
 /**
- * Brings the file to this program's schema, under the write lock, so that of several processes one does it and the
- * others find it done. With `newIncarnation` the clock gets a new identity in the same transaction.
- * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate.
+ * Migrates the file to the current schema. The write lock ensures that only one process does the work. With
+ * `newIncarnation`, the clock gets a new incarnation in the same transaction.
+ * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate
  */
 export function migrate(db: Db, options: { newIncarnation: boolean }, additions = ADDITIONS): void {
   const isCurrent = readSchemaVersion(db) >= SCHEMA_VERSION && missingIn(db, additions).length === 0;
@@ -38,7 +38,10 @@ export function migrate(db: Db, options: { newIncarnation: boolean }, additions 
   }
 }
 
-/** Lets a read-only connection read records from the file of an earlier program: tables that it lacks are empty, columns NULL. */
+/**
+ * Lets a read-only connection read a file from an earlier release. Missing tables appear empty, and missing columns
+ * NULL.
+ */
 export function assumeAddedColumns(db: Db): void {
   const missing = missingIn(db, ADDITIONS);
   for (const table of RECORD_TABLES) {
@@ -51,7 +54,7 @@ export function assumeAddedColumns(db: Db): void {
   }
 }
 
-/** The statements of those additions that the file does not have yet. */
+/** Returns the statements for the additions that the file does not have yet. */
 function missingIn(db: Db, additions: typeof ADDITIONS): readonly string[] {
   const found = db.all<{ name: string }>(`
     SELECT name FROM sqlite_schema WHERE type = 'table'
@@ -60,7 +63,7 @@ function missingIn(db: Db, additions: typeof ADDITIONS): readonly string[] {
   return Object.entries(additions).flatMap(([name, sql]) => (names.has(name) ? [] : [sql]));
 }
 
-/** Nothing cached before a restore may be used after it, and no lease of that time is held any longer. */
+/** Invalidates all caches and leases from before a restore. */
 function renewIncarnation(db: Db): void {
   db.run('UPDATE meta SET incarnation = ?, tick = tick + ?', randomUUID(), INCARNATION_JUMP);
   db.run('UPDATE meta SET changes_floor = tick');
@@ -69,8 +72,8 @@ function renewIncarnation(db: Db): void {
 }
 
 /**
- * The version of an open file; 0 for an empty one.
- * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate.
+ * Returns the file's schema version, or 0 if it is empty.
+ * @throws ColonnadeError `misconfigured` for a newer schema or a file that is not an estate
  */
 export function readSchemaVersion(db: Db): number {
   const tables = db.all<{ name: string }>("SELECT name FROM sqlite_schema WHERE type = 'table'");
@@ -83,5 +86,5 @@ export function readSchemaVersion(db: Db): number {
 }
 
 function notAnEstate(): ColonnadeError {
-  return new ColonnadeError('misconfigured', 'the file holds a database, but not an estate of Colonnade');
+  return new ColonnadeError('misconfigured', 'the file holds a database, but not an estate');
 }

@@ -7,15 +7,15 @@ import type { Clock, Lease } from '../records/traces.ts';
 import type { ErrorMessage } from './errors.ts';
 
 /**
- * What crosses between the caller's thread and the writer's. Values travel as canonical text: structured clone
- * would give their objects a prototype, and the text is what the tables hold anyway.
+ * The messages between the caller's thread and the writer thread. Values are sent as canonical text, because a
+ * structured clone would give their objects a prototype, and the tables store text anyway.
  */
 
 export type PackedResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: string; tick: number };
 
-/** What the writer's thread can be asked, with what it answers. */
+/** The jobs that the writer thread accepts, and their results. */
 export type Jobs = {
   write: { ask: PackedBatch; answer: PackedResult };
   dropOutbox: { ask: { tick: number; index: number; lease: string; fence: number }; answer: undefined };

@@ -9,24 +9,27 @@ import { readSchemaVersion } from './migrate.ts';
 import { createRows, type SqliteRows } from './rows.ts';
 import { SCHEMA_VERSION } from './schema.ts';
 
-/** Reads on the calling thread. Opens the file at the first use, and again after it failed or was replaced. */
+/**
+ * Reads on the calling thread. Opens the file on first use, and reopens it after a failure or after the file is
+ * replaced.
+ */
 export type ReadConnection = {
   /**
-   * Runs the function in one read transaction. Whatever it waits for, SQLite answers at once: reads that overlap share
-   * the transaction, which ends with the last of them, before the event loop goes on.
+   * Runs the function in one read transaction. SQLite answers synchronously, so overlapping reads can share the
+   * transaction. It ends with the last of them, before the event loop continues.
    * @throws ColonnadeError `unavailable` when the store cannot answer
    */
   read<T>(run: (rows: SqliteRows, clock: ReadClock, db: Db) => Await<T>): Promise<T>;
   /**
-   * Like `read`, but caches the result until the next write, which SQLite reports exactly. Callers must not change the
+   * Like `read`, but caches the result until the next write, which SQLite reports exactly. Callers must not modify the
    * result.
-   * @param key names what is read, and nothing else
+   * @param key a cache key that uniquely identifies what is read
    */
   readKept<T>(key: string, run: (rows: SqliteRows) => T): Promise<T>;
   close(): void;
 };
 
-/** An open file, and how many read in it now. */
+/** An open file and its number of active readers. */
 type Session = { db: Db; rows: SqliteRows; readers: number; clock: ReadClock | undefined };
 
 export function createReadConnection(path: string, busyTimeoutMs: number): ReadConnection {
@@ -34,7 +37,7 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
   let seen: Clock | undefined;
   let closed = false;
   const kept = createKept();
-  /** The last of its readers closes it. */
+  /** Retires a session. Its last reader closes the file. */
   const drop = (old: Session | undefined) => {
     if (old === undefined) return;
     if (session === old) session = undefined;
@@ -99,7 +102,7 @@ function leave(session: Session, isDropped: boolean): void {
   else if (session.db.inTransaction) session.db.run('ROLLBACK');
 }
 
-/** The most records that are cached: enough for the tasks of a fleet that ask at one time. */
+/** The cache size in records, which is enough for all the tasks that a fleet requests at once. */
 const KEPT = 1000;
 
 function createKept() {
@@ -135,7 +138,7 @@ export function openReadOnly(path: string, busyTimeoutMs: number): Db {
     if (version < SCHEMA_VERSION) {
       throw new ColonnadeError(
         'unavailable',
-        'the estate file has an older schema: start pillar-api of this version to migrate it',
+        'the estate file has an older schema: start this version of pillar-api to migrate it',
       );
     }
     return db;
@@ -145,7 +148,7 @@ export function openReadOnly(path: string, busyTimeoutMs: number): Db {
   }
 }
 
-/** The first read of a transaction: it fixes the snapshot, so the clock is never newer than the rows. */
+/** Must be a transaction's first read. It fixes the snapshot, so the clock is never newer than the rows. */
 export function readClock(db: Db): ReadClock {
   const row = db.get<{ schema_version: number; incarnation: string; tick: number; changes_floor: number }>(
     'SELECT schema_version, incarnation, tick, changes_floor FROM meta',

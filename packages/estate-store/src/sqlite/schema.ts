@@ -1,7 +1,4 @@
-/**
- * The tables, as the migrations that lead to them: entry i brings the schema from version i to i + 1.
- * Entries are never changed once released; a new need is a new entry.
- */
+/** Entry i migrates the schema from version i to i + 1. Never change a released entry; add a new one instead. */
 export const MIGRATIONS: readonly string[] = [
   `
   CREATE TABLE meta (
@@ -123,7 +120,7 @@ export const MIGRATIONS: readonly string[] = [
     expires_at_ms INTEGER NOT NULL
   ) STRICT;
   `,
-  // purged: the value is gone for good. purge_tick: the last purge whose remains may still be in the file; 0: none.
+  // purged: the value is permanently erased. purge_tick: the last purge that may have left traces in the file, or 0.
   `
   ALTER TABLE pillar_versions ADD COLUMN purged INTEGER NOT NULL DEFAULT 0;
   ALTER TABLE meta ADD COLUMN purge_tick INTEGER NOT NULL DEFAULT 0;
@@ -161,7 +158,7 @@ export const MIGRATIONS: readonly string[] = [
   CREATE INDEX tasks_by_template ON tasks (template_id, state, id);
   CREATE INDEX tasks_by_state ON tasks (state, id);
   `,
-  // Imports: staged until they are applied in one transaction. Nothing reads these tables but the switch.
+  // Imports are staged here until they are applied in one transaction. Readers of the estate never see them.
   `
   CREATE TABLE imports (
     id TEXT NOT NULL PRIMARY KEY,
@@ -184,7 +181,7 @@ export const MIGRATIONS: readonly string[] = [
     PRIMARY KEY (import_id, seq)
   ) STRICT;
   `,
-  // accepted: there is such a minion.
+  // accepted: the minion is registered.
   `
   CREATE TABLE inventories (
     master TEXT NOT NULL REFERENCES masters (id),
@@ -198,8 +195,8 @@ export const MIGRATIONS: readonly string[] = [
   ) STRICT;
   CREATE INDEX inventories_by_state ON inventories (accepted, master, id);
   `,
-  // More kinds of versions; their values last, so that everything else is read without them. of_master: see PillarFilter.
-  // history_floor: the newest deletion whose pillar is forgotten whole, and when that was.
+  // Adds more kinds of version, and makes the value the last column so that the others can be read without it.
+  // of_master: see PillarFilter. history_floor: see HistoryFloor.
   `
   CREATE TABLE versions_rebuilt (
     pid TEXT NOT NULL,
@@ -237,7 +234,8 @@ export const MIGRATIONS: readonly string[] = [
   ALTER TABLE meta ADD COLUMN history_floor INTEGER NOT NULL DEFAULT 0;
   ALTER TABLE meta ADD COLUMN history_floor_ms INTEGER NOT NULL DEFAULT 0;
   `,
-  // kid: the key a value is sealed under. closed_kids: a JSON list of keys no write may bring in. rewrap: see RewrapProgress.
+  // kid: the key that encrypts a value. closed_kids: a JSON list of keys that new writes may not use. rewrap: see
+  // RewrapProgress.
   `
   ALTER TABLE pillars ADD COLUMN kid TEXT GENERATED ALWAYS AS (
     iif(is_secret = 1, json_extract(value, '$."$enc".kid'), NULL)
@@ -255,7 +253,7 @@ export const MIGRATIONS: readonly string[] = [
   ALTER TABLE meta ADD COLUMN closed_kids TEXT NOT NULL DEFAULT '[]';
   ALTER TABLE meta ADD COLUMN rewrap TEXT;
   `,
-  // rule: canonical JSON. by_rule: 1 where the membership is by it alone.
+  // rule: canonical JSON. by_rule: 1 if the membership comes only from the rule.
   `
   ALTER TABLE collections ADD COLUMN rule TEXT;
   ALTER TABLE minion_collections ADD COLUMN by_rule INTEGER NOT NULL DEFAULT 0;
@@ -272,12 +270,12 @@ export const MIGRATIONS: readonly string[] = [
 ];
 
 /**
- * The schema this program reads and writes. It stays at 10: earlier programs open no estate of a higher one, and during an upgrade they run beside this
- * program. What is new goes into ADDITIONS.
+ * The schema version that this release reads and writes. It must stay at 10, because earlier releases refuse a higher
+ * version and run alongside this one during an upgrade. Put anything new in ADDITIONS.
  */
 export const SCHEMA_VERSION = MIGRATIONS.length;
 
-/** What came after schema 10, by name: a table, or a column as `table.column`. Each is added where it is missing. */
+/** The tables and columns (`table.column`) added after schema 10. Each is created if it is missing. */
 export const ADDITIONS: Readonly<Record<string, string>> = {
   'masters.serve': 'ALTER TABLE masters ADD COLUMN serve TEXT',
   'tasks.delivery': 'ALTER TABLE tasks ADD COLUMN delivery TEXT',

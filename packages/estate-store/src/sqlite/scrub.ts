@@ -1,21 +1,21 @@
 import type { Db } from './connection.ts';
 
-/** Removes from the file what a purge took out of the tables. */
+/** Erases the traces of purged values from the file. */
 export type Scrubber = {
   /**
-   * Does the scrub that is due. A failed one is repeated only with `again`, so that not every write waits for it.
-   * @returns false when something is left to do
+   * Runs the pending scrub, if any. A failed scrub is retried only with `again`, so that it does not delay every write.
+   * @returns false if a scrub is still pending
    */
   run(again: boolean): boolean;
 };
 
-/** How long the end of readers is waited for at a time: writes wait meanwhile. Milliseconds. */
+/** How long one attempt waits for readers to finish. Writes are blocked during that time. */
 const WAIT_MS = 1000;
 
 /**
- * A value that was overwritten or deleted can still stand in the file: in the WAL, and in gaps of pages. `secure_delete`
- * clears what is freed, but leaves the copies that SQLite makes when it moves cells between pages; only VACUUM, which
- * writes every page anew, leaves none. That a scrub is due stands in the file, so that a crash does not forget it.
+ * An overwritten or deleted value can remain in the WAL and in unused parts of pages. `secure_delete` clears freed
+ * space, but not the copies that SQLite makes when it moves cells between pages. Only VACUUM, which rewrites every
+ * page, removes those. A pending scrub is recorded in the file so that it survives a crash.
  */
 export function createScrubber(db: Db, busyTimeoutMs: number): Scrubber {
   let rewrittenFor = 0;
@@ -30,13 +30,13 @@ export function createScrubber(db: Db, busyTimeoutMs: number): Scrubber {
         db.exec(`PRAGMA busy_timeout = ${Math.min(WAIT_MS, busyTimeoutMs)}`);
         if (rewrittenFor !== due) db.exec('VACUUM');
         rewrittenFor = due;
-        // A reader on an older snapshot keeps the WAL; what it holds is then emptied by the next try.
+        // A reader on an older snapshot prevents truncating the WAL, so leave that to the next attempt.
         if (db.get<{ busy: number }>('PRAGMA wal_checkpoint(TRUNCATE)')?.busy !== 0) return false;
-        // Another purge may have come meanwhile, from another process.
+        // Another process may have purged something else in the meantime.
         db.run('UPDATE meta SET purge_tick = 0 WHERE purge_tick = ?', due);
         return true;
       } catch {
-        // Locked, or no room for the copy: it is tried again, and stays due.
+        // The file is locked, or there is no room for VACUUM's copy. The scrub stays pending and is retried.
         return false;
       } finally {
         db.exec(`PRAGMA busy_timeout = ${busyTimeoutMs}`);

@@ -13,8 +13,8 @@ const NEXT_TICK = `UPDATE meta SET tick = tick + 1 RETURNING incarnation, tick, 
   ifnull(claimed_tick, 0) AS "claimedTick", ifnull(linked_tick, 0) AS "linkedTick"`;
 
 /**
- * The open transaction of the writer. What runs in it waits for nothing but SQLite, which answers at once, so that no other
- * job comes in between.
+ * The writer's open transaction. Code that runs in it awaits only SQLite, which is synchronous, so no other job can
+ * interleave.
  */
 export function createTransaction(db: Db, changeTicksKept: number): Transaction {
   const rows = createRows(db);
@@ -60,7 +60,7 @@ function storeClaims(db: Db, claims: readonly string[], now: Clock & ClaimMarks)
   db.run('UPDATE meta SET claimed_tick = ?, linked_tick = ?', claimedTick, linkedTick);
 }
 
-/** Readers behind the floor are told `all`. */
+/** Deletes old changes and claims. Readers whose clock is below the floor are told that `all` changed. */
 function trimChanges(db: Db, floor: number): void {
   if (db.run('UPDATE meta SET changes_floor = ?1 WHERE changes_floor < ?1', floor) === 0) return;
   db.run('DELETE FROM changes WHERE tick <= ?', floor);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findSqliteFault } from './version.ts';
 
-test('a SQLite before 3.51.3 is warned of', () => {
+test('warns about SQLite versions before 3.51.3', () => {
   for (const version of ['3.46.1', '3.50.4', '3.51.2'])
     assert.match(findSqliteFault(version) ?? '', /24\.15/u);
   for (const version of ['3.51.3', '3.51.10', '3.52.0', '4.0.0'])

@@ -1,10 +1,13 @@
-/** The first SQLite that cannot damage a file in WAL mode which two connections write or checkpoint at one moment. */
+/**
+ * The first SQLite version that cannot corrupt a WAL-mode file when two connections write or checkpoint at the same
+ * time.
+ */
 const SOUND = [3, 51, 3] as const;
 
 /**
- * What is wrong with the SQLite of this Node.js where several processes write to one estate file.
- * @param version as `process.versions.sqlite` has it
- * @returns text for an operator; undefined when nothing is wrong
+ * Checks whether Node.js's bundled SQLite is safe when several processes write to one estate file.
+ * @param version in the format of `process.versions.sqlite`
+ * @returns a warning for the operator, or undefined if it is safe
  */
 export function findSqliteFault(version: string | undefined = process.versions.sqlite): string | undefined {
   const parts = (version ?? '').split('.').map(Number);

@@ -7,12 +7,12 @@ import { createRows, readPages } from './rows.ts';
 
 const PAGE_ROWS = 100;
 
-/** Pillars come by what makes them unique, everything else by its key. */
+/** Pillars are sorted by their unique fields, and all other tables by key. */
 const PILLAR_ORDER = ['tgtType', 'tgtId', 'name', 'pillarenv'];
 
 /**
- * A read transaction on a connection of its own, which sees one moment. The WAL grows while it is open, so the caller
- * must end it.
+ * Opens a read transaction on its own connection, which sees one snapshot. The WAL grows while it is open, so the
+ * caller must dispose of it.
  */
 export function openView(path: string, busyTimeoutMs: number): EstateView {
   const db = guard(() => openReadOnly(path, busyTimeoutMs));
@@ -31,7 +31,7 @@ export function openView(path: string, busyTimeoutMs: number): EstateView {
         const { value: page, done } = guard(() => pages.next());
         if (done) return;
         yield page as ViewRows[K][];
-        // A page is read at once; between two of them others get their turn.
+        // Pages are read synchronously, so yield between them to let other requests run.
         await setImmediate();
       }
     },

@@ -4,16 +4,16 @@ import { startThread, type WriterThread } from './writer-thread.ts';
 
 /** The caller's side of the writer. */
 export type WriterClient = {
-  /** Resolves after the commit; `unavailable` when the writer ended before it could answer. */
+  /** Resolves after the commit. Rejects with `unavailable` if the writer stopped before it could answer. */
   ask<K extends JobKind>(kind: K, ask: Jobs[K]['ask']): Promise<Jobs[K]['answer']>;
-  /** Lets what was asked finish, then ends the thread. */
+  /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
 };
 
 /**
- * Starts the writer; resolves when the file is open and migrated. Should its thread ever end by itself, the next
- * job starts another one.
- * @throws ColonnadeError what opening the file says
+ * Starts the writer, and resolves once the file is open and migrated. If the thread dies, the next job starts a new
+ * one.
+ * @throws ColonnadeError if the file cannot be opened
  */
 export async function startWriter(options: WriterOptions): Promise<WriterClient> {
   let thread: WriterThread = await startThread(options);

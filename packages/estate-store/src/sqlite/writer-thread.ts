@@ -3,20 +3,23 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { unpackError } from './errors.ts';
 import type { Job, JobKind, Jobs, Reply, Request, WriterOptions } from './protocol.ts';
 
-/** One worker thread that holds the connection which writes. */
+/** The worker thread that owns the write connection. */
 export type WriterThread = {
   ask<K extends JobKind>(kind: K, ask: Jobs[K]['ask']): Promise<Jobs[K]['answer']>;
-  /** Lets what was asked finish, then ends the thread. */
+  /** Waits for the queued jobs to finish, then stops the thread. */
   close(): Promise<void>;
   readonly hasEnded: boolean;
 };
 
 type Waiting = { resolve: (answer: never) => void; reject: (error: unknown) => void };
 
-/** Jobs that wait for the writer at most; more are refused as `overloaded`, so that memory stays bounded. */
+/** The queue limit, which bounds memory use. Further jobs fail with `overloaded`. */
 const MAX_WAITING = 4096;
 
-/** Starts a thread; resolves when the file is open and migrated. @throws ColonnadeError what opening it says */
+/**
+ * Starts a thread, and resolves once the file is open and migrated.
+ * @throws ColonnadeError if it cannot be opened
+ */
 export async function startThread(options: WriterOptions): Promise<WriterThread> {
   const worker = new Worker(new URL('./writer-worker.ts', import.meta.url), { workerData: options });
   const waiting = new Map<number, Waiting>();
@@ -26,7 +29,7 @@ export async function startThread(options: WriterOptions): Promise<WriterThread>
   let nextId = 0;
 
   const end = (cause: unknown) => {
-    ended ??= new ColonnadeError('unavailable', 'the writer of the estate store has ended', { cause });
+    ended ??= new ColonnadeError('unavailable', "the estate store's writer has stopped", { cause });
     started.reject(ended);
     for (const { reject } of waiting.values()) reject(ended);
     waiting.clear();
@@ -53,7 +56,7 @@ export async function startThread(options: WriterOptions): Promise<WriterThread>
     async ask(kind, ask) {
       if (ended !== undefined) throw ended;
       if (waiting.size >= MAX_WAITING) {
-        throw new ColonnadeError('overloaded', 'too many writes wait for the estate store');
+        throw new ColonnadeError('overloaded', 'too many writes are waiting for the estate store');
       }
       const { promise, resolve, reject } = Promise.withResolvers<never>();
       const id = nextId++;

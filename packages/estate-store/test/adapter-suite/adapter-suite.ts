@@ -9,14 +9,14 @@ const others = readdirSync(import.meta.dirname).filter((name) => name !== 'adapt
 const modules: Record<string, (create: CreateHarness) => void>[] = await Promise.all(
   others.sort().map((name) => import(`./${name}`)),
 );
-/** Every function `test…` that a file of this folder exports. */
+/** Every `test…` function exported by a file in this folder. */
 const PARTS = modules
   .flatMap(Object.entries)
   .flatMap(([name, part]) => (name.startsWith('test') ? [part] : []));
 
 /**
- * What every adapter of the estate must pass. It knows the port and the harness only; `create` makes an empty
- * estate for each test. Registers its tests with `node:test`; `skip` says why they cannot be run.
+ * Registers the tests that every store adapter must pass. They use only the store's interface and the harness. `create`
+ * makes an empty estate for each test, and `skip` gives the reason if they cannot run.
  */
 export function runAdapterSuite(
   name: string,

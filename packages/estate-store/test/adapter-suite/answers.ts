@@ -22,7 +22,7 @@ function create1(pid: string, idempotency: AnswerDraft): WriteBatch {
 }
 
 export function testAnswers(create: h.CreateHarness): void {
-  test('the same request again gets the first answer and writes nothing', async () => {
+  test('a repeated request gets the first response and writes nothing', async () => {
     await h.withStore(create, async (store) => {
       const first = await store.write(create1('p1', draft()));
       assert.equal(first.replayed, false);
@@ -41,7 +41,7 @@ export function testAnswers(create: h.CreateHarness): void {
     });
   });
 
-  test('another request under the same key is refused', async () => {
+  test('refuses a different request with the same idempotency key', async () => {
     await h.withStore(create, async (store) => {
       await store.write(create1('p1', draft()));
       const before = await h.dump(store);
@@ -52,7 +52,7 @@ export function testAnswers(create: h.CreateHarness): void {
     });
   });
 
-  test('an answer is kept until it expires, then the key is free', async () => {
+  test('keeps a response until it expires, and then frees its key', async () => {
     await h.withStore(create, async (store) => {
       const lasting = draft({ scope: 'bob POST /pillars k1' });
       await store.write(create1('p0', lasting));
@@ -67,7 +67,7 @@ export function testAnswers(create: h.CreateHarness): void {
     });
   });
 
-  test('two that arrive together are written once', async () => {
+  test('two identical concurrent requests are written once', async () => {
     await h.withStore(create, async (store, harness) => {
       await using other = await harness.openStore();
       for (let i = 0; i < 20; i++) {

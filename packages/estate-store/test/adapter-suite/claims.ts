@@ -14,10 +14,10 @@ function write(store: EstateStore, basis?: Pick<Basis, 'clock'> & Partial<Basis>
 }
 
 export function testClaims(create: h.CreateHarness): void {
-  test('of two changes that each depend on the other’s claim exactly one wins, in two stores or in one', async () => {
+  test('when two changes depend on each other’s claims, exactly one wins, within a store or across two', async () => {
     await h.withStore(create, async (store, harness) => {
       await using other = await harness.openStore();
-      // Writes that wait in one store may share a transaction.
+      // Writes queued in the same store may share a transaction.
       for (const rival of [other, other, store, store]) {
         const clock = await clockOf(store);
         const outcomes = await Promise.allSettled([
@@ -30,7 +30,7 @@ export function testClaims(create: h.CreateHarness): void {
     });
   });
 
-  test('only a claim after the basis refuses a change, and readers never see claims', async () => {
+  test('only claims made after its basis can refuse a change, and readers never see claims', async () => {
     await h.withStore(create, async (store) => {
       const early = await clockOf(store);
       const { clock } = await write(store, { clock: early, claims: ['link:db', 'name:app'] });
@@ -59,7 +59,7 @@ export function testClaims(create: h.CreateHarness): void {
     });
   });
 
-  test('writes without claims never outdate a basis, and forgotten claims always do', async () => {
+  test('writes without claims never invalidate a basis, but trimmed claims always do', async () => {
     const check = async (store: EstateStore) => {
       const clock = await clockOf(store);
       for (let i = 0; i < 4; i++) await write(store);

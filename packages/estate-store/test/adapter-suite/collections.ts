@@ -7,7 +7,7 @@ import * as h from './harness.ts';
 const ids = async (store: EstateStore, id: string) => (await store.getBranch(id)).map((row) => row.id);
 
 export function testCollections(create: h.CreateHarness): void {
-  test('the rule of a collection is set, stays when it is renamed, and is taken away', async () => {
+  test("a collection's rule can be set and removed, and survives a rename", async () => {
     await h.withStore(create, async (store) => {
       const made = await h.writeTick(store, h.putCollection('web'));
       const set = (rule: string | undefined, expect?: number): Mutation => ({
@@ -30,7 +30,7 @@ export function testCollections(create: h.CreateHarness): void {
     });
   });
 
-  test('a collection is made and changed with its rule in one piece; left out it stays', async () => {
+  test('a collection and its rule are written together, and omitting the rule keeps it', async () => {
     await h.withStore(create, async (store) => {
       const put = (expect: number | 'absent', rule?: string | null): Mutation => ({
         ...h.putCollection('web'),
@@ -52,7 +52,7 @@ export function testCollections(create: h.CreateHarness): void {
     });
   });
 
-  test('a branch is read root first, the collection itself last', async () => {
+  test('returns a branch from the root down to the collection', async () => {
     await h.withStore(create, async (store) => {
       const parts = [
         h.putCollection('a'),
@@ -76,7 +76,7 @@ export function testCollections(create: h.CreateHarness): void {
     });
   });
 
-  test('a collection is renamed and moved with all below it, and deleted from the leaf up', async () => {
+  test('a collection is renamed and moved with its descendants, and deleted from the leaves up', async () => {
     await h.withStore(create, async (store) => {
       const tree = [h.putCollection('b', { parentId: 'a' }), h.putCollection('c', { parentId: 'b' })];
       const tick = await h.writeTick(store, h.putCollection('a'), h.putCollection('x'), ...tree);
@@ -94,7 +94,7 @@ export function testCollections(create: h.CreateHarness): void {
     });
   });
 
-  test('the tree has a greatest depth, for new collections and for moved branches', async () => {
+  test('enforces the maximum tree depth for new collections and moved branches', async () => {
     await h.withStore(create, async (store) => {
       const level = (n: number) => h.putCollection(`c${n}`, { parentId: n === 1 ? undefined : `c${n - 1}` });
       const chain = Array.from({ length: LIMITS.collectionDepth }, (_, i) => level(i + 1));
@@ -119,7 +119,7 @@ export function testCollections(create: h.CreateHarness): void {
     });
   });
 
-  test('a tree without pillars may get another owner, as a whole', async () => {
+  test('a whole tree can change owner if it has no pillars', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,

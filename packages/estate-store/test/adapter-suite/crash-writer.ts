@@ -1,17 +1,17 @@
 import type { EstateStore } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
-/** The writer's lanes: concurrent loops, each with pillars of its own, so that batches share commits. */
+/** Each lane is a concurrent write loop with its own pillars, so that batches share commits. */
 export const LANES = [0, 1, 2] as const;
 
 export const leftOf = (lane: number) => ({ pid: `left${lane}`, pillarenv: `left${lane}` });
 export const rightOf = (lane: number) => ({ pid: `right${lane}`, pillarenv: `right${lane}` });
 
-/** What a lane creates in its step i. */
+/** The pid of the pillar that a lane creates in step i. */
 export const stepPid = (lane: number, i: number) => `step-${lane}-${i}`;
 export const stepEnv = (lane: number) => `steps${lane}`;
 
-/** The pillars the writer counts with, made before it starts. */
+/** Creates the pillars that the writer uses as counters. Call it before the writer starts. */
 export async function prepareLanes(store: EstateStore): Promise<void> {
   const mutations = LANES.flatMap((lane) => {
     const [left, right] = [leftOf(lane), rightOf(lane)];
@@ -24,8 +24,8 @@ export async function prepareLanes(store: EstateStore): Promise<void> {
 }
 
 /**
- * The body of the process that is killed: each step of a lane changes two scopes, creates a pillar and leaves an
- * event, all in one batch. After the acknowledgement it prints `lane step tick`.
+ * The main loop of the process that gets killed. Each step of a lane changes two scopes, creates a pillar and adds an
+ * event, all in one batch. Once the write is acknowledged, it prints `lane step tick`.
  */
 export async function runSuiteWriter(store: EstateStore): Promise<never> {
   await Promise.all(LANES.map((lane) => runLane(store, lane)));

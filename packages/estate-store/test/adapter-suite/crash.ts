@@ -21,7 +21,7 @@ async function* acksOf(child: ChildProcess): AsyncGenerator<Ack> {
   }
 }
 
-/** Kills after so many acknowledgements; gives all that came, also those on their way when it was killed. */
+/** Kills the child after `count` acknowledgements. Returns all of them, including those in flight at the time. */
 async function killAfter(child: ChildProcess, count: number): Promise<Ack[]> {
   const exited = once(child, 'exit');
   const acks: Ack[] = [];
@@ -34,7 +34,10 @@ async function killAfter(child: ChildProcess, count: number): Promise<Ack[]> {
   return acks;
 }
 
-/** Every acknowledged step is whole, nothing is half, and clock, rows, versions, events and changes agree. */
+/**
+ * Checks that every acknowledged step is complete, that no step is partial, and that the clock, rows, versions, events
+ * and changes agree.
+ */
 async function checkEstate(
   store: EstateStore,
   acked: ReadonlyMap<number, number>,
@@ -72,7 +75,7 @@ async function checkEstate(
 }
 
 export function testCrashes(create: h.CreateHarness): void {
-  test('a writer killed with -9 at any moment loses nothing acknowledged and leaves nothing half', async () => {
+  test('a writer killed with -9 at any moment loses no acknowledged write and leaves no partial one', async () => {
     await using harness = await create();
     const acked = new Map<number, number>();
     const since = await (async () => {
@@ -85,12 +88,12 @@ export function testCrashes(create: h.CreateHarness): void {
       for (const { lane, step } of await killAfter(harness.spawnWriter(), count)) acked.set(lane, step);
       await using store = await harness.openStore();
       await checkEstate(store, acked, since);
-      // What a kill left without an acknowledgement may be there: the next round counts from what is.
+      // An unacknowledged write may have been committed, so the next round starts from the stored value.
       for (const lane of LANES) acked.set(lane, Number((await store.getPillar(leftOf(lane).pid))?.value));
     }
   });
 
-  test('a store and a reader that stay open go on after another writer was killed', async () => {
+  test('an open store and reader keep working after another writer is killed', async () => {
     await h.withStore(create, async (store, harness) => {
       await prepareLanes(store);
       await using reader = await harness.openReader();
@@ -102,7 +105,7 @@ export function testCrashes(create: h.CreateHarness): void {
     });
   });
 
-  test('a reader sees what another process wrote as soon as that is acknowledged, and never half a batch', async () => {
+  test("a reader sees another process's write as soon as it is acknowledged, and never sees half a batch", async () => {
     await h.withStore(create, async (store, harness) => {
       await prepareLanes(store);
       await using reader = await harness.openReader();
@@ -110,7 +113,7 @@ export function testCrashes(create: h.CreateHarness): void {
       const exited = once(child, 'exit');
       let seen = 0;
       for await (const { lane, step, tick } of acksOf(child)) {
-        // The writer is far ahead by now, and each look at its steps costs more.
+        // The writer is far ahead by now, and checking its steps keeps getting slower.
         if (seen++ >= 300) child.kill('SIGKILL');
         else await checkFreshAndWhole(reader, lane, step, tick);
       }

@@ -5,7 +5,7 @@ import type { ApiTokenRecord, MinionFilter, Mutation } from '@colonnade/estate-s
 import * as h from './harness.ts';
 
 export function testFleet(create: h.CreateHarness): void {
-  test('a batch can require that a token is an admin, there and not expired', async () => {
+  test('a batch can require an existing, unexpired admin token', async () => {
     await h.withStore(create, async (store) => {
       const admin = { roles: ['viewer', 'admin'] } as const;
       await h.writeTick(
@@ -29,7 +29,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('a master is put, changed and deleted', async () => {
+  test('creates, updates and deletes a master', async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.putMaster('m1'));
       const record = { id: 'm1', envs: ['prod'], tokenIds: ['jti-1'], onUnknownMinion: 'register', tick };
@@ -43,7 +43,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('a minion keeps its memberships in their order', async () => {
+  test("preserves the order of a minion's memberships", async () => {
     await h.withStore(create, async (store) => {
       const collections = ['z', 'a', 'm'].map((id) => h.putCollection(id));
       const tick = await h.writeTick(
@@ -68,7 +68,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('memberships by rule stand before those by name, and each kind stays when the other is set', async () => {
+  test('memberships by rule come before named ones, and setting one kind keeps the other', async () => {
     await h.withStore(create, async (store) => {
       const made = ['a', 'b', 'c', 'z'].map((id) => h.putCollection(id));
       const first = await h.writeTick(
@@ -118,7 +118,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('minions are listed by master, by collection and by a part of the id', async () => {
+  test('lists minions by master, by collection and by part of their ID', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,
@@ -153,7 +153,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('pillars are listed by the master of their minion, whatever it is called, and follow a move', async () => {
+  test("lists pillars by their minion's master, even with similar master names and after a move", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...['m1', 'm1.b', 'xm1'].map((id) => h.putMaster(id)));
       await h.writeTick(
@@ -189,7 +189,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('a master gets no more minions than it may have, also when many come at once', async () => {
+  test("enforces a master's minion limit, even for concurrent registrations", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'), h.putMaster('m2'), h.putMinion('m2', 'other'));
       const put = (id: string) => store.write(h.batch([{ ...h.putMinion('m1', id), maxOfMaster: 3 }]));
@@ -202,7 +202,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('a token keeps who is behind it', async () => {
+  test('a token records the identity behind it', async () => {
     await h.withStore(create, async (store) => {
       const identity = { kind: 'person', issuer: 'https://id.example', subject: 'ann' } as const;
       for (const [id, fields] of Object.entries({
@@ -217,7 +217,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('an API token is put, changed and deleted', async () => {
+  test('creates, updates and deletes an API token', async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.putToken('t1'));
       const record = { ...h.putToken('t1').record, tick };
@@ -241,7 +241,7 @@ export function testFleet(create: h.CreateHarness): void {
     });
   });
 
-  test('the last use of a token is noted without a tick, and never goes back', async () => {
+  test("records a token's last use without a tick, and never moves it backward", async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, h.putToken('t1'));
       const noted = async () => (await store.getToken('t1'))?.lastUsedAtMs;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { EstateStore, Remembered } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
-/** Each state as its first tick, its end, and one field. */
+/** Summarizes each state as its first tick, its end and one field. */
 async function statesOf<T extends keyof Remembered>(
   store: EstateStore,
   table: T,
@@ -15,7 +15,7 @@ async function statesOf<T extends keyof Remembered>(
 }
 
 export function testFormer(create: h.CreateHarness): void {
-  test('former memberships are kept through changes, rules, imports and a deletion, with their reasons', async () => {
+  test('keeps former memberships and their reasons across changes, rules, imports and a deletion', async () => {
     await h.withStore(create, async (store) => {
       const start = [h.putMaster('m'), h.putCollection('a'), h.putCollection('b')];
       await h.writeTick(store, ...start, h.putMinion('m', 'web', ['a']), h.putMinion('m', 'web1'));
@@ -42,7 +42,7 @@ export function testFormer(create: h.CreateHarness): void {
     });
   });
 
-  test('former collections and masters are kept, without tokens, until they are too old', async () => {
+  test('keeps former collections and masters, without tokens, until they are too old', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,

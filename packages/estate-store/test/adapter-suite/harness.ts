@@ -12,11 +12,13 @@ import type {
 } from '@colonnade/estate-store';
 import { fromPlain, type Value } from '@colonnade/value';
 
-/** What an adapter gives the adapter suite: one empty estate, opened as often as asked. */
+/** An adapter's fixture for the suite: one empty estate that can be opened any number of times. */
 export interface EstateHarness extends AsyncDisposable {
   openStore(options?: StoreOptions): Promise<EstateStore>;
   openReader(): Promise<EstateReader>;
-  /** A process that opens this estate and calls `runSuiteWriter`; stdout is a pipe, stderr inherited. */
+  /**
+   * Starts a process that opens this estate and calls `runSuiteWriter`. Its stdout is piped and its stderr inherited.
+   */
   spawnWriter(): ChildProcess;
 }
 
@@ -125,13 +127,12 @@ export function event(data: unknown): OutboxDraft {
   return { type: 'pillar.changed', subject: 'base', data: fromPlain(data) };
 }
 
-/** Writes and gives the tick it made. */
+/** Writes the mutations and returns the new tick. */
 export async function writeTick(store: EstateStore, ...mutations: readonly Mutation[]): Promise<number> {
   const result = await store.write(batch(mutations));
   return result.clock.tick;
 }
 
-/** Asserts that a promise rejects with this code. */
 export async function assertRefused(promise: Promise<unknown>, code: ErrorCode, label = ''): Promise<void> {
   const outcome = await promise.then(
     () => 'nothing was refused',
@@ -141,7 +142,10 @@ export async function assertRefused(promise: Promise<unknown>, code: ErrorCode, 
   assert.equal(outcome.code, code, `${label}: ${outcome.message}`);
 }
 
-/** Exactly one of two rivals wins; the other is refused with this code. Gives the winner's place. */
+/**
+ * Asserts that exactly one of two competing writes wins and that the other fails with this code. Returns the winner's
+ * index.
+ */
 export function assertOneWins(outcomes: readonly PromiseSettledResult<unknown>[], code: ErrorCode): number {
   const winners = outcomes.flatMap(({ status }, index) => (status === 'fulfilled' ? [index] : []));
   assert.equal(winners.length, 1, 'exactly one wins');
@@ -151,7 +155,7 @@ export function assertOneWins(outcomes: readonly PromiseSettledResult<unknown>[]
   return winners[0] as number;
 }
 
-/** A snapshot of nothing but what is asked for. */
+/** Reads a snapshot that contains only the requested parts. */
 export function look(
   reader: EstateReader,
   query: Partial<Parameters<EstateReader['snapshot']>[0]> = {},
@@ -166,7 +170,7 @@ export function look(
   });
 }
 
-/** Everything of a small estate that the port shows, for comparing before and after. */
+/** Reads everything that the store exposes of a small estate, for before-and-after comparisons. */
 export async function dump(store: EstateStore): Promise<unknown> {
   const everything = { after: undefined, limit: 500 };
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
@@ -183,12 +187,12 @@ export async function dump(store: EstateStore): Promise<unknown> {
   };
 }
 
-/** For `JSON.stringify`, which takes no bigint. */
+/** A replacer for `JSON.stringify`, which cannot serialize a bigint. */
 export function showBigint(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? String(value) : value;
 }
 
-/** Waits until the question is answered with something; the limit is generous, since machines are busy. */
+/** Polls until `ask` returns a value. The default limit is generous because the machine may be busy. */
 export async function waitFor<T>(ask: () => Promise<T | undefined>, limitMs = 10_000): Promise<T> {
   const deadline = performance.now() + limitMs;
   for (;;) {

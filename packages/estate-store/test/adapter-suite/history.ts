@@ -27,11 +27,11 @@ const keysAfter = async (store: EstateStore, tick: number) => {
   const { changed } = await h.look(store, { since: { incarnation, tick } });
   return changed === 'all' ? 'all' : [...changed].sort();
 };
-/** Master m1 with minions a and b, m2 with none, in tick 1. */
+/** Written in tick 1: master m1 with minions a and b, and m2 with none. */
 const fleet = [h.putMaster('m1'), h.putMaster('m2'), h.putMinion('m1', 'a'), h.putMinion('m1', 'b')];
 
 export function testHistory(create: h.CreateHarness): void {
-  test('deleted pillars are listed until they are restored, and a version knows the one before', async () => {
+  test("lists deleted pillars until they are restored, and finds a version's predecessor", async () => {
     await h.withStore(create, async (store) => {
       const made = await h.writeTick(store, ...['a', 'b', 'c', 'd'].map((pid) => h.createPillar(pid)));
       const gone = await h.writeTick(store, ...['a', 'b', 'd'].map((pid) => h.deletePillar(pid)));
@@ -48,7 +48,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('a pillar is moved under its pid, and both scopes are told of it', async () => {
+  test('a moved pillar keeps its pid, and both scopes are reported as changed', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       await h.writeTick(store, h.createPillar('p1', { value: 1n }));
@@ -72,7 +72,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('a move that cannot be is refused whole: from another state, to a taken place, to nobody', async () => {
+  test('refuses a move with a stale tick, a taken destination or a missing target, and changes nothing', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'));
@@ -93,7 +93,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('a minion goes to another master with its pillars in one write, and cannot leave one behind', async () => {
+  test('a minion moves to another master with its pillars in one write, and cannot leave any behind', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       const [from, to] = [minionTarget('a', 'm1'), minionTarget('a', 'm2')];
@@ -117,7 +117,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('an earlier state comes back as a new version, also of a pillar that was deleted, under its own pid', async () => {
+  test('restoring an earlier state creates a new version under the same pid, even for a deleted pillar', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1', { value: 'old' }));
       await h.writeTick(store, h.updatePillar('p1', 'new'));
@@ -148,7 +148,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('what is purged is gone with its history, and nothing else is', async () => {
+  test('a purge removes the pillar and its history, and nothing else', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1', { value: 'exposed' }), h.createPillar('p2'));
       await h.writeTick(store, h.updatePillar('p1', 'exposed-2'));
@@ -166,7 +166,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('a batch that needs a scope as it was is refused when it is not, or when nobody knows', async () => {
+  test('refuses a batch that requires an unchanged scope if the scope changed or its changes were trimmed', async () => {
     const options = { changeTicksKept: 4 };
     await h.withStore(
       create,
@@ -189,7 +189,7 @@ export function testHistory(create: h.CreateHarness): void {
     );
   });
 
-  test('the history of a scope has every version of whatever stood in it, without values', async () => {
+  test("a scope's history has every version of every pillar that was ever in it, without values", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       await h.writeTick(
@@ -234,7 +234,7 @@ export function testHistory(create: h.CreateHarness): void {
     });
   });
 
-  test('the history of a scope of any size is read in pages, three versions of each pillar', async () => {
+  test("reads a scope's history in pages, with three versions of each pillar", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...fleet);
       await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'), h.createPillar('p3'));

@@ -42,7 +42,7 @@ async function readAll<K extends keyof ViewRows>(view: EstateView, table: K): Pr
 }
 
 export function testImportsOfTasks(create: h.CreateHarness): void {
-  test('templates, inventories and tasks in any state come with an import, and a view shows them', async () => {
+  test('imports templates, inventories and tasks in any state, and a view shows them', async () => {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
       const { clock: since } = await h.look(reader);
@@ -95,7 +95,7 @@ export function testImportsOfTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('of a task that is there the state goes on; what does not fit changes nothing', async () => {
+  test("an import can advance an existing task's state, and an invalid one changes nothing", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'), h.putTemplate('t1'));
       await apply(store, 'i', copy('k1'), copy('k2', OVER), pillarOf('p2', 'k2'));
@@ -122,7 +122,7 @@ export function testImportsOfTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('services come with an import as they are put, and a view shows them', async () => {
+  test('imports services, and a view shows them', async () => {
     await h.withStore(create, async (store) => {
       const service = (id: string, expect: number | 'absent', enrolmentIds: readonly string[] = []) => {
         return { kind: 'service.put', expect, record: { id, types: TYPES, enrolmentIds } };

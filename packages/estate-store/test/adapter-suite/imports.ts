@@ -29,7 +29,7 @@ async function valueOfPillar(store: EstateStore, pid: string): Promise<string | 
 }
 
 export function testImports(create: h.CreateHarness): void {
-  test('the last changes follow the staged ones, and can differ in the next try', async () => {
+  test("an import's last changes follow the staged ones, and can differ on a retry", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'), h.putMinion('m1', 'w1', []));
       await store.stageImport('i', changesOf(h.putCollection('c')));
@@ -44,13 +44,13 @@ export function testImports(create: h.CreateHarness): void {
     });
   });
 
-  test('what is staged is seen by nobody, moves no clock, and is applied with one tick', async () => {
+  test('staged changes are invisible, do not advance the clock, and are applied in one tick', async () => {
     await h.withStore(create, async (store, harness) => {
       await h.writeTick(store, h.createPillar('old', { name: 'old' }));
       const before = await h.dump(store);
       const minion = { tgtType: 'minion', tgtId: 'w1', pillarenv: 'minion_id:w1;master:m1' } as const;
       const collection = { tgtType: 'collection', tgtId: 'c', pillarenv: 'collection:c;user:ada' } as const;
-      // Pillars first: the switch puts them behind what they hang on.
+      // Stage the pillars first. Applying the import must still write them after their targets.
       await store.stageImport(
         'i',
         changesOf(
@@ -116,7 +116,7 @@ export function testImports(create: h.CreateHarness): void {
     });
   });
 
-  test('values come through the staging as they are', async () => {
+  test('staging preserves values exactly', async () => {
     await h.withStore(create, async (store) => {
       const texts = [
         ...[
@@ -144,7 +144,7 @@ export function testImports(create: h.CreateHarness): void {
     });
   });
 
-  test('an import that is not as expected any more changes nothing at all', async () => {
+  test('an outdated import changes nothing', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('old'), h.putCollection('c'), h.putMaster('m1'));
       const stale: [why: string, change: unknown, code: Parameters<typeof h.assertRefused>[1]][] = [
@@ -193,7 +193,7 @@ export function testImports(create: h.CreateHarness): void {
     });
   });
 
-  test('idle imports are swept, others and what is applied stay', async () => {
+  test('a sweep removes idle imports, but keeps active imports and applied changes', async () => {
     await h.withStore(create, async (store) => {
       for (let i = 0; i < 6; i++) {
         await store.stageImport('left', changesOf(...range(150).map((n) => h.createPillar(`l${i}-${n}`))));
@@ -211,7 +211,7 @@ export function testImports(create: h.CreateHarness): void {
     });
   });
 
-  test('a view is of one moment, in order, whatever is written while it is read', async () => {
+  test('a view stays consistent and ordered despite concurrent writes', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putCollection('c2'), h.putCollection('c1'), h.putMaster('m1'));
       await h.writeTick(store, ...range(20).map((i) => h.putMinion('m1', `w${i}`, ['c1'])));
@@ -259,7 +259,7 @@ export function testImports(create: h.CreateHarness): void {
     });
   });
 
-  test('a search finds what fits, slice by slice', async () => {
+  test('a search finds the matching pillars slice by slice', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putCollection('c'));
       const value = (i: number) => parseValue(`{"port":${8000 + i},"host":"h${i}.example.org"}`);

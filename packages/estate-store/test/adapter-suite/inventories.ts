@@ -26,7 +26,7 @@ async function ids(store: EstateStore, filter: Parameters<EstateStore['listInven
 }
 
 export function testInventories(create: h.CreateHarness): void {
-  test('an inventory is received, received anew and dropped; its facts come back exactly', async () => {
+  test('stores, replaces and deletes an inventory, and preserves its facts exactly', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'));
       const tick = await h.writeTick(store, put('web1'));
@@ -59,7 +59,7 @@ export function testInventories(create: h.CreateHarness): void {
     });
   });
 
-  test('it is accepted with its minion, before it or after it, and goes with it', async () => {
+  test('an inventory is accepted with its minion, whichever comes first, and is deleted with it', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'));
       const pending = await h.writeTick(store, put('web1'));
@@ -69,7 +69,7 @@ export function testInventories(create: h.CreateHarness): void {
       assert.deepEqual([after?.accepted, after?.tick], [true, accepted]);
       await h.writeTick(store, put('web2'));
       assert.equal((await store.getInventory('m1', 'web2'))?.accepted, true);
-      // A change of the minion is none of its inventory.
+      // Changing the minion does not change its inventory.
       await h.writeTick(store, { ...h.putMinion('m1', 'web1'), expect: undefined });
       assert.equal((await store.getInventory('m1', 'web1'))?.tick, accepted);
       await h.assertRefused(store.write(h.batch([drop('web1')])), 'conflict');
@@ -79,7 +79,7 @@ export function testInventories(create: h.CreateHarness): void {
     });
   });
 
-  test('lists are by master and id, of one master or one state, page by page', async () => {
+  test('lists inventories in pages by master and ID, filtered by master or state', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putMaster('m1'), h.putMaster('m2'));
       await h.writeTick(

@@ -4,7 +4,7 @@ import type { EstateStore, RewrapProgress, SealedRow } from '@colonnade/estate-s
 import { fromPlain, type Value } from '@colonnade/value';
 import * as h from './harness.ts';
 
-/** A sealed value, as far as the store looks at it. */
+/** A fake encrypted value that is realistic enough for the store. */
 export const sealed = (kid: string, wrap: string): Value =>
   fromPlain({ $enc: { v: 1, alg: 'A256GCM', kid, ct_b64: 'AAAA', dek_wrapped_b64: wrap } });
 
@@ -24,7 +24,7 @@ async function allSealed(store: EstateStore, kid: string, limit = 2): Promise<Se
   }
 }
 
-/** Rewraps what stands under a kid, as pillar-api does. */
+/** Rewraps all values encrypted with one kid, as pillar-api does. */
 async function rewrapAll(store: EstateStore, from: string, to: string): Promise<number> {
   let swapped = 0;
   for (let after: string | undefined; ; ) {
@@ -42,7 +42,7 @@ function rewrapped(value: Value, kid: string): Value {
 }
 
 export function testKeyUse(create: h.CreateHarness): void {
-  test('use is counted over pillars, all their versions, and what is staged', async () => {
+  test('counts key use across pillars, their versions and staged imports', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,
@@ -52,7 +52,7 @@ export function testKeyUse(create: h.CreateHarness): void {
       );
       await h.writeTick(store, reseal('p1', sealed('k2', 'c')));
       await h.writeTick(store, h.deletePillar('p2'));
-      // p1: a version under k1; p2: its making and its deletion. p1 as it is, and that version.
+      // k1: one version of p1, and the creation and deletion of p2. k2: the current p1 and its version.
       assert.deepEqual(await useOf(store), { k1: 3, k2: 2 });
       await store.stageImport('i1', [secret('p4', sealed('k1', 'd')) as never, h.putMaster('m1') as never]);
       assert.deepEqual(await useOf(store), { k1: 4, k2: 2 });
@@ -65,7 +65,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('a walk meets each sealed value of a key, in pages', async () => {
+  test('lists every value encrypted with a key, in pages', async () => {
     await h.withStore(create, async (store) => {
       const pids = Array.from({ length: 7 }, (_, i) => `p${i}`);
       await h.writeTick(store, ...pids.map((pid) => secret(pid, sealed('k1', pid))));
@@ -83,7 +83,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('a page of large values is short', async () => {
+  test('a page holds fewer values when they are large', async () => {
     await h.withStore(create, async (store) => {
       const large = 'x'.repeat(400_000);
       for (let i = 0; i < 4; i++) await h.writeTick(store, secret(`p${i}`, sealed('k1', large + i)));
@@ -93,7 +93,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('a rewrap changes the value, in the history too, and nothing else: no tick, no event, no change', async () => {
+  test('a rewrap changes the value and its history, but makes no tick, event or change key', async () => {
     await h.withStore(create, async (store, harness) => {
       await store.write(h.batch([secret('p1', sealed('k1', 'a'))], [h.event({ of: 'p1' })]));
       await h.writeTick(store, reseal('p1', sealed('k1', 'b')));
@@ -115,13 +115,13 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('a value that has changed meanwhile is left alone', async () => {
+  test('a swap skips a value that has changed since it was read', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, secret('p1', sealed('k1', 'a')));
       const [row] = await allSealed(store, 'k1');
       await h.writeTick(store, reseal('p1', sealed('k1', 'b')));
       const swap = { pid: 'p1', from: row?.value ?? null, to: sealed('k2', 'a+') };
-      // The version still has it, the pillar does not.
+      // The version still has the old value, but the pillar does not.
       assert.equal(await store.swapSealed([swap]), 1);
       assert.deepEqual((await store.getPillar('p1'))?.value, sealed('k1', 'b'));
       assert.equal(await store.swapSealed([swap]), 0);
@@ -134,7 +134,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('each version gets the swap of its own value, also one that BSON cannot hold', async () => {
+  test("swaps each version's own value, even one that BSON cannot hold", async () => {
     await h.withStore(create, async (store) => {
       const odd = (wrap: string): Value => Object.assign(sealed('k1', wrap) as object, { $ref: wrap });
       const values = [sealed('k1', 'a'), odd('b'), odd('c'), sealed('k1', 'd')] as const;
@@ -152,7 +152,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('a key is closed only when nothing uses it, and from then on nothing can', async () => {
+  test('a key can be closed only when it is unused, and cannot be used afterward', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, secret('p1', sealed('k1', 'a')), secret('p2', sealed('k2', 'b')));
       await h.assertRefused(store.closeKids(['k1']), 'conflict');
@@ -187,7 +187,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('what an import has staged keeps its key open', async () => {
+  test('a staged value prevents closing its key', async () => {
     await h.withStore(create, async (store) => {
       await store.stageImport('i1', [secret('p1', sealed('k1', 'a')) as never]);
       await h.assertRefused(store.closeKids(['k1']), 'conflict');
@@ -196,7 +196,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     });
   });
 
-  test('of a write and a closing at once one is refused', async () => {
+  test('when a write races with closing its key, one of them is refused', async () => {
     await using harness = await create();
     await using one = await harness.openStore();
     await using two = await harness.openStore();
@@ -211,7 +211,7 @@ export function testKeyUse(create: h.CreateHarness): void {
     }
   });
 
-  test('how far a rewrap is outlives its process', async () => {
+  test('rewrap progress survives a restart', async () => {
     await using harness = await create();
     const times = { startedAtMs: h.NOW_MS, updatedAtMs: h.NOW_MS + 1, finishedAtMs: undefined };
     const progress: RewrapProgress = {

@@ -17,7 +17,7 @@ async function mustAcquire(store: EstateStore, holder: string, ttlMs = TTL_MS) {
 }
 
 export function testOutbox(create: h.CreateHarness): void {
-  test('events come out in the order of the clock, then of their place in the batch', async () => {
+  test('events are ordered by tick, then by their position in the batch', async () => {
     await h.withStore(create, async (store) => {
       await store.write(h.batch([h.createPillar('p1')], [h.event({ n: 1 }), h.event({ n: 1.5 })]));
       await h.writeTick(store, h.createPillar('p2'));
@@ -50,7 +50,7 @@ export function testOutbox(create: h.CreateHarness): void {
     });
   });
 
-  test('the holder of the lease drops what it has published, up to a position', async () => {
+  test('the lease holder can drop published events up to a position', async () => {
     await h.withStore(create, async (store) => {
       for (let i = 1; i <= 3; i++) {
         await store.write(h.batch([h.createPillar(`p${i}`)], [h.event({ i }), h.event({ i })]));
@@ -66,7 +66,7 @@ export function testOutbox(create: h.CreateHarness): void {
     });
   });
 
-  test('a lease has one holder, who may renew it; the next one gets a higher fence', async () => {
+  test('a lease has one holder, who can renew it, and the next holder gets a higher fence', async () => {
     await h.withStore(create, async (store) => {
       const first = await mustAcquire(store, 'r1');
       assert.equal(await store.acquireLease(NAME, 'r2', TTL_MS), undefined);
@@ -89,9 +89,9 @@ export function testOutbox(create: h.CreateHarness): void {
     });
   });
 
-  test('nobody waits for longer than a lease lives, though the clock was set back after it was taken', async () => {
+  test('waiting for a lease takes at most one TTL, even if the clock was set back', async () => {
     await h.withStore(create, async (store) => {
-      // As a clock that was an hour ahead would have written it.
+      // Simulate a lease taken while the clock was an hour ahead.
       await mustAcquire(store, 'r1', 60 * 60 * 1000);
       assert.equal(await store.acquireLease(NAME, 'r2', 50), undefined);
       const next = await h.waitFor(() => store.acquireLease(NAME, 'r2', 50));
@@ -99,7 +99,7 @@ export function testOutbox(create: h.CreateHarness): void {
     });
   });
 
-  test('a lease that ran out goes to another, and the old fence drops nothing', async () => {
+  test('an expired lease goes to a new holder, and the old fence cannot drop events', async () => {
     await h.withStore(create, async (store, harness) => {
       await using other = await harness.openStore();
       await store.write(h.batch([h.createPillar('p1')], [h.event({})]));

@@ -39,7 +39,7 @@ export function testOutlines(create: h.CreateHarness): void {
     });
   });
 
-  test('a pillar that gets an outline keeps its history, until a write purges it or seals it whole', async () => {
+  test('a pillar that gets an outline keeps its history, until a write purges it or makes it a whole secret', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'));
       await h.writeTick(store, toSecret('p1', outline(1n)), toSecret('p2', outline(1n)));
@@ -53,7 +53,7 @@ export function testOutlines(create: h.CreateHarness): void {
     });
   });
 
-  test('a view picks pillars and minions of its own moment', async () => {
+  test('a view picks pillars and minions from its own snapshot', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,

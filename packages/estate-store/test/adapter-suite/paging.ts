@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { EstateStore, Mutation, Page } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
-/** Reads all pages; between two pages something is written. */
+/** Reads all pages, with a write between each page and the next. */
 async function readPages<T>(
   read: (page: { after: string | undefined; limit: number }) => Promise<Page<T>>,
   between: (page: number) => Promise<unknown>,
@@ -34,7 +34,7 @@ function assertEachOnce(seen: readonly string[], throughout: readonly string[]):
 }
 
 export function testPaging(create: h.CreateHarness): void {
-  test('pages of pillars stay whole while pillars are created, changed and deleted', async () => {
+  test('paging through pillars stays correct while they are created, changed and deleted', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, ...range(60).map((i) => h.createPillar(`p${number(i)}`)));
       const between = (page: number) => {
@@ -61,7 +61,7 @@ export function testPaging(create: h.CreateHarness): void {
     });
   });
 
-  test('pages of minions stay whole while minions come, go and change', async () => {
+  test('paging through minions stays correct while they are created, changed and deleted', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putCollection('c'), h.putMaster('m1'), h.putMaster('m2'));
       const minion = (i: number, collections: string[] = []) =>
@@ -95,7 +95,7 @@ export function testPaging(create: h.CreateHarness): void {
     });
   });
 
-  test('a page past the end is empty, and a full last page has no next', async () => {
+  test('a page past the end is empty, and a full last page has no cursor', async () => {
     await h.withStore(create, async (store: EstateStore) => {
       await h.writeTick(store, h.createPillar('p1'), h.createPillar('p2'));
       const filter = { tgtTypes: ['root'] } as const;

@@ -58,7 +58,7 @@ export function testPillars(create: h.CreateHarness): void {
     });
   });
 
-  test('a pid is never used again, also when its pillar is gone', async () => {
+  test('a pid is never reused, even after its pillar is deleted', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1'));
       await h.assertRefused(store.write(h.batch([h.createPillar('p1', { name: 'other' })])), 'conflict');
@@ -79,7 +79,7 @@ export function testPillars(create: h.CreateHarness): void {
     });
   });
 
-  test('one batch moves a name from a pillar to another: its mutations follow each other', async () => {
+  test('mutations apply in order, so one batch can move a name from one pillar to another', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1', { name: 'n' }));
       const tick = await h.writeTick(store, h.deletePillar('p1'), h.createPillar('p2', { name: 'n' }));
@@ -88,7 +88,7 @@ export function testPillars(create: h.CreateHarness): void {
     });
   });
 
-  test('a pillar of a collection or a minion needs its target', async () => {
+  test("a collection's or minion's pillar requires its target to exist", async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.putCollection('c1'), h.putMaster('m1'), h.putMinion('m1', 'web1'));
       const ofCollection = {

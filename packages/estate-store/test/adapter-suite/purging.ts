@@ -11,7 +11,7 @@ const toSecret = (pid: string, expectTick?: number) =>
   ({ kind: 'pillar.update', pid, expectTick, value: SEALED, isSecret: true }) as const;
 const purge = (pid: string) => ({ kind: 'pillar.purgeHistory', pid }) as const;
 
-/** What a history shows of the values: `-` where one was purged. */
+/** Returns the value of each version, with `-` for purged ones. */
 async function valuesOf(store: EstateStore, pid: string): Promise<unknown[]> {
   const versions = await store.listVersions(pid);
   for (const { purged, value } of versions) if (purged) assert.equal(value, null);
@@ -40,7 +40,7 @@ export function testPurging(create: h.CreateHarness): void {
     });
   });
 
-  test('what was sealed stays sealed in the history, whatever follows', async () => {
+  test('encrypted versions stay encrypted in the history after later changes', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1', { value: SEALED, isSecret: true }));
       await h.writeTick(store, h.updatePillar('p1', 1n));
@@ -60,7 +60,7 @@ export function testPurging(create: h.CreateHarness): void {
     });
   });
 
-  test('a purge empties the history, also of a pillar that is gone; one that exists keeps what it is', async () => {
+  test('purging the history erases every value except the current one, and works for deleted pillars', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1', { value: EXPOSED }), h.createPillar('p2', { value: 1n }));
       await h.writeTick(store, h.updatePillar('p2', 2n));

@@ -5,7 +5,7 @@ import * as h from './harness.ts';
 const ROUNDS = 60;
 
 export function testRaces(create: h.CreateHarness): void {
-  test('of two writers with the same ETag on one pillar exactly one wins, every time', async () => {
+  test('when two writers update a pillar with the same ETag, exactly one always wins', async () => {
     await h.withStore(create, async (store, harness) => {
       await using rival = await harness.openStore();
       let tick = await h.writeTick(store, h.createPillar('p1'));
@@ -25,7 +25,7 @@ export function testRaces(create: h.CreateHarness): void {
     });
   });
 
-  test('of two writers on one unique key exactly one wins, every time', async () => {
+  test('when two writers create the same unique key, exactly one always wins', async () => {
     await h.withStore(create, async (store, harness) => {
       await using rival = await harness.openStore();
       for (let round = 1; round <= ROUNDS; round++) {
@@ -43,7 +43,7 @@ export function testRaces(create: h.CreateHarness): void {
     });
   });
 
-  test('many writes at once through two stores each get a tick of their own', async () => {
+  test('concurrent writes through two stores each get their own tick', async () => {
     await h.withStore(create, async (store, harness) => {
       await using rival = await harness.openStore();
       const writes = Array.from({ length: 200 }, (_, i) =>
@@ -61,7 +61,7 @@ export function testRaces(create: h.CreateHarness): void {
     });
   });
 
-  test('two moves that together would make a cycle do not both happen', async () => {
+  test('two moves that would form a cycle cannot both succeed', async () => {
     await h.withStore(create, async (store, harness) => {
       await using rival = await harness.openStore();
       for (let round = 0; round < 20; round++) {
@@ -80,7 +80,7 @@ export function testRaces(create: h.CreateHarness): void {
     });
   });
 
-  test('a pillar and the deletion of its collection do not both happen', async () => {
+  test('creating a pillar and deleting its collection cannot both succeed', async () => {
     await h.withStore(create, async (store, harness) => {
       await using rival = await harness.openStore();
       for (let round = 0; round < 20; round++) {

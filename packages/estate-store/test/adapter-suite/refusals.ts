@@ -5,7 +5,7 @@ import type { EstateStore, Mutation } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import * as h from './harness.ts';
 
-/** Every kind of refusal; each stands after a mutation that alone would succeed. */
+/** Every kind of refusal. Each is sent after a mutation that would succeed on its own. */
 const REFUSALS: readonly (readonly [ErrorCode, string, Mutation])[] = [
   ['already_exists', 'pillar with a taken key', h.createPillar('new', { name: 'root-pillar' })],
   ['conflict', 'pillar with a used pid', h.createPillar('gone')],
@@ -128,7 +128,7 @@ export function testRefusals(create: h.CreateHarness): void {
     });
   });
 
-  test('a batch of nothing, and a value that cannot be kept, are refused', async () => {
+  test('refuses an empty batch and a value that cannot be stored', async () => {
     await h.withStore(create, async (store) => {
       await h.assertRefused(store.write(h.batch([])), 'bad_request');
       const unfit: readonly unknown[] = [
@@ -147,7 +147,7 @@ export function testRefusals(create: h.CreateHarness): void {
     });
   });
 
-  test('a page is asked for with a limit and a cursor that fit', async () => {
+  test('refuses an invalid page limit or cursor', async () => {
     await h.withStore(create, async (store) => {
       for (const limit of [0, -1, 1.5, 501, Number.NaN]) {
         const page = { after: undefined, limit };

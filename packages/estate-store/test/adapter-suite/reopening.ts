@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import * as h from './harness.ts';
 
 export function testReopening(create: h.CreateHarness): void {
-  test('an estate is the same after it was closed and opened', async () => {
+  test('an estate is unchanged after it is closed and reopened', async () => {
     await using harness = await create();
     const before = await (async () => {
       await using store = await harness.openStore();
@@ -20,7 +20,7 @@ export function testReopening(create: h.CreateHarness): void {
     assert.deepEqual(await h.dump(store), before);
   });
 
-  test('a reader may be opened before the estate is there, and works once it is', async () => {
+  test('a reader can be opened before the estate exists, and works once it does', async () => {
     await using harness = await create();
     await using reader = await harness.openReader();
     await h.assertRefused(h.look(reader), 'unavailable');
@@ -44,7 +44,7 @@ export function testReopening(create: h.CreateHarness): void {
     for (const reader of [early, late]) assert.equal((await h.look(reader)).clock.tick, tick);
   });
 
-  test('writes that were under way when the store is closed are finished; later calls are unavailable', async () => {
+  test('closing the store finishes pending writes, and later calls are unavailable', async () => {
     await using harness = await create();
     const store = await harness.openStore();
     const writes = Array.from({ length: 50 }, (_, i) => store.write(h.batch([h.createPillar(`p${i}`)])));

@@ -31,7 +31,7 @@ const valuesOf = async (store: EstateStore, pid: string) =>
   (await store.listVersions(pid)).map(({ op, value }) => (op === 'delete' ? op : Number(value)));
 
 export function testRetention(create: h.CreateHarness): void {
-  test('a retention by number keeps the newest versions of each pillar, and by age what was current since', async () => {
+  test('retention by count keeps the newest versions, and retention by age keeps those current since the cutoff', async () => {
     await h.withStore(create, async (store) => {
       await age(store, 'p1', 6);
       await age(store, 'p2', 2);
@@ -52,7 +52,7 @@ export function testRetention(create: h.CreateHarness): void {
     });
   });
 
-  test('a deleted pillar is forgotten whole by age alone, and when is written down', async () => {
+  test('only retention by age drops a deleted pillar entirely, and it raises the history floor', async () => {
     await h.withStore(create, async (store) => {
       await age(store, 'p1', 2);
       await store.write(h.batch([h.deletePillar('p1')], [], { atMs: at(3) }));
@@ -69,7 +69,7 @@ export function testRetention(create: h.CreateHarness): void {
     });
   });
 
-  test('many versions and many pillars go in small batches, to the end', async () => {
+  test('trims many versions and pillars in small batches until it is done', async () => {
     await h.withStore(create, async (store) => {
       const pids = Array.from({ length: 130 }, (_, i) => `p${String(i).padStart(3, '0')}`);
       await h.writeTick(store, ...pids.map((pid) => h.createPillar(pid)));
@@ -81,7 +81,7 @@ export function testRetention(create: h.CreateHarness): void {
     });
   });
 
-  test('nonsense is refused', async () => {
+  test('refuses an invalid retention policy', async () => {
     await h.withStore(create, async (store) => {
       for (const bad of [{ keep: 0 }, { keep: 1.5 }, { beforeMs: Number.NaN }]) {
         const retention = { keep: undefined, beforeMs: undefined, ...bad };

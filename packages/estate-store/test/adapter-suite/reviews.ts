@@ -8,7 +8,7 @@ const MAIN: RepositoryDraft = { id: 'main', owner: 'admin', owns: [{ kind: 'root
 const reviews = (isOn: boolean): Mutation => ({ kind: 'reviews.switch', isOn });
 
 export function testReviews(create: h.CreateHarness): void {
-  test('a schema needs reviews, files the key of its scope, is remembered, and goes with its collection', async () => {
+  test('a schema requires reviews, marks its scope as changed, has a history, and is deleted with its collection', async () => {
     await h.withStore(create, async (store) => {
       const put = (collectionId: string | undefined, expect: number | 'absent', document = 'true') => {
         const id = schemaIdOf({ collectionId, name: 'a' });
@@ -55,7 +55,7 @@ export function testReviews(create: h.CreateHarness): void {
     });
   });
 
-  test('a protection holds a write until it is passed, and a proposal loses its content when it ends', async () => {
+  test('a protection holds a write that has no pass, and a proposal loses its content when it ends', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(
         store,
@@ -111,7 +111,7 @@ export function testReviews(create: h.CreateHarness): void {
     });
   });
 
-  test('a repository needs reviews, keeps what it applied, and notes when its scopes changed', async () => {
+  test('a repository requires reviews, keeps its applied commit, and records when its scopes changed', async () => {
     await h.withStore(create, async (store) => {
       const put = (expect: number | 'absent', more: Partial<RepositoryDraft> = {}): Mutation => ({
         kind: 'repository.put',

@@ -15,7 +15,7 @@ const put = (id: string, expect: Put['expect'] = 'absent', more: Partial<Put['re
 const drop = (id: string, expect?: number): Mutation => ({ kind: 'service.delete', id, expect });
 
 export function testServices(create: h.CreateHarness): void {
-  test('a service is put, changed and deleted; its types come back exactly', async () => {
+  test('creates, updates and deletes a service, and preserves its types exactly', async () => {
     await h.withStore(create, async (store) => {
       const tick = await h.writeTick(store, put('shop'));
       const first = { id: 'shop', types: TYPES, enrolmentIds: ['b', 'a'], tick };
@@ -41,7 +41,7 @@ export function testServices(create: h.CreateHarness): void {
     });
   });
 
-  test('services are listed in the order of their names, in pages', async () => {
+  test('lists services by name, in pages', async () => {
     await h.withStore(create, async (store) => {
       for (const id of ['c', 'a', 'b']) await h.writeTick(store, put(id));
       const first = await store.listServices({ after: undefined, limit: 2 });

@@ -6,7 +6,7 @@ import * as h from './harness.ts';
 
 const ofMinion = { tgtType: 'minion', tgtId: 'web1', pillarenv: 'minion_id:web1;master:m1' } as const;
 
-/** Each write with exactly the keys it changes. */
+/** Each write, with the exact keys that it changes. */
 const STEPS: readonly (readonly [readonly ChangeKey[], readonly Mutation[]])[] = [
   [['scope:base'], [h.createPillar('p1')]],
   [
@@ -34,7 +34,7 @@ async function changedSince(store: EstateStore, since: Clock | undefined) {
 }
 
 export function testSnapshots(create: h.CreateHarness): void {
-  test('what changed is told exactly, for every kind of write and from every earlier clock', async () => {
+  test('reports exactly what changed, for every kind of write and since every earlier clock', async () => {
     await h.withStore(create, async (store) => {
       const clocks = [(await h.look(store)).clock];
       for (const [keys, mutations] of STEPS) {
@@ -49,7 +49,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     });
   });
 
-  test('all is unknown without a clock, with a foreign one, and with one of the future', async () => {
+  test('reports everything as changed for a missing, foreign or future clock', async () => {
     await h.withStore(create, async (store) => {
       await h.writeTick(store, h.createPillar('p1'));
       const { clock } = await h.look(store);
@@ -60,7 +60,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     });
   });
 
-  test('changes are kept for a bounded number of ticks, and then all is unknown', async () => {
+  test('keeps changes for a limited number of ticks, and then reports everything as changed', async () => {
     const write = async (store: EstateStore) => {
       for (let i = 1; i <= 10; i++) await h.writeTick(store, h.createPillar(`p${i}`, { pillarenv: `e${i}` }));
     };
@@ -76,7 +76,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     await h.withStore(create, test, { changeTicksKept: 3 });
   });
 
-  test('a snapshot gives each thing asked for, also when there is nothing', async () => {
+  test('a snapshot has an entry for everything requested, even if it does not exist', async () => {
     await h.withStore(create, async (store, harness) => {
       const pillars = [
         h.createPillar('p2', { name: 'b' }),
@@ -121,7 +121,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     });
   });
 
-  test('a reader sees each write as soon as it was acknowledged', async () => {
+  test('a reader sees each write as soon as it is acknowledged', async () => {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
       await h.writeTick(store, h.createPillar('p1'));
@@ -134,7 +134,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     });
   });
 
-  test('a reader that has seen no write for a while gets the rows of its clock, and then the next write', async () => {
+  test('after a quiet period, a reader gets the rows that match its clock and still sees the next write', async () => {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
       await h.writeTick(store, h.createPillar('p1'));
@@ -149,7 +149,7 @@ export function testSnapshots(create: h.CreateHarness): void {
     });
   });
 
-  test('while writes go on, every snapshot is of one moment, its clock and all kinds of rows', async () => {
+  test("during concurrent writes, every snapshot's clock and rows are consistent", async () => {
     await h.withStore(create, async (store, harness) => {
       await using reader = await harness.openReader();
       const rename = (name: string) => ({ ...h.putCollection('c1', { name }), expect: undefined });
@@ -164,14 +164,14 @@ export function testSnapshots(create: h.CreateHarness): void {
         const { clock, scopes, collections } = await h.look(reader, { scopes: ['base'], collections: true });
         const ticks = [scopes.get('base')?.[0]?.tick, collections?.[0]?.tick];
         assert.deepEqual(ticks, [clock.tick, clock.tick]);
-        // A reader that answers at once would never let the writes go on.
+        // Yield, because a synchronous reader would otherwise starve the writes.
         await nextTurn();
       }
       await writing;
     });
   });
 
-  test('a restore gets a new incarnation, and no tick is given out a second time', async () => {
+  test('a restore starts a new incarnation, and no tick is reused', async () => {
     await using harness = await create();
     const before = await (async () => {
       await using store = await harness.openStore();

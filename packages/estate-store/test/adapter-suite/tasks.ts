@@ -31,7 +31,7 @@ async function withFleet(create: h.CreateHarness, run: Parameters<typeof h.withS
 }
 
 export function testTasks(create: h.CreateHarness): void {
-  test('minions are counted, and pillars by the beginning of their names', () =>
+  test('counts minions, and counts pillars by name prefix', () =>
     withFleet(create, async (store) => {
       const names = ['rule/a', 'rule/b', 'a/rule/c'];
       await h.writeTick(store, ...names.map((name, i) => h.createPillar(`p${i}`, { name })));
@@ -40,7 +40,7 @@ export function testTasks(create: h.CreateHarness): void {
       assert.deepEqual([await store.countMinions(), await store.countPillarsNamed('rule/')], [2, 2]);
     }));
 
-  test('a template is made, changed and deleted; its schema comes back exactly', async () => {
+  test('creates, updates and deletes a template, and preserves its schema exactly', async () => {
     await withFleet(create, async (store) => {
       const first = await store.getTemplate('t1');
       assert.deepEqual(first, {
@@ -66,7 +66,7 @@ export function testTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('a task is made with its pillars at one tick, runs, ends, and goes', async () => {
+  test('a task is created with its pillars in one tick, then runs, ends and is deleted', async () => {
     await withFleet(create, async (store, harness) => {
       await using reader = await harness.openReader();
       const { clock } = await h.look(reader);
@@ -109,7 +109,7 @@ export function testTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('states go forwards only, each end is final, and a write expects the tick it read', async () => {
+  test('task states only move forward, end states are final, and a write checks the expected tick', async () => {
     await withFleet(create, async (store) => {
       for (const end of ['succeeded', 'failed', 'cancelled'] as const) {
         const tick = await h.writeTick(store, h.createTask(end));
@@ -125,7 +125,7 @@ export function testTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('what a task and its pillars need must be there', async () => {
+  test('the records that a task and its pillars depend on must exist', async () => {
     await withFleet(create, async (store) => {
       await h.writeTick(store, h.createTask('k1'), h.createTask('k2'));
       await h.writeTick(store, state('k2', 'cancelled'));
@@ -160,7 +160,7 @@ export function testTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('a template goes when no default and no task that has not ended hangs on it', async () => {
+  test('a template can be deleted only when it has no defaults and no unfinished tasks', async () => {
     await withFleet(create, async (store) => {
       await h.writeTick(store, h.createTask('k1'), tplPillar('p1', 't1'));
       await h.assertRefused(store.write(h.batch([dropTemplate('t1')])), 'conflict', 'both');
@@ -172,7 +172,7 @@ export function testTasks(create: h.CreateHarness): void {
     });
   });
 
-  test('lists come in pages, in the order of ids, by template and by state', async () => {
+  test('lists templates and tasks in pages by ID, and filters tasks by template and state', async () => {
     await withFleet(create, async (store) => {
       await h.writeTick(store, h.putTemplate('t2'), h.putTemplate('t0'));
       const ids = Array.from({ length: 9 }, (_, i) => `k${i}`);

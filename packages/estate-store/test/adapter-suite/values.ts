@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { orderedText, parseValue, type Value } from '@colonnade/value';
 import * as h from './harness.ts';
 
-/** As JSON text, so that the kinds are plain to see. */
+/** Written as JSON text, so that the number types are visible. */
 const TEXTS = [
   'null',
   'true',
@@ -37,7 +37,7 @@ const TEXTS = [
 ];
 
 export function testValues(create: h.CreateHarness): void {
-  test('values keep their kind and every digit, in pillars, versions, snapshots and events', async () => {
+  test('values keep their type and every digit in pillars, versions, snapshots and events', async () => {
     await h.withStore(create, async (store, harness) => {
       const values = TEXTS.map((text): Value => parseValue(text));
       const pid = (i: number) => `p${i}`;
@@ -73,7 +73,7 @@ export function testValues(create: h.CreateHarness): void {
     });
   });
 
-  test('the order of a secret stays beside its sealed value, through a rewrap, until the value changes', async () => {
+  test("a secret's key order survives a rewrap, and is kept until the value changes", async () => {
     await h.withStore(create, async (store) => {
       const sealed = (kid: string, order = '') => parseValue(`{"$enc":{"kid":"${kid}"}${order}}`);
       const ORDER = ',"$order":"n 1,0"';
@@ -90,7 +90,7 @@ export function testValues(create: h.CreateHarness): void {
     });
   });
 
-  test('names and ids of any script come back unchanged, and differ when their bytes do', async () => {
+  test('names and IDs in any script are preserved, and are compared byte by byte', async () => {
     await h.withStore(create, async (store) => {
       const names = ['é', 'e\u0301', 'É', 'ё', '漢字', '🦊', 'a b', "'", '"', '%', '_', '\\', ' '];
       await h.writeTick(

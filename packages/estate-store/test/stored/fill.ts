@@ -1,7 +1,9 @@
 import type { EstateStore, ImportChange, Mutation, PillarRecord } from '@colonnade/estate-store';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
 
-/** An estate with every kind of record, and every way they are written; the same each time but for its incarnation. */
+/**
+ * Builds an estate with every kind of record and every kind of write. It is deterministic except for the incarnation.
+ */
 
 const AT_MS = 1_700_000_000_000;
 const FAR_MS = 4_102_444_800_000;
@@ -205,7 +207,9 @@ function copyOf(id: string): Put<'task.copy'>['record'] {
   return { id, templateId: 'unknown', minions, collections: [], ...ended };
 }
 
-/** All the port tells of an estate but its incarnation, as text: what two programs read of one is compared by it. */
+/**
+ * Dumps everything that the store exposes except the incarnation, so that the reads of two releases can be compared.
+ */
 export async function dump(store: EstateStore): Promise<string> {
   const page = { after: undefined, limit: 500 };
   const tgtTypes = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;
@@ -245,7 +249,7 @@ export async function dump(store: EstateStore): Promise<string> {
   return `${JSON.stringify(all, storedValueReplacer, 1)}\n`;
 }
 
-/** With sorted fields and without the incarnation; numbers keep their kinds. */
+/** Sorts fields, omits the incarnation, and preserves number types. */
 function storedValueReplacer(key: string, value: unknown): unknown {
   if (key === 'incarnation') return undefined;
   if (typeof value === 'bigint') return `${value}n`;

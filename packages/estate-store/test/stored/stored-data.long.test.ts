@@ -13,13 +13,14 @@ import { ADDITIONS } from '../../src/sqlite/schema.ts';
 import { dump, fill } from './fill.ts';
 
 /**
- * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `fill`, and read `estate.txt` from both with `dump`. What
- * is read from them today must be the same. What is written today must be the same row by row: then that commit reads it too.
+ * Commit 6d49384 wrote `estate.sqlite.gz` and `estate.mongo.json` with `fill`, and produced `estate.txt` from both with
+ * `dump`. Reading them today must give the same result. Today's writes must also match row for row, which shows that
+ * the old commit can read them.
  */
 const fixture = (name: string) => readFile(path.join(import.meta.dirname, name));
 const expected = String(await fixture('estate.txt'));
 
-test('a file of the first release reads as it did then, and one written now holds the same rows', async () => {
+test('a file from the first release reads the same as it did then, and a new file holds the same rows', async () => {
   await using dir = await tempDir('stored');
   const [kept, fresh] = [path.join(dir.path, 'kept.db'), path.join(dir.path, 'fresh.db')];
   await writeFile(kept, gunzipSync(await fixture('estate.sqlite.gz')));
@@ -43,14 +44,14 @@ test('a file of the first release reads as it did then, and one written now hold
   for (const [table, rows] of Object.entries(before)) assert.deepEqual(rowsOf(fresh)[table], rows, table);
 });
 
-/** Each table with its rows as text, but for what is another each time. */
+/** Returns each table's rows as text, leaving out the fields that differ between runs. */
 function rowsOf(file: string): Record<string, string[]> {
   using db = new DatabaseSync(file, { readOnly: true });
   const tables = db.prepare("SELECT name, sql FROM sqlite_schema WHERE type = 'table' ORDER BY name").all();
   return Object.fromEntries(
     tables.map(({ name, sql }) => {
       const rows = db.prepare(`SELECT * FROM ${name}`).all();
-      // A column that was added since must be empty.
+      // Any column added since then must be empty.
       const texts = rows.map(({ incarnation: _, touched_at_ms: __, schema_version: ___, ...row }) =>
         JSON.stringify(row, (_column, value) => value ?? undefined),
       );
@@ -68,7 +69,9 @@ function withoutAdditions(sql: string): string {
 
 const skip = await skipWithoutMongo();
 
-test('so does a database of MongoDB, and its documents are the same field by field', { skip }, async () => {
+test('a MongoDB database from the first release reads the same, and new documents match field for field', {
+  skip,
+}, async () => {
   await using mongo = await mongoForTests();
   const { url, user, password } = mongo;
   const auth = user === undefined ? {} : { auth: { username: user, password: password ?? '' } };
@@ -77,7 +80,7 @@ test('so does a database of MongoDB, and its documents are the same field by fie
   const [from, to] = [mongo.freshDatabase(), mongo.freshDatabase()];
   const open = (database: string) =>
     openMongoStore({ url, user, password, database, selectTimeoutMs: 30_000 });
-  // Made first, so that it has its indexes.
+  // Create the estate first, so that it has its indexes.
   await (await open(from))[Symbol.asyncDispose]();
   for (const [name, documents] of Object.entries(kept)) {
     await client.db(from).collection(name).deleteMany({});
@@ -104,7 +107,7 @@ async function documentsOf(db: Db, names: readonly string[]): Promise<Record<str
   return textsOf(found);
 }
 
-/** With the kinds of their numbers and sorted keys, but without what is another each time. */
+/** Serializes documents with their number types and sorted keys, leaving out the fields that differ between runs. */
 function textsOf(all: Documents): Record<string, string[]> {
   return Object.fromEntries(
     Object.entries(all).map(([name, documents]) => {

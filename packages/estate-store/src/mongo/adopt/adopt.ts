@@ -20,25 +20,25 @@ import { type AdoptionPlan, makePlan, recordHash, recordText } from './plan.ts';
 export type AdoptionReport = { adopted: number; leftOut: number };
 
 export type ConfirmedAdoption = AdoptOptions & {
-  /** `confirm` of the plan that is meant. */
+  /** The `confirm` digest of the plan to carry out. */
   confirm: string;
-  /** Adopts into another collection what fits, and leaves out the rest. */
+  /** Skips the documents that do not fit. Only allowed when adopting into another collection. */
   leaveOut?: boolean;
 };
 
 type Fitting = { id: unknown; record: PillarRecord };
 
-/** A write of the adoption waits this long for other writers, milliseconds. */
+/** How long an adoption's write waits for other writers. */
 const WRITE_TIMEOUT_MS = 30_000;
-/** Targets made in one batch. */
+/** The number of targets created per batch. */
 const TARGETS = 100;
 
 /**
- * Turns the documents that `planAdoption` found to fit into pillars, and creates their targets, and the estate if there
- * is none. In place, a document keeps its fields and gets those that it lacks. Each gets its first version. An
- * interrupted adoption goes on after a new plan and confirmation.
- * @throws ColonnadeError `conflict` (not what was confirmed, or something does not fit) | `unavailable` |
- * `misconfigured`
+ * Turns the documents that `planAdoption` accepted into pillars, each with a first version. Also creates their targets,
+ * and the estate if there is none. A document adopted in place keeps its fields and gains the missing ones. To resume
+ * an interrupted adoption, plan and confirm again.
+ * @throws ColonnadeError `conflict` (the collection differs from the confirmed plan, or a document does not fit) |
+ * `unavailable` | `misconfigured`
  */
 export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport> {
   await using connection = openConnection(options);
@@ -71,7 +71,7 @@ function checkPlan(plan: AdoptionPlan, { confirm, leaveOut = false }: ConfirmedA
     );
   }
   if (plan.misfits.count === 0 || (leaveOut && !plan.inPlace)) return;
-  // In place they would stay in the collection, and a scope that holds one could not be read.
+  // In place, skipped documents would stay in the collection and make their scopes unreadable.
   const why = plan.inPlace ? 'correct or remove them first' : 'correct them, or leave them out';
   throw new ColonnadeError(
     'conflict',
@@ -106,8 +106,8 @@ async function makeTargets(
 }
 
 /**
- * Takes the hashes of what it adopts out of `confirmed`.
- * @returns how many became pillars
+ * Removes the hashes of the adopted documents from `confirmed`.
+ * @returns the number of documents that became pillars
  */
 async function adoptChunk(
   queue: WriteQueue,
@@ -145,7 +145,7 @@ async function write(group: Group, place: AdoptPlace, chosen: readonly Fitting[]
   });
 }
 
-/** Adds what the documents lack, provided that they still are what was judged. */
+/** Adds the missing fields to the documents, provided that they have not changed since they were checked. */
 async function complete(
   { tables, within }: Group,
   place: AdoptPlace,
@@ -172,5 +172,5 @@ function recordTextOf(document: ForeignDocument, place: AdoptPlace): string {
 }
 
 function changed(): ColonnadeError {
-  return new ColonnadeError('conflict', 'the collection changes while it is adopted: plan and confirm again');
+  return new ColonnadeError('conflict', 'the collection changed during the adoption: plan and confirm again');
 }

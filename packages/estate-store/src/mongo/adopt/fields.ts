@@ -2,8 +2,8 @@ import { hash } from 'node:crypto';
 import { BSON, ObjectId } from 'mongodb';
 
 /**
- * What each field of a pillar is called in the collection to be adopted. Salt.Box names `tgt_type`, `tgt_id`, `name`,
- * `pillarenv`, `value`, `is_secret` and `created_by`; the other three are guesses, and may be absent.
+ * The name of each pillar field in the collection being adopted. Salt.Box defines `tgt_type`, `tgt_id`, `name`,
+ * `pillarenv`, `value`, `is_secret` and `created_by`. The three other origin fields are guesses, and may be absent.
  */
 export type AdoptFields = {
   pid: string;
@@ -36,7 +36,7 @@ export const SALT_BOX_FIELDS: AdoptFields = {
 /** A document of the collection to be adopted, read with `promoteValues: false`. */
 export type ForeignDocument = { _id: unknown } & Record<string, unknown>;
 
-/** Our fields of a foreign document, under our names. */
+/** Extracts the pillar fields from a foreign document, under our names. */
 export function mapFields(
   document: ForeignDocument,
   fields: AdoptFields,
@@ -45,13 +45,13 @@ export function mapFields(
   return Object.fromEntries(entries) as Record<keyof AdoptFields, unknown>;
 }
 
-/** The text by which a person finds the document again. An id of an unusual type is written as extended JSON. */
+/** Formats an ID so that a person can look the document up. IDs of unusual types are written as extended JSON. */
 export function idText(id: unknown): string {
   if (typeof id === 'string') return id;
   return id instanceof ObjectId ? id.toHexString() : BSON.EJSON.stringify(id, { relaxed: false });
 }
 
-/** Short enough to be kept for every document of a large collection. */
+/** A hash that is short enough to keep in memory for every document of a large collection. */
 export function shortHash(text: string): string {
   return hash('sha256', text, 'base64').slice(0, 22);
 }

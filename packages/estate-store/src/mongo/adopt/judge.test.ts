@@ -21,7 +21,7 @@ const sealed = {
   },
 };
 
-/** As another program's driver wrote it and ours reads it. */
+/** Round-trips the document through BSON, as if another program had written it. */
 const judged = (document: object, options = OPTIONS) => {
   const bytes = BSON.serialize({ _id: ID, ...document });
   return judge(BSON.deserialize(bytes, { promoteValues: false }) as ForeignDocument, options);
@@ -32,7 +32,7 @@ const misfitsOf = (document: object, options = OPTIONS) => {
   return 'record' in one ? [] : one.misfits;
 };
 
-test('a document of Salt.Box becomes a pillar with its id, and what is not told comes from the id and the adopter', () => {
+test('a Salt.Box document becomes a pillar with the same ID, and missing fields come from the ID and the adopting user', () => {
   const value = { n: 1, f: new Double(1), $x: { 'a.b': null } };
   const one = judged({ ...root, value, created_by: 'eve' });
   assert.deepEqual('record' in one && one.record, {
@@ -53,7 +53,7 @@ test('a document of Salt.Box becomes a pillar with its id, and what is not told 
   assert.equal('record' in bare && bare.record.createdBy, 'adopter');
 });
 
-test('every form of Salt.Box fits, and the sealed form as well', () => {
+test('accepts every Salt.Box form, including encrypted values', () => {
   const forms = [
     root,
     { ...root, tgt_id: 'other' },
@@ -68,7 +68,7 @@ test('every form of Salt.Box fits, and the sealed form as well', () => {
   for (const form of forms) assert.deepEqual(misfitsOf(form), [], JSON.stringify(form));
 });
 
-test('what does not fit is told by its reason, all reasons together', () => {
+test('reports every reason why a document does not fit', () => {
   const minion = { ...root, tgt_type: 'minion', tgt_id: 'web1' };
   const secret = (more: object) => ({
     ...root,
@@ -99,14 +99,14 @@ test('what does not fit is told by its reason, all reasons together', () => {
     [{ ...root, value: JSON.parse(`${'['.repeat(40)}${']'.repeat(40)}`) }, ['value_size']],
     [{ ...root, value: 'plain', is_secret: true }, ['not_sealed']],
     [{ ...root, value: { $enc: { ...sealed.$enc, v: 2 } }, is_secret: true }, ['not_sealed']],
-    // What crypto-kms would refuse to open.
+    // Values that crypto-kms would refuse to decrypt.
     [secret({ nonce_b64: 'AAAA' }), ['not_sealed']],
     [secret({ dek_wrapped_b64: 'AAAA' }), ['not_sealed']],
     [secret({ ct_b64: 'AAAA' }), ['not_sealed']],
     [secret({ ct_b64: `${'A'.repeat(21)}B==` }), ['not_sealed']],
     [secret({ ct_b64: 'A'.repeat(400_000) }), ['value_size']],
     [{ ...root, value: sealed }, ['not_secret']],
-    // Ours would be taken for theirs, or theirs for ours.
+    // Foreign fields that would be mistaken for ours.
     [{ ...root, value_json: '2' }, ['reserved']],
     [{ ...root, kid: 'x' }, ['reserved']],
     [{ ...root, of_master: 'm1' }, ['reserved']],
@@ -120,7 +120,7 @@ test('what does not fit is told by its reason, all reasons together', () => {
   }
 });
 
-test('fields of other names are found, and a pid of its own when it is named', () => {
+test('reads fields under other names, including a custom pid field', () => {
   const { value, ...rest } = root;
   const fields = { ...SALT_BOX_FIELDS, value: 'data', pid: 'uid' };
   const one = judged(
@@ -130,7 +130,7 @@ test('fields of other names are found, and a pid of its own when it is named', (
   assert.deepEqual('record' in one && [one.record.pid, one.record.value], ['u-1', 'x']);
 });
 
-test('an id of any type is told so that the document can be found', () => {
+test('formats an ID of any type so that the document can be looked up', () => {
   const ids = [new Int32(5), '5', { a: new Int32(1) }, ID].map((_id) => judged({ ...root, _id }).id);
   assert.deepEqual(ids, ['{"$numberInt":"5"}', '5', '{"a":{"$numberInt":"1"}}', ID.toHexString()]);
 });

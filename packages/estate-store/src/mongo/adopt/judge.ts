@@ -30,23 +30,23 @@ export type Misfit =
   | 'tgt_type'
   | 'tgt_id'
   | 'name'
-  /** Not the canonical form for the target (Salt.Box's). */
+  /** The pillarenv is not in Salt.Box's canonical form for the target. */
   | 'pillarenv'
-  /** A pillar of a collection without its user, or of one that has another owner. */
+  /** A collection's pillar names no owner, or the collection has a different owner. */
   | 'owner'
   | 'is_secret'
-  /** `created_by` or `updated_by` is no text, `created_at` or `updated_at` no date. */
+  /** `created_by` or `updated_by` is not a string, or `created_at` or `updated_at` is not a date. */
   | 'origin'
-  /** A type that JSON does not have. */
+  /** The value contains a type that JSON does not have. */
   | 'value_type'
   | 'value_size'
-  /** Secret, and not sealed in version 1 of Salt.Box's form, to the byte. */
+  /** The value is marked secret, but is not encrypted in exactly version 1 of Salt.Box's format. */
   | 'not_sealed'
-  /** Sealed, and not secret. */
+  /** The value is encrypted, but not marked secret. */
   | 'not_secret'
-  /** In place: a field of theirs stands where one of ours will, and would be taken for it. */
+  /** When adopting in place, a foreign field has the name of one of ours and would be mistaken for it. */
   | 'reserved'
-  /** Sealed under a key that no write may bring in any more. */
+  /** The value is encrypted with a key that is closed to new writes. */
   | 'kid_closed'
   /** The estate has another pillar with this pid, or with this target, name and pillarenv. */
   | 'taken'
@@ -59,16 +59,16 @@ type Found = Record<keyof AdoptFields, unknown>;
 
 export type JudgeOptions = {
   fields: AdoptFields;
-  /** The documents themselves become pillars, so nothing may stand where our fields will. */
+  /** The documents themselves become pillars, so they must not already use our field names. */
   inPlace: boolean;
-  /** The user and time of the adoption. They stand in for what a document lacks. */
+  /** The user and time of the adoption, used as defaults for a document that lacks its own. */
   by: string;
   atMs: number;
 };
 
 /**
- * Judges a document by itself: what can be told without the estate.
- * @returns the record it would become, with tick 0, or everything that is wrong with it
+ * Runs the checks on a document that do not need the estate.
+ * @returns the record that it would become, with tick 0, or everything that is wrong with it
  */
 export function judge(document: ForeignDocument, options: JudgeOptions): Judgement {
   const id = idText(document._id);
@@ -88,7 +88,7 @@ export function judge(document: ForeignDocument, options: JudgeOptions): Judgeme
   return options.inPlace && hasReserved(document, record) ? { id, misfits: ['reserved'] } : { id, record };
 }
 
-/** What we have filled in ourselves, in a running estate, is no field of theirs. */
+/** A running estate may already have filled in these fields, so the values that we would write are not a conflict. */
 function hasReserved(document: ForeignDocument, record: PillarRecord): boolean {
   const { kid, of_master: master, value_json: text } = document;
   const { tgtType, tgtId, pillarenv, value, isSecret } = record;
@@ -111,7 +111,7 @@ function readTarget(found: Found) {
   };
 }
 
-/** Null and absent are the same: not told. */
+/** Null is treated like an absent field. */
 function hasOrigin({ created_by, updated_by, created_at, updated_at }: Found): boolean {
   const isText = (field: unknown) => typeof (field ?? '') === 'string';
   const isDate = (field: unknown) => (field ?? undefined) === undefined || isTime(field);
@@ -138,7 +138,7 @@ function when(misfit: Misfit, isSo: boolean): Misfit[] {
   return isSo ? [misfit] : [];
 }
 
-/** A `pid` or `tick` of somebody else's stands where ours would. */
+/** Whether the document already has another program's `pid` or `tick` field. */
 function isOfAnother(document: ForeignDocument, { fields, inPlace }: JudgeOptions): boolean {
   if (!inPlace) return false;
   return document.tick !== undefined || (document.pid !== undefined && fields.pid !== 'pid');
@@ -167,7 +167,7 @@ function judgeValue(value: Value | undefined, isSecret: boolean): Misfit[] {
 
 const [NONCE_BYTES, TAG_BYTES, WRAPPED_BYTES] = [12, 16, 48];
 
-/** As crypto-kms reads it: one that it refuses would fail every merge of its scope. */
+/** Applies the same checks as crypto-kms, because a value that it rejects would fail every merge of its scope. */
 function judgeSealed(value: Value): Misfit[] {
   const found = zEnc.safeDecode(value as never);
   if (!found.success) return ['not_sealed'];
@@ -179,7 +179,7 @@ function judgeSealed(value: Value): Misfit[] {
   return plainBytes <= LIMITS.valueBytes ? [] : ['value_size'];
 }
 
-/** NaN for what is not the one way to write these bytes. */
+/** Returns the decoded length, or NaN if the base64 is not canonical. */
 function bytesOf(base64: string): number {
   const bytes = Buffer.from(base64, 'base64');
   return bytes.toString('base64') === base64 ? bytes.length : Number.NaN;
@@ -187,11 +187,11 @@ function bytesOf(base64: string): number {
 
 function judgeTarget({ tgt_type, tgt_id, pillarenv }: Found): Misfit[] {
   if (!(TGT_TYPES as readonly unknown[]).includes(tgt_type)) return ['tgt_type'];
-  // The parts of an AAD are joined with ":"; a tgt_id that holds one is never opened.
+  // The parts of an AAD are joined with ":", so a secret whose tgt_id contains one can never be decrypted.
   if (typeof tgt_id !== 'string' || tgt_id.includes(':')) return ['tgt_id'];
   if (typeof pillarenv !== 'string') return ['pillarenv'];
   const fits = {
-    // Another tgt_id than ours is kept: it is part of the AAD of what is sealed.
+    // A tgt_id that differs from ours is kept, because it is part of the AAD of encrypted values.
     root: () => zEnvName.safeParse(pillarenv).success,
     minion: () => isMinionEnv(tgt_id, pillarenv),
     collection: () => isCollectionEnv(tgt_id, pillarenv),

@@ -12,21 +12,21 @@ import type { Misfit } from './judge.ts';
 /** The targets of pillars that the estate does not have yet. */
 export type MissingTargets = {
   masters: Set<string>;
-  /** As `master/id`. */
+  /** Each entry is `master/id`. */
   minions: Set<string>;
-  /** By id, with the owner that their pillarenv names. */
+  /** Maps each collection ID to the owner named in the pillarenv. */
   collections: Map<string, string>;
 };
 
-/** What becomes of a record in this estate: what is wrong with it, or that an earlier adoption has made it. */
+/** The result of comparing a record with the estate: its problems, or that it was adopted earlier. */
 export type Meeting = { misfits: readonly Misfit[]; isAdopted: boolean };
 
-/** Looks at the chunks of one collection, one after the other, beside the estate. */
+/** Compares one chunk with the estate. Call it for each chunk of a collection in turn. */
 export type Meet = (records: readonly PillarRecord[]) => Promise<Meeting[]>;
 
 /**
- * Compares valid records with the estate and with each other, for their targets and for collisions. The missing targets
- * of those that fit are added to `missing`.
+ * Compares valid records with the estate and with each other, checking their targets and looking for collisions. Adds
+ * the missing targets of the accepted records to `missing`.
  */
 export function createMeet(connection: Connection, inPlace: boolean, missing: MissingTargets): Meet {
   const isTwin = createTwins();
@@ -79,7 +79,7 @@ function noteMissing(
   }
 }
 
-/** Tells of each record whether one before it has its pid or its key. Where there is no unique index yet, both may stand there. */
+/** Detects a record whose pid or key was already seen. Such duplicates can exist until the unique index is created. */
 function createTwins(): (record: PillarRecord) => boolean {
   const [pids, keys] = [new Set<string>(), new Set<string>()];
   return ({ pid, tgtType, tgtId, name, pillarenv }) => {
@@ -110,8 +110,8 @@ async function readFleet(tables: Tables, records: readonly PillarRecord[]) {
 }
 
 /**
- * Finds the given records whose pid or key the estate already has. `adopted`: an earlier adoption, perhaps cut short,
- * stored the same document. `taken`: all others.
+ * Finds the records whose pid or key already exists in the estate. They are `adopted` if an earlier, possibly
+ * interrupted adoption stored the same document, and `taken` otherwise.
  */
 async function findTaken(tables: Tables, records: readonly PillarRecord[], inPlace: boolean) {
   const [taken, adopted] = [new Set<PillarRecord>(), new Set<PillarRecord>()];
@@ -120,7 +120,7 @@ async function findTaken(tables: Tables, records: readonly PillarRecord[], inPla
   const pids = new Set(used.map(({ pid }) => pid));
   for (const record of records) {
     const { tgtType: tgt_type, tgtId: tgt_id, name, pillarenv } = record;
-    // In place it would find itself.
+    // When adopting in place, the document would match itself.
     const twin = inPlace ? null : await tables.pillars.findOne({ tgt_type, tgt_id, name, pillarenv });
     if (twin !== null && isSame(toPillar(twin), record)) adopted.add(record);
     else if (twin !== null || pids.has(record.pid)) taken.add(record);

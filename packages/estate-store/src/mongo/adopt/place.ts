@@ -8,35 +8,36 @@ import { type AdoptFields, type ForeignDocument, SALT_BOX_FIELDS } from './field
 import type { JudgeOptions } from './judge.ts';
 
 export type AdoptOptions = MongoOptions & {
-  /** The collection to adopt, on the same server; `pillars` of the estate's own database unless given. */
+  /** The collection to adopt, on the same server. Defaults to `pillars` in the estate's database. */
   source?: { database?: string; collection?: string };
-  /** Names of its fields that are not those of Salt.Box. */
+  /** The field names that differ from Salt.Box's. */
   fields?: Partial<AdoptFields>;
-  /** The user who adopts. It stands in where a document does not name its author. */
+  /** The adopting user, recorded as the author of documents that name none. */
   by: string;
 };
 
-/** Documents looked at together, and adopted in one transaction. */
+/** The number of documents that are checked together and adopted in one transaction. */
 const CHUNK = 100;
 
 export type AdoptPlace = JudgeOptions & {
-  /** Names of the estate's database, and of the collection with its database. */
+  /** The names of the estate's database, the source database and the source collection. */
   names: readonly string[];
   /** @throws ColonnadeError `misconfigured` when there is no such collection */
   check(): Promise<void>;
-  /** Chunks in the order of `_id`; those that are pillars of ours already are told apart. */
+  /** Yields chunks in `_id` order. They include already adopted documents, which `isAdopted` identifies. */
   read(): AsyncIterable<readonly ForeignDocument[]>;
   isAdopted(document: ForeignDocument): boolean;
 };
 
-/** @throws ColonnadeError `misconfigured` for other field names in the estate's own collection */
+/** @throws ColonnadeError `misconfigured` if custom field names are given for the estate's own collection */
 export function openPlace(connection: Connection, options: AdoptOptions, atMs: number): AdoptPlace {
   const { database = options.database, collection = TABLE_NAMES.pillars } = options.source ?? {};
   const inPlace = database === options.database && collection === TABLE_NAMES.pillars;
   const fields = { ...SALT_BOX_FIELDS, ...options.fields };
   const isRenamed = Object.entries(fields).some(([ours, theirs]) => ours !== 'pid' && ours !== theirs);
   if (inPlace && isRenamed) {
-    const why = 'a collection with other field names is adopted into another database, not in place';
+    const why =
+      'a collection with other field names cannot be adopted in place: adopt it into another database';
     throw new ColonnadeError('misconfigured', why);
   }
   const from = connection.client

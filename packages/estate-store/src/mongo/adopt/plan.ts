@@ -10,19 +10,22 @@ import { createMeet, type MissingTargets } from './neighbours.ts';
 import { type AdoptOptions, type AdoptPlace, openPlace } from './place.ts';
 
 export type AdoptionPlan = {
-  /** Whether the documents themselves become pillars of the estate, or copies of them do. */
+  /** True if the documents themselves become pillars, false if they are copied. */
   inPlace: boolean;
-  /** Documents in the collection, and how many of them are pillars of the estate already. */
+  /** The number of documents in the collection. `adopted` counts those that are already pillars of the estate. */
   documents: number;
   adopted: number;
   fits: number;
   misfits: {
     count: number;
-    /** How many name their target by an ObjectId, as Salt.Box itself does. `readSaltBox` is for those. */
+    /**
+     * The number of documents that name their target by an ObjectId, as Salt.Box itself does. Use `readSaltBox` for
+     * those.
+     */
     ofSaltBox: number;
     /** How often each reason was found. */
     reasons: Partial<Record<Misfit, number>>;
-    /** The first of them; a person finds the others by mending these. */
+    /** Only the first few. The others show up once these are fixed. */
     first: readonly { id: string; misfits: readonly Misfit[] }[];
   };
   /** The targets that will be created: minions as `master/id`, and collections with their owners. */
@@ -31,9 +34,14 @@ export type AdoptionPlan = {
     minions: readonly string[];
     collections: readonly { id: string; owner: string }[];
   };
-  /** Secrets that fit, by the key they are sealed under: crypto-kms must have each, or their scopes cannot be merged. */
+  /**
+   * The number of accepted secrets per encryption key. crypto-kms needs every key, or their scopes cannot be merged.
+   */
   kids: Readonly<Record<string, number>>;
-  /** Root pillars that keep another `tgt_id` than `root`: it is part of what their secrets are sealed under. */
+  /**
+   * The number of root pillars whose `tgt_id` is not `root`. They keep it because it is part of the AAD of their
+   * secrets.
+   */
   otherRoots: number;
   /** A digest of everything that the plan read. `adopt` takes it as the confirmation of this plan. */
   confirm: string;
@@ -42,7 +50,7 @@ export type AdoptionPlan = {
 const FIRST_MISFITS = 100;
 
 /**
- * Looks at a collection of Salt.Box 0.2.0 and at the estate, and changes nothing. An estate need not be there yet.
+ * Compares a Salt.Box 0.2.0 collection with the estate, without changing anything. The estate need not exist yet.
  * @throws ColonnadeError `unavailable` | `misconfigured`
  */
 export async function planAdoption(options: AdoptOptions): Promise<AdoptionPlan> {
@@ -54,8 +62,8 @@ export async function planAdoption(options: AdoptOptions): Promise<AdoptionPlan>
 }
 
 /**
- * The plan, on a connection that is open.
- * @returns also a hash of each record that fits, so that nothing else is adopted
+ * Builds the plan on an open connection.
+ * @returns the plan and a hash of each accepted record, so that nothing else gets adopted
  */
 export async function makePlan(
   connection: Connection,
@@ -134,7 +142,7 @@ function createCount({ names, atMs }: AdoptPlace) {
   };
 }
 
-/** All of what is adopted; the time that stands in for a missing one (`atMs`) is another in each plan. */
+/** Serializes everything that is adopted. The fallback time (`atMs`) is left out because it differs between plans. */
 export function recordText(record: PillarRecord, atMs: number): string {
   const { pid, tgtType, tgtId, pillarenv, name, value, isSecret, createdBy, updatedBy } = record;
   const times = [record.createdAtMs, record.updatedAtMs].map((ms) => (ms === atMs ? null : ms));

@@ -1,8 +1,8 @@
 import type { Value } from '@colonnade/value';
 
 /**
- * What a database of Salt.Box holds, each list in the order of creation. An `id` is the document's `_id` in hexadecimal
- * digits. A text that is absent, or has another type, is empty.
+ * The contents of a Salt.Box database, with each list in creation order. An `id` is the document's `_id` in
+ * hexadecimal. A string field that is absent or has another type is read as empty.
  */
 export type SaltBox = {
   masters: readonly { name: string; status: string }[];
@@ -20,14 +20,17 @@ export type SaltBoxCollection = {
   title: string;
   /** Empty for a root. */
   parentId: string;
-  /** The ids of the minions that match its own query, whatever its parents ask; or why the query was not run. */
+  /**
+   * The IDs of the minions that match the collection's own query, ignoring its parents, or the reason why the query was
+   * skipped.
+   */
   matches: { minions: ReadonlySet<string> } | { skipped: string };
 };
 
-/** `schema` describes all arguments of the function. Undefined: it has a type that JSON lacks. */
+/** `schema` describes all of the function's arguments. It is undefined if it contains a type that JSON lacks. */
 export type SaltBoxTemplate = { id: string; title: string; schema: Value | undefined };
 
-/** `status` is the newest one. `minions` are ids, and are read only for a task that has not ended. */
+/** `status` is the latest status. `minions` holds IDs, and is read only for tasks that have not ended. */
 export type SaltBoxTask = {
   id: string;
   templateId: string;
@@ -43,7 +46,7 @@ export type SaltBoxPillar = {
   pillarenv: string;
   name: string;
   isSecret: boolean;
-  /** As it is stored, so a secret is encrypted. Undefined: it has a type that JSON lacks. */
+  /** The stored value, so a secret is still encrypted. Undefined if it contains a type that JSON lacks. */
   value: Value | undefined;
   createdMs: number;
   modifiedMs: number;

@@ -5,9 +5,9 @@ const { BSONType } = BSON;
 type Element = { name: string; type: number; offset: number; length: number };
 
 /**
- * One field of a raw document. The driver's own reader would put keys such as `"22"` first, and turn a mapping with `$ref`
- * and `$id` into a reference.
- * @returns null if the field is absent; undefined if it holds a type that JSON lacks
+ * Reads one field of a raw document. The driver's own parser would move keys such as `"22"` to the front, and turn a
+ * mapping with `$ref` and `$id` into a reference.
+ * @returns null if the field is absent, or undefined if it holds a type that JSON lacks
  */
 export function readExactField(document: Buffer, field: string): Value | undefined {
   const found = elementsOf(document, 0).find(({ name }) => name === field);
@@ -33,7 +33,7 @@ function readElement(bytes: Buffer, { type, offset, length }: Element): Value | 
     case BSONType.double:
       return [bytes.readDoubleLE(offset)].find(Number.isFinite);
     case BSONType.string:
-      // Its length stands before it, and a zero after it.
+      // Skip the length prefix and the terminating zero byte.
       return bytes.toString('utf8', offset + 4, offset + length - 1);
     case BSONType.array:
       return readMembers(bytes, offset)?.map(([, item]) => item);

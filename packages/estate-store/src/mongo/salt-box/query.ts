@@ -4,9 +4,9 @@ const CODE = /^\$(?:where|function|accumulator)$/u;
 const COMPUTED = /^(?:extra|last_activity_seconds)(?=\.|$)/u;
 const LOGIC = /^\$(?:and|or|nor)$/u;
 
-/** Why the query of a collection must not be run as it is. Undefined: it may. */
+/** Returns the reason why a collection's query must not be run, or undefined if it is safe. */
 export function findObstacle(query: unknown): string | undefined {
-  if (typeof query !== 'object' || Array.isArray(query)) return 'its query is no mapping';
+  if (typeof query !== 'object' || Array.isArray(query)) return 'its query is not a mapping';
   const operator = wordsIn(query).keys.find((key) => CODE.test(key));
   if (operator !== undefined) return `its query runs code with ${operator}`;
   const [field] = fieldsOf(query).flatMap((name) => COMPUTED.exec(name) ?? []);
@@ -26,7 +26,7 @@ function fieldsOf(query: unknown): string[] {
   });
 }
 
-/** All keys and all texts, at any depth. */
+/** Collects all keys and strings, at any depth. */
 function wordsIn(part: unknown, found = { keys: [] as string[], texts: [] as string[] }) {
   if (typeof part === 'string') found.texts.push(part);
   for (const [key, child] of membersOf(part)) {

@@ -7,15 +7,15 @@ import type { SaltBox, SaltBoxCollection, SaltBoxPillar, SaltBoxTask, SaltBoxTem
 import { readExactField } from './exact-value.ts';
 import { findObstacle } from './query.ts';
 
-/** What one query may take on the server, in milliseconds. */
+/** The server-side time limit for one query. */
 const QUERY_MS = 60_000;
 const ENDED: ReadonlySet<string> = new Set(['stopping', 'stopped', 'finished']);
 /** Numbers and patterns keep their BSON types, so that a stored query can be sent back. */
 const UNCHANGED = { promoteValues: false, bsonRegExp: true } as const;
 
 /**
- * Reads a database of Salt.Box, and writes nothing. The server need not be in a replica set.
- * @throws ColonnadeError `unavailable` | `misconfigured`, also for a database that is not Salt.Box's
+ * Reads a Salt.Box database without writing to it. The server need not be in a replica set.
+ * @throws ColonnadeError `unavailable` | `misconfigured`, also if it is not a Salt.Box database
  */
 export async function readSaltBox(options: MongoOptions): Promise<SaltBox> {
   await using connection = openConnection({ operationTimeoutMs: QUERY_MS, ...options });
@@ -39,14 +39,14 @@ export async function readSaltBox(options: MongoOptions): Promise<SaltBox> {
   }
 }
 
-/** MongoDB answers for a database that does not exist as for an empty one. */
+/** MongoDB treats a database that does not exist as an empty one. */
 async function checkDatabase(db: Db): Promise<void> {
   const found = await db.listCollections({}, { nameOnly: true, authorizedCollections: true }).toArray();
   if (found.some(({ name }) => name === 'minion_collections')) return;
   const why =
     found.length === 0
       ? 'is empty or does not exist'
-      : 'is not one of Salt.Box, since it has no collection "minion_collections"';
+      : 'does not belong to Salt.Box (it has no collection "minion_collections")';
   throw new ColonnadeError('misconfigured', `the database ${db.databaseName} ${why}: check its name`);
 }
 
@@ -109,9 +109,9 @@ async function match(db: Db, query: Document): Promise<SaltBoxCollection['matche
     const found = await find(db, 'minions', ['_id'], query).toArray();
     return { minions: new Set(found.map(({ _id }) => textOf(_id))) };
   } catch (thrown) {
-    // An outage or a missing right says nothing about the query.
+    // An outage or a missing privilege does not mean that the query is invalid.
     if (!(thrown instanceof MongoServerError) || toMongoStoreError(thrown).code !== 'internal') throw thrown;
-    return { skipped: `MongoDB refuses its query (${thrown.codeName})` };
+    return { skipped: `MongoDB rejected its query (${thrown.codeName})` };
   }
 }
 
