@@ -180,35 +180,35 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "{{ $labels.about }} does not answer pillar-api."
+          summary: "{{ $labels.about }} is not responding to pillar-api."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: HostLacksServices
         expr: max by (about) (colonnade_health_problem{check="host"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Services on the host {{ $labels.about }} do not answer."
+          summary: "Services on host {{ $labels.about }} are not responding."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: SeveralLeaders
         expr: max by (about) (colonnade_health_problem{check="leaders"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "More than one {{ $labels.about }} leads."
+          summary: "More than one {{ $labels.about }} is acting as leader."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: MasterIsSilent
         expr: max by (about) (colonnade_health_problem{check="silent_master"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The master {{ $labels.about }} has stopped asking for pillars."
+          summary: "Master {{ $labels.about }} has stopped requesting pillars."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: DiskFills
         expr: max by (about) (colonnade_health_problem{check="disk"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The disk of {{ $labels.about }} is nearly full."
+          summary: "The disk used by {{ $labels.about }} is nearly full."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: BackupIsOld
         expr: max by (about) (colonnade_health_problem{check="backup"})
@@ -222,14 +222,14 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "NATS lacks {{ $labels.about }}."
+          summary: "{{ $labels.about }} is missing from NATS."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: NatsStoresNothing
         expr: max by (about) (colonnade_health_problem{check="storing"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "NATS stores nothing in {{ $labels.about }}."
+          summary: "NATS cannot store messages in {{ $labels.about }}."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: StreamFills
         expr: max by (about) (colonnade_health_problem{check="stream"})
@@ -243,7 +243,7 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Streams lack their copy on {{ $labels.about }}."
+          summary: "Stream replicas are missing from the {{ $labels.about }}."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: ReaderIsBehind
         expr: max by (about) (colonnade_health_problem{check="reader"})
@@ -271,35 +271,35 @@ groups:
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "The webhook of {{ $labels.about }} gets no events."
+          summary: "The webhook of {{ $labels.about }} is not receiving events."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: EventHooksFail
         expr: max by (about) (colonnade_health_problem{check="failed_events"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Events are {{ $labels.about }}, because their hooks failed."
+          summary: "Hooks failed for some events (status: {{ $labels.about }})."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: ReferencesAreBroken
         expr: max by (about) (colonnade_health_problem{check="references"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Broken references keep {{ $labels.about }} from their pillars."
+          summary: "Some {{ $labels.about }} get no pillar because of broken references."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: MergesFailOnData
         expr: max by (about) (colonnade_health_problem{check="merges"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Some {{ $labels.about }} get no pillar, because their merges fail."
+          summary: "Some {{ $labels.about }} get no pillar because their merges fail."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: EmergencyIsUnacknowledged
         expr: max by (about) (colonnade_health_problem{check="emergency"})
         for: 2m
         labels: { severity: '{{ if eq $value 2.0 }}critical{{ else }}warning{{ end }}' }
         annotations:
-          summary: "Nobody has acknowledged the write in an emergency {{ $labels.about }}."
+          summary: "Emergency write {{ $labels.about }} has not been acknowledged."
           runbook: docs/operate/monitoring.md#what-health-checks
       - alert: GeneratedValueIsOverdue
         expr: max by (about) (colonnade_health_problem{check="generated"})

@@ -239,7 +239,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     const refusal = /a pillar of a task or template cannot/u;
     assertAnswer(await world.api.send('POST', '/pillars', { ...task, name: 'node', outline }), 422, refusal);
     const { pid } = await create(own('db-2.example'), 'node', '!ref colonnade:host');
-    assertAnswer(await change('POST', pid, '/move', task), 422, /do not move there/u);
+    assertAnswer(await change('POST', pid, '/move', task), 422, /cannot be moved to tasks/u);
     const record = `{kind: pillar, tgt_type: task, tgt_id: '${id}', name: node, outline: !ref colonnade:host }`;
     assert.match((await bulk('/import', record)).text, refusal);
   });

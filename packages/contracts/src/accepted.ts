@@ -4,9 +4,9 @@ import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { MERGE_STRATEGIES } from './merge-options.ts';
 import { zMasterId, zMinionId, zTgtType } from './names.ts';
 
-/** What hook-runner keeps of the last generation that the hooks of a minion accepted. */
+/** hook-runner's record of the last generation that the hooks accepted for each minion. */
 
-/** The stored pillars behind each secret of a compiled pillar. crypto-kms opens a secret only with its place. */
+/** The stored pillars behind each secret of a compiled pillar. crypto-kms needs a secret's target to decrypt it. */
 export const zSecretSources = z.array(
   z.strictObject({
     name: z.string(),
@@ -20,7 +20,7 @@ export type SecretSources = z.infer<typeof zSecretSources>;
 
 const zMinion = z.strictObject({ master: zMasterId, minion_id: zMinionId });
 
-/** The accepted pillar of a minion, secrets sealed. Errors: not_found (it has none). */
+/** Returns a minion's accepted pillar, with secrets still encrypted. Errors: not_found (there is none). */
 export const hooksAccepted = defineEndpoint({
   subject: subjectOf('policies', 'accepted'),
   server: 'hook-runner',
@@ -35,22 +35,25 @@ export const hooksAccepted = defineEndpoint({
 export type Accepted = z.output<typeof hooksAccepted.response>;
 
 export const zMinionGeneration = z.strictObject({
-  /** The last generation that the hooks accepted. Null: there is none, or it had no rule and was not for serving. */
+  /**
+   * The last generation that the hooks accepted. Null if there is none, or if it had no rule and was not meant to be
+   * served.
+   */
   id: z.string().nullable(),
   /** Names of the pillars that have changed since. */
   waiting: z.array(z.string()),
-  /** Why they wait, if a recent generation failed for the minion. */
+  /** Why those changes are waiting, if a recent generation failed for the minion. */
   reason: z.string().optional(),
 });
 
-/** A directive of a rule that should report, or that is discarded. */
+/** A rule's directive that is either expected to report or discarded. */
 const zExpected = z.strictObject({
   /** `RULE/DIRECTIVE` */
   id: z.string(),
   policy: z.string(),
   /** The digest of its parameters and of its technique's files. */
   digest: z.string().optional(),
-  /** Why it does not run. */
+  /** Why the directive does not run. */
   discarded: z.string().optional(),
 });
 export type Expected = z.infer<typeof zExpected>;
@@ -60,7 +63,10 @@ export const zMinionPolicies = z.strictObject({
   expected: z.array(zExpected),
 });
 
-/** Which generation a minion is on, what waits, and what should report. Errors: unknown_master, unknown_minion. */
+/**
+ * Returns a minion's generation, its pending changes and the directives expected to report. Errors: unknown_master,
+ * unknown_minion.
+ */
 export const hooksMinionPolicies = defineEndpoint({
   subject: subjectOf('hooks', 'minion-policies'),
   server: 'hook-runner',

@@ -15,7 +15,7 @@ import { EVENTS_DEAD_SUBJECTS, SERVICE_EVENTS_SUBJECTS, zServiceEvent } from './
 
 type Json = Record<string, unknown>;
 
-/** AsyncAPI 3.0 of the bus: every endpoint with its request and answer, every event, the audit stream. */
+/** Builds the AsyncAPI 3.0 document for the bus: endpoints, events and the audit stream. */
 export function buildAsyncApi(): Json {
   const channels: Json = {};
   const operations: Json = {};
@@ -27,7 +27,7 @@ export function buildAsyncApi(): Json {
     operations[endpoint.name] = {
       action: 'receive',
       channel: { $ref: `#/channels/${endpoint.name}` },
-      summary: `Served by ${endpoint.server}; asked by ${endpoint.callers.join(', ')}.${endpoint.sealedAnswer ? ' The answer is sealed to the process that asked.' : ''}`,
+      summary: `Served by ${endpoint.server}; called by ${endpoint.callers.join(', ')}.${endpoint.sealedAnswer ? ' The response is encrypted for the calling process.' : ''}`,
       messages: [{ $ref: `#/channels/${endpoint.name}/messages/request` }],
       reply: { messages: [{ $ref: `#/channels/${endpoint.name}/messages/answer` }] },
     };
@@ -69,7 +69,7 @@ function message(schema: z.ZodType): Json {
   return { payload: jsonSchemaOf(schema) };
 }
 
-/** The wire form of a schema: `int()` is a JSON integer, a value is anything. */
+/** Describes a schema as it appears on the wire: `int()` is a JSON integer, and a value can be anything. */
 function jsonSchemaOf(schema: z.ZodType): Json {
   const { $schema: _, ...rest } = z.toJSONSchema(schema, {
     io: 'input',

@@ -2,7 +2,7 @@
 // pillar-api writes it, but audit-sink reads it too, because an earlier pillar-api passes it on unchanged.
 import { ColonnadeError } from './errors.ts';
 
-/** A message of the stream AUDIT, and the index of a line among the lines of that message. */
+/** Identifies a message in the AUDIT stream, and one line within that message. */
 export type StreamPosition = { storedAtNs: bigint; seq: number; index: number };
 
 /** The position of a search that has not passed any record of the stream yet. */
@@ -14,9 +14,9 @@ export type AuditPosition = StreamPosition | typeof NEWEST;
 export type AuditCursor = {
   /** A file and an offset, which only the log that wrote them understands. */
   place?: string | undefined;
-  /** As `formatPosition` writes it. */
+  /** The output of `formatPosition`. */
   position?: string | undefined;
-  /** The log to ask. */
+  /** The log to search. */
   log: 'first' | 'copy';
   /** Whether the search has already reached the end of the other log. */
   isLastLog: boolean;

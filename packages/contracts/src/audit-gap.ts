@@ -4,19 +4,19 @@ import { AUDIT_FLOOR, type AuditBackend, type AuditEvent } from './audit.ts';
 /** Why records are missing from a backend. */
 export const GAP_REASONS = {
   webhook: [
-    /** It was behind by more than its limit. */
+    /** The backend fell further behind than its limit allows. */
     'backlog_limit',
   ],
   file: [
-    /** Acknowledged before this file began: they stand in another one, or nowhere. */
+    /** The records were acknowledged before this file was started, so they are in another file or lost. */
     'before_this_file',
-    /** Gone from the stream before the file had them; an operator accepted that. */
+    /** The records left the stream before they reached the file, and an operator accepted the loss. */
     'lost_from_stream',
-    /** The stream was deleted and made anew. */
+    /** The stream was deleted and recreated. */
     'stream_recreated',
-    /** The stream lost its end: numbers were given twice. */
+    /** The stream lost its newest messages, so sequence numbers were reused. */
     'stream_went_back',
-    /** The file lost its end: it was cut from outside, or a power cut took what was not synced. */
+    /** Something else truncated the file, or a power failure lost data that had not been synced. */
     'file_shrank',
     /** The file was deleted, or was not there when the sink started. */
     'file_gone',
@@ -24,21 +24,21 @@ export const GAP_REASONS = {
 } as const satisfies Record<AuditBackend, readonly string[]>;
 
 /**
- * `removed_by_rotation` is no loss: rotated files went as they were asked to. `reader_removed`: an operator removed the
- * backend's reader while records waited for it.
+ * `removed_by_rotation` is not a loss, because rotated files were deleted as configured. `reader_removed` means that an
+ * operator removed the backend's reader while records were waiting for it.
  */
 type GapReason = (typeof GAP_REASONS)[AuditBackend][number] | 'removed_by_rotation' | 'reader_removed';
 
 /**
- * Stream sequences that a backend lacks, both ends included, and the number of their records. A message that could not
- * be read counts as one record, though it may hold several.
+ * An inclusive range of stream sequences that a backend is missing, and how many records it contains. An unreadable
+ * message counts as one record, though it may hold several.
  */
 export type Gap = { backend: AuditBackend; reason: GapReason; from: number; to: number; count: number };
 
 /**
- * The record that says what is missing: an event like any other, so that it stands where a reader looks. The same gap has the same
- * id every time.
- * @param time RFC 3339, microseconds
+ * Builds the record that documents a gap. It is an ordinary event, so it appears where the missing records would be.
+ * The same gap always gets the same ID.
+ * @param time RFC 3339 with microseconds
  */
 export function gapEvent(gap: Gap, stream: string, time: string): AuditEvent {
   const { backend, reason, from, to, count } = gap;

@@ -4,12 +4,12 @@ import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { zTimeAsked } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 
-/** What a recorded request came to. `read` is everything else, also what services ask of each other. */
+/** The outcome of a recorded request. `read` covers everything else, including calls between services. */
 export const AUDIT_KINDS = ['change', 'reveal', 'refused', 'failed', 'read'] as const;
 
 const zText = z.string().min(1, 'is empty').max(512, 'is longer than 512 characters');
 
-/** Which records to find. A field that is left out does not matter. */
+/** An omitted field matches every record. */
 export const zAuditFilter = z.strictObject({
   user: zText.optional(),
   verb: zText.optional(),
@@ -25,7 +25,7 @@ export const zAuditFilter = z.strictObject({
   until: zTimeAsked.optional(),
 });
 
-/** One finished request of the audit log, without its bodies. A text that the record lacks is empty. */
+/** A completed request in the audit log, without its bodies. Strings that the record lacks are empty. */
 export const zAuditEntry = z.strictObject({
   audit_id: z.string(),
   at: z.string(),
@@ -34,21 +34,21 @@ export const zAuditEntry = z.strictObject({
   source_ip: z.string(),
   verb: z.string(),
   uri: z.string(),
-  /** With its subresource: `pillars/reveal`. */
+  /** Includes the subresource, as in `pillars/reveal`. */
   resource: z.string(),
   namespace: z.string(),
   name: z.string(),
   /** For a pillar, its pid. */
   uid: z.string(),
-  /** The HTTP status. 0: the record has none. */
+  /** The HTTP status, or 0 if the record has none. */
   status: int({ min: 0 }),
   reason: z.string(),
-  /** Only on request: what the write did, the reason that its caller gave, and the `MASTER/ID` of a minion's pillar. */
+  /** Included on request: what the write did, the caller's reason, and `MASTER/ID` for a minion's pillar. */
   notes: z.strictObject({ summary: z.string(), reason: z.string(), minion: z.string() }).optional(),
 });
 export type AuditEntry = z.infer<typeof zAuditEntry>;
 
-/** Finds records in the audit log, the newest first. Errors: `conflict` (no JSON file), `unprocessable` (`after`). */
+/** Searches the audit log, newest first. Errors: `conflict` (no JSON file), `unprocessable` (invalid `after`). */
 export const auditSearch = defineEndpoint({
   subject: subjectOf('audit-log', 'search'),
   server: 'audit-sink',
@@ -56,22 +56,22 @@ export const auditSearch = defineEndpoint({
   request: zAuditFilter.extend({
     limit: int({ min: 1, max: LIMITS.pageRows }),
     after: z.string().max(1024).optional(),
-    /** Also answer `revealed` and `oldest`. An earlier pillar-api would refuse them. */
+    /** Also return `revealed` and `oldest`. They are opt-in because an older pillar-api would reject them. */
     with_revealed: z.boolean().optional(),
     with_notes: z.boolean().optional(),
-    /** Also answer `position`. */
+    /** Also return `position`. */
     with_position: z.boolean().optional(),
   }),
   response: z.strictObject({
     items: z.array(
       zAuditEntry.extend({
-        /** What a reveal has shown, if its record says so. */
+        /** The version and fields that a reveal showed, if they were recorded. */
         revealed: z.strictObject({ clock: int(), fields: z.array(z.string()).optional() }).optional(),
       }),
     ),
-    /** The time of the oldest record that was looked at. */
+    /** The time of the oldest record that was examined. */
     oldest: z.string().optional(),
-    /** Lines that were left out because they do not fit the hash chain. */
+    /** The number of lines skipped because they do not match the hash chain. */
     unverified: int({ min: 0 }),
     next: z.string().optional(),
     /** Where the other log can continue. Without `next`, this log has ended and the other may reach further back. */

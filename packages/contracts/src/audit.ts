@@ -9,7 +9,7 @@ import { LIMITS } from './limits.ts';
 export const AUDIT_STREAM = 'AUDIT';
 export const AUDIT_SUBJECTS = subjectOf('audit', '>');
 
-/** Every service writes under its own name, and may write under no other. */
+/** Each service may publish audit records only under its own name. */
 export function auditSubject(service: BusUser): string {
   return subjectOf('audit', service);
 }
@@ -20,48 +20,51 @@ export type AuditStage = (typeof AUDIT_STAGES)[number];
 
 const AUDIT_ID = /^[\x21-\x7e]{1,64}$/u;
 
-/** An Audit-ID that somebody else has chosen: 1–64 visible ASCII characters, which fit a header. */
+/** Validates an Audit-ID chosen by a client: 1–64 visible ASCII characters, so that it is safe in a header. */
 export function isAuditId(text: unknown): text is string {
   return typeof text === 'string' && AUDIT_ID.test(text);
 }
 export const AUDIT_LEVELS = ['None', 'Metadata', 'Request', 'RequestResponse'] as const;
-/** API group and version of everything Colonnade's own records and policies name. */
+/** The API group and version of all resources in Colonnade's own records and policies. */
 export const AUDIT_API_GROUP = 'colonnade';
 export const AUDIT_API_VERSION = 'v1';
 /** Set to `true` on a record whose bodies were left out because it was too large, as Kubernetes does. */
 export const AUDIT_TRUNCATED = 'audit.k8s.io/truncated';
-/** On a record of the bus: the user on whose behalf the service that asked did so, as that service says. */
+/** On records of bus calls: the user that the calling service claims to be acting for. */
 export const AUDIT_ON_BEHALF_OF = 'colonnade/on-behalf-of';
-/** Set to `true` on what is recorded whatever a policy says (docs/security/audit.md, "What is always recorded"), and on gaps. */
+/**
+ * Set to `true` on gaps, and on records that are kept regardless of policy (docs/security/audit.md, "What is always
+ * recorded").
+ */
 export const AUDIT_FLOOR = 'colonnade/floor';
-/** Annotation: the id of the request's trace, while tracing is on. */
+/** The request's trace ID, when tracing is enabled. */
 export const AUDIT_TRACE_ID = 'colonnade/trace-id';
-/** On the record of one change of a batch: the audit id of the request that made the change. */
+/** On the record of one change in a batch: the audit ID of the request that made the change. */
 export const AUDIT_PART_OF = 'colonnade/part-of';
-/** On the end of a request or a change that concerns a pillar of one minion: `MASTER/ID`. */
+/** The `MASTER/ID` of the minion whose own pillar a completed request or a change affected. */
 export const AUDIT_MINION = 'colonnade/minion';
-/** Set to `true` on the end of a request that only showed what it would change. */
+/** Set to `true` on a completed request that only showed what it would change. */
 export const AUDIT_DRY_RUN = 'colonnade/dry-run';
-/** On the end of a request: the reason that its caller gave. */
+/** The reason that the caller gave for a completed request. */
 export const AUDIT_REASON = 'colonnade/reason';
-/** On the end of a write whose object does not say what it did: a few words, such as `collections: web, eu`. */
+/** Summarizes a completed write when its object does not show what changed, as in `collections: web, eu`. */
 export const AUDIT_SUMMARY = 'colonnade/summary';
-/** On the end of a pull, a plan or an apply: the repository, the commit, and the digest of the plan. */
+/** The repository, commit and plan digest of a completed pull, plan or apply. */
 export const AUDIT_REPOSITORY = 'colonnade/repository';
 export const AUDIT_COMMIT = 'colonnade/commit';
 export const AUDIT_DIGEST = 'colonnade/digest';
 /** The proposal that a request creates or acts on, and the users whose approvals let it be applied. */
 export const AUDIT_PROPOSAL = 'colonnade/proposal';
 export const AUDIT_APPROVERS = 'colonnade/approvers';
-/** The protections that a write hits, and the names by which they know its caller, where those are others. */
+/** The protections that apply to a write, and any other names under which they count its caller. */
 export const AUDIT_PROTECTIONS = 'colonnade/protections';
 export const AUDIT_COUNTS_AS = 'colonnade/counts-as';
 export const AUDIT_EMERGENCY = 'colonnade/emergency';
-/** On the end of a reveal: the clock of the version that was shown. */
+/** The clock of the version that a completed reveal showed. */
 export const AUDIT_REVEALED_CLOCK = 'colonnade/revealed-clock';
-/** On the end of a reveal: the ids of the fields that were shown, separated by spaces. Without it, all count as shown. */
+/** The space-separated IDs of the fields that a completed reveal showed. If absent, all fields count as shown. */
 export const AUDIT_REVEALED_FIELDS = 'colonnade/revealed-fields';
-/** On an event of a kube-apiserver: the name of its cluster. */
+/** The name of the cluster that a kube-apiserver event came from. */
 export const AUDIT_CLUSTER = 'colonnade/cluster';
 
 export const zObjectRef = z.strictObject({
@@ -105,7 +108,7 @@ export const zAuditEvent = z.strictObject({
 });
 export type AuditEvent = z.infer<typeof zAuditEvent>;
 
-/** Several records in one message: one acknowledgement, and on the server one write to disk, for all of them. */
+/** Batches records into one message, so that they share one acknowledgment and one disk write on the server. */
 export const zAuditEventList = z.strictObject({
   kind: z.literal('EventList'),
   apiVersion: z.literal('audit.k8s.io/v1'),
@@ -114,29 +117,30 @@ export const zAuditEventList = z.strictObject({
 });
 
 /**
- * The records of one message of the stream AUDIT: an Event, or an EventList of them.
- * @throws ColonnadeError `bad_request` when it is neither
+ * Decodes a message from the AUDIT stream, which is either an Event or an EventList.
+ * @throws ColonnadeError `bad_request` if it is neither
  */
 export function decodeAuditMessage(payload: Uint8Array): readonly AuditEvent[] {
-  // A body may be as deep as a message, and lies three levels below the list.
+  // A recorded body can be as deep as any message, and it is nested three levels inside the list.
   const tree = parseMessage(payload, { maxDepth: LIMITS.messageDepth + 8 });
   const isList = typeof tree === 'object' && tree !== null && 'kind' in tree && tree.kind === 'EventList';
   return isList ? decodeTree(zAuditEventList, tree).items : [decodeTree(zAuditEvent, tree)];
 }
 
-/** What audit-sink tells on the stream EVENTS when somebody has to look at the audit. */
+/** The event that audit-sink publishes to EVENTS when the audit log needs attention. */
 export const AUDIT_ALERT = 'audit.alert';
 export const AUDIT_ALERT_SUBJECT = subjectOf('events', AUDIT_ALERT);
-/** CloudEvents `source` of it. */
+/** The CloudEvents `source` of audit alerts. */
 export const AUDIT_SOURCE = 'urn:colonnade:audit';
 
 /**
- * `backlog`: what waits for a backend is at 70 % of its limit; `backend_failing`: it takes nothing; `gap_refused`: records are gone
- * from the stream, and an operator has to accept that; `gap`: a backend will never have some records.
+ * `backlog`: a backend's backlog has reached 70% of its limit.
+ * `backend_failing`: a backend is not accepting records.
+ * `gap_refused`: records are gone from the stream, and an operator must accept the loss.
+ * `gap`: a backend will never receive some records.
  */
 export type AuditAlertKind = 'backlog' | 'backend_failing' | 'gap_refused' | 'gap';
 
-/** An alert about one backend: `/audit/file`. */
 export function buildAuditAlert(alert: AuditAlertKind, backend: AuditBackend, details: Value): CloudEvent {
   return buildOwnEvent({
     type: AUDIT_ALERT,
@@ -149,17 +153,17 @@ export function buildAuditAlert(alert: AuditAlertKind, backend: AuditBackend, de
 }
 
 /**
- * Messages of AUDIT that a backend can never take, whole, with the reason. Full means: nothing more is given up, and
- * the message stays in AUDIT.
+ * Holds complete copies of the AUDIT messages that a backend can never accept, with the reason. When this stream is
+ * full, such messages stay in AUDIT instead.
  */
 export const AUDIT_DEAD_STREAM = 'AUDIT_DEAD';
 export const AUDIT_DEAD_SUBJECTS = subjectOf('audit-dead', '>');
 
-/** Heads of the file's hash chain. Old ones make room for new ones; nobody may delete or purge. */
+/** Holds the heads of the file's hash chain. Old ones make room for new ones, and nobody may delete or purge them. */
 export const AUDIT_ANCHOR_STREAM = 'AUDIT_ANCHORS';
 export const AUDIT_ANCHOR_SUBJECTS = subjectOf('audit-anchors', '>');
 
-/** The two backends of the audit log; each has a durable consumer of this name. */
+/** Each backend of the audit log has a durable consumer with the same name. */
 export const AUDIT_BACKENDS = ['file', 'webhook'] as const;
 export type AuditBackend = (typeof AUDIT_BACKENDS)[number];
 
@@ -171,13 +175,13 @@ export function auditAnchorSubject(backend: AuditBackend): string {
   return subjectOf('audit-anchors', backend);
 }
 
-/** The chain's head after the line of one stream sequence. */
+/** The head of the hash chain after the line for a given stream sequence. */
 export const zAuditAnchor = z.strictObject({
   seq: int({ min: 0 }),
-  /** When AUDIT was made: sequences of two streams are never compared. */
+  /** When AUDIT was created. Sequences from different streams must not be compared. */
   stream_created: z.string(),
   chain: z.string().regex(/^[0-9a-f]{64}$/u),
-  /** Name of the file that holds the line, without its folder. */
+  /** The base name of the file that contains the line. */
   file: z.string(),
   time: z.string(),
 });

@@ -6,7 +6,7 @@ import { minionEnv } from './pillarenv.ts';
 const ca = { name: 'internal', hosts: ['east/*.example', 'lab/*'], names: ['*.svc.example', '10.0.*.1'] };
 const at = (master: string, id: string) => ({ pillarenv: minionEnv(id, master) });
 
-test('a certificate has the id of its own minion, and names that the CA allows', () => {
+test("a certificate may carry its own minion's ID and names that the CA allows", () => {
   assert.deepEqual(allowedNames(ca, undefined, at('east', 'web.example')), ['web.example']);
   const names = ['DB.svc.example', '10.0.7.1'];
   assert.deepEqual(allowedNames(ca, names, { pillarenv: 'base' }), names);
@@ -21,4 +21,4 @@ for (const [what, names, place, message] of [
   ['an id that is a wildcard', undefined, at('lab', '*.example'), /wildcard/u],
   ['no name', undefined, { pillarenv: 'base' }, /needs names/u],
 ] as const)
-  test(`it is refused with ${what}`, () => assert.throws(() => allowedNames(ca, names, place), message));
+  test(`rejects ${what}`, () => assert.throws(() => allowedNames(ca, names, place), message));

@@ -7,9 +7,9 @@ import { parseEnv } from './pillarenv.ts';
 const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
 
 /**
- * The names of a certificate whose key is sealed for this place. The place is part of the AAD, so only that minion gets
- * the key. A wildcard is never signed, because a minion chooses its own id.
- * @param asked undefined: the minion's id
+ * Returns the names for a certificate whose key is encrypted for this pillarenv. The pillarenv is part of the AAD, so
+ * only that minion gets the key. Wildcards are never signed, because a minion chooses its own ID.
+ * @param asked defaults to the minion's ID
  * @throws ColonnadeError `unprocessable`
  */
 export function allowedNames(
@@ -24,7 +24,7 @@ export function allowedNames(
   const isHost = minion && hosts.some((pattern) => matches(pattern, `${minion.master}/${minion.minionId}`));
   for (const name of wanted) {
     if (!HOST_NAME.test(name) && (isIP(name) === 0 || name.includes('%')))
-      throw refuse('a name of a certificate must be a host name or an IP address, without a wildcard');
+      throw refuse('a certificate name must be a host name or an IP address, without a wildcard');
     if (isHost && name === minion.minionId) continue;
     // A minion chooses its id, so only `hosts` allows the default name.
     if (asked === undefined || !names.some((pattern) => matches(pattern.toLowerCase(), name.toLowerCase())))
@@ -35,7 +35,7 @@ export function allowedNames(
   return [...new Set(wanted)];
 }
 
-/** A `*` stands for any text. */
+/** `*` matches any string. */
 function matches(pattern: string, text: string): boolean {
   const [first = '', ...rest] = pattern.split('*');
   const last = rest.pop();

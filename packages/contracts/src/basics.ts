@@ -1,4 +1,4 @@
-// Errors, limits and names, without the schemas of messages. A worker thread that needs no more starts much sooner.
+// Errors, limits and names, without the message schemas. Worker threads that import only this start much faster.
 export * from './enc.ts';
 export * from './errors.ts';
 export * from './limits.ts';

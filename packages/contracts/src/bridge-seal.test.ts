@@ -25,7 +25,7 @@ async function setUp(master = 'm1') {
   return { pair, sender, request, recipient: await setUpRecipient(pair, master, request) };
 }
 
-test('the suite and the keys give the values of RFC 9180, appendix A.7.1', async () => {
+test('the cipher suite matches the test vectors of RFC 9180, appendix A.7.1', async () => {
   const skRm = hex('33d196c830a12f9ac65d6e565a590d80f04ee9b19c83c87f2c170d972a812848');
   const pkRm = hex('194141ca6c3c3beb4792cd97ba0ea1faff09d98435012345766ee33aae2d7664');
   const enc = hex('e5e8f9bfff6c2f29791fc351d2c25ce1299aa5eaca78a757c0b4fb4bcd830918');
@@ -49,7 +49,7 @@ test('the suite and the keys give the values of RFC 9180, appendix A.7.1', async
       assert.deepEqual(Buffer.from(await context.export(Buffer.from(label), 32)), hex(value));
 });
 
-test('every text comes back, and no nonce repeats', async () => {
+test('every string survives a round trip, and no nonce repeats', async () => {
   const { sender, recipient } = await setUp();
   const nonces = new Set<string>();
   const numRuns = generatedCases(5000, 300);
@@ -67,7 +67,7 @@ test('every text comes back, and no nonce repeats', async () => {
   assert.equal(nonces.size, 2 * numRuns);
 });
 
-test('a message opens only for its own request, master and direction', async () => {
+test('a message decrypts only for its own request, master and direction', async () => {
   const { pair, sender, request, recipient } = await setUp();
   const reply = sealReply(recipient, request, 'the reply');
   assert.equal(openReply(sender, sealRequest(sender, 'the request'), reply), undefined);
@@ -76,7 +76,7 @@ test('a message opens only for its own request, master and direction', async () 
   assert.equal(openReply(sender, request, reflected), undefined);
 });
 
-test('fuzz: no damaged or made-up message opens, and no parser throws', async () => {
+test('fuzz: damaged or forged messages never decrypt, and no parser throws', async () => {
   const { sender, request, recipient } = await setUp();
   const reply = sealReply(recipient, request, 'the reply');
   const bytes = fc.uint8Array({ maxLength: 100, size: 'max' });

@@ -15,7 +15,7 @@ import {
 } from 'node:crypto';
 import { CipherSuite, DhkemX25519HkdfSha256, ExportOnly, HkdfSha256 } from '@hpke/core';
 
-/** The first byte of a sealed message. No JSON begins with it. */
+/** The first byte of a sealed message. JSON never starts with this byte. */
 const SEALED = 0x02;
 const ALGORITHM = 'aes-256-gcm';
 const KEY_BYTES = 32;
@@ -31,7 +31,10 @@ const REPLY_START = Buffer.of(SEALED);
 /** The bytes that sealing adds to a reply. */
 export const SEALED_REPLY_OVERHEAD = 1 + NONCE_BYTES + TAG_BYTES;
 
-/** HPKE (RFC 9180) only agrees on keys. Its own encryption counts messages, and several mergers share no counter. */
+/**
+ * HPKE (RFC 9180) is used only for key agreement. Its own encryption needs a message counter, which mergers cannot
+ * share.
+ */
 export const BRIDGE_SUITE = new CipherSuite({
   kem: new DhkemX25519HkdfSha256(),
   kdf: new HkdfSha256(),
@@ -41,18 +44,21 @@ export const BRIDGE_SUITE = new CipherSuite({
 /** The two keys that one worker of a master shares with the mergers. */
 export type SealKeys = { request: KeyObject; reply: KeyObject };
 
-/** A master's side. Each of its requests begins with `start`. */
+/** The master's side of the exchange. Each of its requests begins with `start`. */
 export type SenderSeal = SealKeys & { start: Buffer };
 
-/** Both halves of a mergers' key, as base64. */
+/** The mergers' key pair, in base64. */
 export type BridgeKeyPair = { privateKey: string; publicKey: string };
 
-/** How a request names a public key, in hexadecimal. */
+/** Returns the hexadecimal ID by which a request refers to a public key. */
 export function bridgeKeyId(publicKey: string): string {
   return hash('sha256', Buffer.from(publicKey, 'base64')).slice(0, 2 * KEY_ID_BYTES);
 }
 
-/** Agrees on new keys with whoever has the private key. @throws HpkeError if the public key is unusable */
+/**
+ * Establishes new keys with the holder of the private key.
+ * @throws HpkeError if the public key is unusable
+ */
 export async function setUpSender(publicKey: string, master: string): Promise<SenderSeal> {
   const context = await BRIDGE_SUITE.createSenderContext({
     recipientPublicKey: await BRIDGE_SUITE.kem.deserializePublicKey(Buffer.from(publicKey, 'base64')),
@@ -63,7 +69,10 @@ export async function setUpSender(publicKey: string, master: string): Promise<Se
   return { ...(await exportKeys(context)), start };
 }
 
-/** The keys of a request that `headerOf` has accepted. @throws HpkeError if its `enc` is no usable public key */
+/**
+ * Derives the keys for a request that `headerOf` has accepted.
+ * @throws HpkeError if its `enc` is not a usable public key
+ */
 export async function setUpRecipient(
   pair: BridgeKeyPair,
   master: string,
@@ -81,7 +90,7 @@ export async function setUpRecipient(
   return await exportKeys(context);
 }
 
-/** With the master in it, a request that is copied to another master's stream does not open. */
+/** Includes the master, so that a request copied to another master's stream fails to decrypt. */
 function infoOf(master: string): Buffer {
   return Buffer.from(`colonnade bridge v2\0${master}`);
 }
@@ -100,8 +109,8 @@ export function isSealed(message: Buffer): boolean {
 }
 
 /**
- * What a sealed request says in the open, in hexadecimal. Requests with the same `context` have the same keys.
- * @returns undefined if it is not sealed, or too short
+ * Reads the unencrypted header of a sealed request, in hexadecimal. Requests with the same `context` share their keys.
+ * @returns undefined if the request is not sealed or is too short
  */
 export function headerOf(request: Buffer): { keyId: string; context: string } | undefined {
   if (!isSealed(request) || request.length < HEADER_BYTES + TAG_BYTES) return undefined;
@@ -115,7 +124,7 @@ export function sealRequest(seal: SenderSeal, text: string): Buffer {
   return Buffer.concat([header, ...encrypt(seal.request, nonce, header, text)]);
 }
 
-/** @returns undefined unless it was sealed with these keys, and is unchanged */
+/** @returns undefined if the request was altered or sealed with other keys */
 export function openRequest(keys: SealKeys, request: Buffer): Buffer | undefined {
   return decrypt(keys.request, request, HEADER_BYTES, request.subarray(0, HEADER_BYTES));
 }
@@ -126,7 +135,7 @@ export function sealReply(keys: SealKeys, request: Buffer, text: string): Buffer
   return Buffer.concat([REPLY_START, nonce, ...encrypt(keys.reply, nonce, header, text)]);
 }
 
-/** @returns undefined unless it was sealed with these keys for this very request, and is unchanged */
+/** @returns undefined if the reply was altered, or sealed with other keys or for another request */
 export function openReply(keys: SealKeys, request: Buffer, reply: Buffer): Buffer | undefined {
   return decrypt(keys.reply, reply, 1 + NONCE_BYTES, request.subarray(0, HEADER_BYTES));
 }
@@ -138,7 +147,7 @@ function encrypt(key: KeyObject, nonce: Buffer, header: Buffer, text: string): [
   return [ciphertext, cipher.getAuthTag()];
 }
 
-/** @param start where the ciphertext begins; the nonce lies just before it */
+/** @param start the offset of the ciphertext, which directly follows the nonce */
 function decrypt(key: KeyObject, message: Buffer, start: number, header: Buffer): Buffer | undefined {
   const end = message.length - TAG_BYTES;
   if (!isSealed(message) || end < start) return undefined;
@@ -149,7 +158,7 @@ function decrypt(key: KeyObject, message: Buffer, start: number, header: Buffer)
     decipher.final();
     return text;
   } catch {
-    // It throws only for a wrong tag.
+    // `final` throws only when the tag is wrong.
     return undefined;
   }
 }
@@ -158,7 +167,7 @@ const NONCES_AT_ONCE = 256;
 let nonces = Buffer.alloc(0);
 let usedBytes = 0;
 
-/** A call for random bytes costs a third of an encryption, so one call serves many messages. */
+/** Fetches random bytes for many nonces at once, because each call costs a third as much as an encryption. */
 function nextNonce(): Buffer {
   if (usedBytes === nonces.length) [nonces, usedBytes] = [randomBytes(NONCES_AT_ONCE * NONCE_BYTES), 0];
   usedBytes += NONCE_BYTES;

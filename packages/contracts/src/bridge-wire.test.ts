@@ -34,8 +34,8 @@ const plain = {
   ttl_ms: 1000,
 };
 
-describe('the messages of the bridge, by hand', () => {
-  test('a request is written as the schema writes it, and read as the schema reads it', () => {
+describe('the handwritten codec for bridge messages', () => {
+  test('writes and reads a request exactly as the schema does', () => {
     fc.assert(
       fc.property(request, (asked) => {
         const written = writeBridgeRequest(asked);
@@ -66,7 +66,7 @@ describe('the messages of the bridge, by hand', () => {
     ],
   ];
   for (const change of wrong) {
-    test(`a request with ${JSON.stringify(change).slice(0, 40)} is refused as the schema refuses it`, () => {
+    test(`rejects a request with ${JSON.stringify(change).slice(0, 40)} as the schema does`, () => {
       const bytes = Buffer.from(JSON.stringify({ ...plain, ...change }));
       const refusal = (work: () => unknown) => {
         try {
@@ -90,7 +90,7 @@ describe('the messages of the bridge, by hand', () => {
     '{"error":{"code":"expired","message":"x"},"id":"1-2","ok":false,"v":1}',
   ];
   for (const reply of replies) {
-    test(`${reply} is read as the schema reads it`, () => {
+    test(`reads ${reply} as the schema does`, () => {
       const [read, expected] = [readBridgeReply(reply), decode(zBridgeReply, reply)];
       assert.equal(read.ok, expected.ok);
       if (read.ok && expected.ok) {
@@ -108,7 +108,7 @@ describe('the messages of the bridge, by hand', () => {
     '{"clock":7,"id":"1-2","ok":true,"pillar":1,"v":2}',
     '[]',
   ]) {
-    test(`${reply} is refused`, () => {
+    test(`rejects ${reply}`, () => {
       assert.throws(() => readBridgeReply(reply), { code: 'bad_request' });
     });
   }

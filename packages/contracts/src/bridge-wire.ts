@@ -13,14 +13,14 @@ import { zPillarenvRequest } from './merger.ts';
 import { zMasterId, zMinionId } from './names.ts';
 
 /**
- * The bridge's messages written and read by hand, thousands of times a second. What is written is what the schema would
- * write; a message that fails the fast checks goes to the schema, which decides.
+ * A handwritten codec for bridge messages, which are handled thousands of times a second. Its output is identical to
+ * the schema's, and any message that fails the fast checks falls back to the schema.
  */
 
 const REQUEST_KEYS = 7;
 const REPLY_KEYS = 5;
 
-/** The canonical text of a request. */
+/** Serializes a request as canonical JSON. */
 export function writeBridgeRequest(request: BridgeRequest): string {
   const { event, master, minion_id, pillarenv, register, sent_at_ms, token, traceparent, ttl_ms, v } =
     request;
@@ -33,7 +33,7 @@ export function writeBridgeRequest(request: BridgeRequest): string {
   );
 }
 
-/** @throws ColonnadeError `bad_request` naming the first faulty field, or the place where it is no JSON */
+/** @throws ColonnadeError `bad_request` with the first invalid field, or the position of the JSON syntax error */
 export function readBridgeRequest(bytes: Uint8Array): BridgeRequest {
   const tree = parseMessage(bytes);
   return plainRequest(tree) ?? decodeTree(zBridgeRequest, tree);

@@ -5,7 +5,7 @@ import { LIMITS } from './limits.ts';
 import { zPillarenvRequest } from './merger.ts';
 import { zMasterId, zMinionId } from './names.ts';
 
-/** The Redis bridge between Salt masters and pillar-merger: keys, functions, messages, rights. */
+/** Keys, functions, messages and ACL rules of the Redis bridge between Salt masters and pillar-merger. */
 export const BRIDGE_EVENT = 'master_get_pillar_data';
 export const BRIDGE_GROUP = 'mergers';
 export const BRIDGE_ALIVE_KEY = 'colonnade:bridge:alive';
@@ -13,44 +13,44 @@ export const BRIDGE_MASTERS_KEY = 'colonnade:bridge:masters';
 export const BRIDGE_FN_REQUEST = 'colonnade_bridge_request';
 export const BRIDGE_FN_GUARD = 'colonnade_bridge_guard';
 export const BRIDGE_FN_REPLY = 'colonnade_bridge_reply';
-/** The one field of a stream entry. */
+/** The only field of a stream entry. */
 export const BRIDGE_FIELD = 'data';
 
 export function bridgeRequestKey(master: string): string {
   return `colonnade:bridge:req:${master}`;
 }
 
-/** Derived from the entry's id, never taken from a request. */
+/** The key is derived from the entry's ID and never taken from a request. */
 export function bridgeReplyKey(master: string, entryId: string): string {
   return `colonnade:bridge:rep:${master}:${entryId}`;
 }
 
-/** The key that lists the minions whose pillar a master is to refresh. The master may only read it. */
+/** The stream that lists the minions whose pillars a master should refresh. The master can only read it. */
 export function bridgeRefreshKey(master: string): string {
   return `colonnade:bridge:refresh:${master}`;
 }
 
-/** One entry of that stream. */
+/** An entry in the refresh stream. */
 export const zBridgeRefresh = z.strictObject({
   v: int({ min: 1, max: 1 }),
-  /** The generation that changed their policies, by its name. */
+  /** The name of the generation that changed the minions' policies. */
   generation: z.string(),
   minions: z.array(zMinionId).min(1).max(LIMITS.refreshMinions),
 });
 
-/** The request of a master: the fields that Salt.Box has (BridgePillarDataRequest), and ours. */
+/** A master's request: the fields of Salt.Box's BridgePillarDataRequest, plus our own. */
 export const zBridgeRequest = z.strictObject({
   v: int({ min: 1, max: 1 }),
   event: z.literal(BRIDGE_EVENT),
   master: zMasterId,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest,
-  /** `false`: a minion that the estate does not have is answered for like a new one, and not registered. */
+  /** If false, an unknown minion gets the same reply as a new one but is not registered. */
   register: z.boolean().optional(),
-  /** The master's clock, milliseconds since 1970. A sealed request must have it. */
+  /** The master's Unix time in milliseconds. Required in sealed requests. */
   sent_at_ms: int({ min: 0 }).optional(),
   token: z.string().min(1).max(8192),
-  /** Milliseconds from the entry id's own clock. */
+  /** Counted from the timestamp in the stream entry's ID. */
   ttl_ms: int({ min: LIMITS.bridgeTtlMinMs }),
   traceparent: z.string().max(64).optional(),
 });
@@ -86,24 +86,23 @@ export const zBridgeReply = z.union([
     ok: z.literal(false),
     error: z.strictObject({ code: z.enum(BRIDGE_ERROR_CODES), message: z.string().max(512) }),
     /**
-     * The pillar, if it has number keys, bytes or large integers. The values of `names` are outlines with markers for
-     * these. A module that knows them ignores `error`.
+     * Carries a pillar that has numeric keys, bytes or large integers. The values listed in `names` are outlines that
+     * use markers for these types. A module that understands the markers ignores `error`.
      */
     marked: z.strictObject({ clock: int(), names: z.array(z.string()), pillar: zValue }).optional(),
   }),
 ]);
 export type BridgeReply = z.infer<typeof zBridgeReply>;
 
-/** The Redis user of a master. */
 export function masterRedisUser(master: string): string {
   return `master-${master}`;
 }
 
 /**
- * The rules of a master's Redis user, for `ACL SETUSER` or an aclfile. It may only add to its own stream through the
- * bridge's function, pop its own replies, and read its list of refreshes. It has no EVAL, so it cannot run Lua of its
- * own.
- * @param password is hashed here; the rule never holds it
+ * Returns the rules for a master's Redis user, for `ACL SETUSER` or an aclfile. The user can only add to its own stream
+ * through the bridge's function, pop its own replies and read its refresh stream. Without EVAL, it cannot run its own
+ * Lua.
+ * @param password appears in the rules only as a hash
  */
 export function masterAclRules(master: string, password: string): readonly string[] {
   const request = bridgeRequestKey(master);
@@ -117,13 +116,12 @@ export function masterAclRules(master: string, password: string): readonly strin
     '+client|setname',
     `~${request}`,
     `%R~${BRIDGE_ALIVE_KEY}`,
-    // Apart from the rest: with XADD on its reply keys a master could make streams that never expire.
+    // A separate selector, because XADD on its reply keys would let a master create streams that never expire.
     `(+blpop +lpop ~${bridgeReplyKey(master, '*')})`,
     `(+xread +xrevrange %R~${bridgeRefreshKey(master)})`,
   ];
 }
 
-/** The rules of the mergers' Redis user. */
 export function mergerAclRules(password: string): readonly string[] {
   const commands = [
     ...[

@@ -1,24 +1,22 @@
-/** What travels with every call: its deadline, and the user that it is made for. */
+/** The context passed along with every call: its deadline and the user it is made for. */
 export type Call = {
-  /** Milliseconds on this process's `performance.now()` clock; two machines' clocks are never compared. */
+  /** Measured on this process's `performance.now()` clock, so clocks on different machines are never compared. */
   deadlineMs: number;
-  /** Audit-ID of the HTTP request that the call is made for: what is recorded on its way bears the same. Chosen by a client. */
+  /** The Audit-ID of the originating HTTP request, shared by all records along the way. A client can choose it. */
   auditID?: string;
-  /** The user that the call is made for, as the caller claims. It is for records only, and decides nothing. */
+  /** The user that the caller claims to act for. It is only recorded, and never used for authorization. */
   user?: string;
 };
 
-/** Starts a call that ends `budgetMs` milliseconds from now. */
 export function startCall(budgetMs: number): Call {
   return { deadlineMs: performance.now() + budgetMs };
 }
 
-/** A call with a time of its own, for the same user and request. */
+/** Starts a call with a new deadline for the same user and request. */
 export function restartCall(budgetMs: number, call: Call): Call {
   return { ...call, ...startCall(budgetMs) };
 }
 
-/** Milliseconds left of a call, never below 0. */
 export function remainingMs(call: Call): number {
   return Math.max(0, Math.floor(call.deadlineMs - performance.now()));
 }

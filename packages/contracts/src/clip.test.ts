@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clipText } from './clip.ts';
 
-test('a cut text is bounded and well formed, wherever the cut falls', () => {
+test('a clipped string is within the limit and well formed, wherever it is cut', () => {
   for (let max = 1; max < 12; max += 1) {
     const cut = clipText('a😀b😀c😀d', max);
     assert.ok(cut.length <= max, `${max}`);

@@ -11,7 +11,7 @@ const schema = z.strictObject({
   i: z.strictObject({ b: z.boolean() }).optional(),
 });
 
-test('integers cross as integers, values keep their kinds, absent stays absent', () => {
+test('a round trip preserves integers, value types and absent fields', () => {
   const text = '{"n":3,"v":{"big":9223372036854775807,"float":1.0,"int":1}}';
   const message = decode(schema, text);
   assert.equal(message.n, 3);
@@ -19,12 +19,12 @@ test('integers cross as integers, values keep their kinds, absent stays absent',
   assert.equal(encodeText(schema, { n: 3, v: null, o: undefined }), '{"n":3,"v":null}');
 });
 
-test('values keep the order of their keys where a message is written in order', () => {
+test('ordered encoding preserves the key order of values', () => {
   const text = '{"n":3,"v":{"zeta":1,"22":2,"alpha":{"b":1,"10":{},"a":[{"d":1,"c":2}]}},"o":"x"}';
   assert.equal(encodeOrdered(schema, decode(schema, text)), text);
 });
 
-describe('what does not fit is refused with its place', () => {
+describe('rejects invalid input and says where the problem is', () => {
   const table: readonly [string, string, RegExp][] = [
     ['a float for an integer', '{"n":1.0,"v":1}', /^n: must be an integer$/u],
     ['out of bounds', '{"n":11,"v":1}', /^n: must be from 0 to 10$/u],
@@ -48,7 +48,7 @@ describe('what does not fit is refused with its place', () => {
       );
     });
   }
-  test('the field is told, also of what nobody knows', () => {
+  test('reports the field, even an unknown one', () => {
     const fieldOf = (text: string) => {
       try {
         return decode(schema, text);
@@ -66,7 +66,7 @@ describe('what does not fit is refused with its place', () => {
       code: 'too_large',
     });
   });
-  test('a message of ours that breaks its schema is our fault', () => {
+  test('an outgoing message that violates its schema is an internal error', () => {
     assert.throws(() => encodeText(schema, { n: 99, v: null }), { code: 'internal' });
   });
 });

@@ -4,24 +4,27 @@ import { EVENTS_STREAM } from './events.ts';
 import { SERVICE_EVENTS_STREAM } from './service-events.ts';
 
 /**
- * A durable pull consumer: made by the provisioner only, read by one user only. Deliveries are unlimited, so nothing is
- * given up by the server.
+ * A durable pull consumer, created by the provisioner and read by a single user. Redeliveries are unlimited, so the
+ * server never gives up on a message.
  */
 export type ConsumerDefinition = {
   stream: string;
   durable: string;
   user: BusUser;
-  /** `all`: one acknowledgement covers everything before it, for a consumer that has one reader at a time. */
+  /** With `all`, an acknowledgment covers all earlier messages. Use it only if there is one reader at a time. */
   ack: 'all' | 'explicit';
-  /** Without a word from the reader for this long, a message is delivered again. The reader says `working` meanwhile. */
+  /** A message is redelivered if the reader is silent for this long. A busy reader sends `working` to prevent that. */
   ackWaitMs: number;
-  /** Messages delivered and not yet acknowledged, at most. */
+  /** The maximum number of messages that are delivered but not yet acknowledged. */
   maxAckPending: number;
-  /** An optional consumer exists only where its reader runs. Otherwise it would hold the stream's messages for ever. */
+  /**
+   * An optional consumer exists only if its reader runs, because it would otherwise retain the stream's messages
+   * forever.
+   */
   optional: boolean;
 };
 
-/** Short, because after a kill -9 the next reader waits this long for what the dead one had taken. */
+/** Kept short, because after a kill -9 the next reader waits this long for the dead reader's messages. */
 const SHORT_ACK_WAIT_MS = 3000;
 
 export const auditFileConsumer: ConsumerDefinition = {
@@ -34,7 +37,7 @@ export const auditFileConsumer: ConsumerDefinition = {
   optional: false,
 };
 
-/** Feeds a second log file on another host, so that one lost disk loses no record. It is never removed. */
+/** Feeds a second log file on another host, so that losing a disk loses no records. This consumer is never removed. */
 export const auditCopyConsumer: ConsumerDefinition = { ...auditFileConsumer, durable: 'copy' };
 
 export const auditWebhookConsumer: ConsumerDefinition = {
@@ -58,12 +61,12 @@ export const hooksConsumer: ConsumerDefinition = {
 };
 
 /**
- * A second reader of the same events, which notes the minions they touch. So a hanging hook delays later events, but no
- * generation.
+ * A second reader of the same events, which notes the minions they affect. A hanging hook therefore delays later
+ * events, but not generations.
  */
 export const touchesConsumer: ConsumerDefinition = { ...hooksConsumer, durable: 'hook-runner-touches' };
 
-/** Services' events have a consumer of their own, so that many of them do not delay the estate's events. */
+/** Service events have their own consumer, so that a flood of them does not delay the estate's events. */
 export const serviceHooksConsumer: ConsumerDefinition = { ...hooksConsumer, stream: SERVICE_EVENTS_STREAM };
 
 /** The durable consumers that provisioning looks for in every installation. */
@@ -75,10 +78,10 @@ export const CONSUMERS: readonly ConsumerDefinition[] = [
   serviceHooksConsumer,
 ];
 
-/** Every durable consumer there can be; rights, `status` and `health` are made from this list. */
+/** Every durable consumer that can exist. Permissions, `status` and `health` are derived from this list. */
 export const POSSIBLE_CONSUMERS: readonly ConsumerDefinition[] = [...CONSUMERS, auditCopyConsumer];
 
-/** What the reader of a consumer may publish: ask for the next messages, look, acknowledge. */
+/** The subjects that a reader needs in order to fetch messages, inspect its consumer and acknowledge. */
 export function readerRights({ stream, durable }: ConsumerDefinition): readonly string[] {
   return [
     `$JS.API.CONSUMER.MSG.NEXT.${stream}.${durable}`,
@@ -87,7 +90,7 @@ export function readerRights({ stream, durable }: ConsumerDefinition): readonly 
   ];
 }
 
-/** What the provisioner may publish for a consumer; it may take away only an optional one. */
+/** The subjects that the provisioner needs for a consumer. It can delete only optional consumers. */
 export function makerRights({ stream, durable, optional }: ConsumerDefinition): readonly string[] {
   return [
     `$JS.API.CONSUMER.CREATE.${stream}.${durable}`,

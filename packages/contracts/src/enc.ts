@@ -6,7 +6,7 @@ const base64 = z
   .string()
   .regex(/^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/u, 'not standard base64');
 
-/** The sealed form of a pillar value, version 1, field for field as Salt.Box stores it. */
+/** Version 1 of the encrypted form of a pillar value, exactly as Salt.Box stores it. */
 export const zEnc = z.strictObject({
   $enc: z.strictObject({
     v: int({ min: 1, max: 1 }),
@@ -29,7 +29,7 @@ export function hasEncMarker(value: Value): boolean {
   return isObject(value) && Object.hasOwn(value, ENC_MARKER);
 }
 
-/** True when the key `$enc` stands anywhere below the top level. */
+/** True when the key `$enc` appears anywhere below the top level. */
 export function hasNestedEncMarker(value: Value): boolean {
   const children = Array.isArray(value) ? value : isObject(value) ? Object.values(value) : [];
   return children.some((child) => hasEncMarker(child) || hasNestedEncMarker(child));

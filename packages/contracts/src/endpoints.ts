@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { isErrorCode } from './errors.ts';
 import { LIMITS } from './limits.ts';
 
-/** Names of the NATS users: one per service, one for the operator, one that may make streams. */
+/** The NATS users: one per service, one for the operator, and one that can create streams. */
 export const BUS_USERS = [
   'pillar-api',
   'pillar-merger',
@@ -16,19 +16,19 @@ export const BUS_USERS = [
 export type BusUser = (typeof BUS_USERS)[number];
 
 /**
- * Writes and reads an endpoint's bodies by hand, where the schema is too slow. Writing gives what the schema would.
- * Reading gives undefined for anything that is not clearly valid, and the schema then decides.
+ * A handwritten codec for endpoints where the schema is too slow. Writers must produce the same output as the schema.
+ * Readers return undefined for anything that is not clearly valid, and the schema then decides.
  */
 export type WireForm<Req, Res> = {
   writeRequest(request: Req): Uint8Array;
-  /** @throws ColonnadeError `bad_request`: no JSON */
+  /** @throws ColonnadeError `bad_request` for invalid JSON */
   readRequest(bytes: Uint8Array): Req | undefined;
   writeResponse(response: Res): Uint8Array;
-  /** @throws ColonnadeError `bad_request`: no JSON */
+  /** @throws ColonnadeError `bad_request` for invalid JSON */
   readResponse(bytes: Uint8Array): Res | undefined;
 };
 
-/** What users can grant crypto-kms. */
+/** The crypto-kms actions that a user can authorize with a grant. */
 export const GRANT_ACTS = [
   'reveal',
   'reseal',
@@ -48,7 +48,7 @@ export const GRANT_ACTS = [
 ] as const;
 export type GrantAct = (typeof GRANT_ACTS)[number];
 
-/** A request/reply endpoint: subject, bodies, who answers and who may ask. Rights are generated from these. */
+/** A request/reply endpoint, with its server and permitted callers. NATS permissions are generated from these. */
 export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = z.ZodType> = {
   /** Name within the NATS micro service: letters, digits, `-`, `_`. */
   name: string;
@@ -57,9 +57,9 @@ export type Endpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = 
   callers: readonly BusUser[];
   request: Req;
   response: Res;
-  /** The answer holds a secret: it is encrypted to the process that asked. */
+  /** The response contains a secret, so it is encrypted for the calling process. */
   sealedAnswer?: true;
-  /** The act that the request's `grant` must be for. Without it, no grant is needed. */
+  /** The action that the request's `grant` must authorize. If omitted, no grant is needed. */
   grant?: GrantAct;
   wire?: Partial<WireForm<z.output<Req>, z.output<Res>>>;
 };
@@ -76,13 +76,13 @@ export function defineEndpoint<Req extends z.ZodType, Res extends z.ZodType>(
   return { ...endpoint, name: [area, ...verb].join('-') };
 }
 
-/** The body of a micro error; its code also stands in the header `Nats-Service-Error`. */
+/** The body of a NATS micro error. Its code also appears in the `Nats-Service-Error` header. */
 export const zWireError = z.strictObject({
   code: z.string().refine(isErrorCode, 'unknown error code'),
   message: z.string().max(2048),
 });
 
-/** One item of a batch: its own success or its own error. */
+/** The result of one batch item, which succeeds or fails independently of the others. */
 export function itemResult<S extends z.ZodType>(ok: S) {
   return z.union([
     z.strictObject({ ok: z.literal(true), result: ok }),
@@ -96,13 +96,13 @@ export function batchOf<S extends z.ZodType>(item: S) {
 
 /** Headers of a request on the bus. */
 export const HEADER_TRACEPARENT = 'traceparent';
-/** The Audit-ID of the request a call is made for. */
+/** The Audit-ID of the originating request. */
 export const HEADER_AUDIT_ID = 'Audit-ID';
 /** The user a call is made for, percent-encoded. */
 export const HEADER_USER = 'Colonnade-User';
 export const HEADER_BUDGET_MS = 'Colonnade-Budget-Ms';
 /**
- * For an endpoint with sealed answers. A request carries the caller's public key here, and the answer carries the
- * server's.
+ * Used by endpoints with encrypted responses. It carries the caller's public key in the request and the server's in the
+ * response.
  */
 export const HEADER_REPLY_KEY = 'Colonnade-Reply-Key';

@@ -10,13 +10,13 @@ const summary = z.string();
 export const ERROR_REASONS = {
   /** A record that the request names does not exist. `kind` is its type, such as `collection`. */
   missing: { kind: z.string() },
-  /** The request lacks the required field that `field` names. */
+  /** A required field is missing. `field` names it. */
   missing_field: {},
   /** The record cannot be deleted yet. `obstacle` says why, such as `pillars`, `members` or `children`. */
   in_use: { kind: z.string(), obstacle: z.string(), summary },
-  /** The listed protections hold the change. Propose it instead. */
+  /** The change needs approval under the listed protections. Propose it instead. */
   held: { protections: z.array(z.string()) },
-  /** Other writes kept changing the records that this one depends on. Nothing was written, so it is safe to repeat. */
+  /** Concurrent writes kept changing the records involved. Nothing was written, so it is safe to retry. */
   raced: {},
   /** The estate has changed since the proposal was made. Propose the change again. */
   outdated: {},
@@ -28,7 +28,7 @@ export const ERROR_REASONS = {
   breaks_schema: {},
   /** Checking the change against all minions took too long. */
   check_timed_out: { summary },
-  /** The caller lacks `permission`. `place` says where: on the `target`, the `estate`, a whole `scope`, or a `secret` that the change places. */
+  /** The caller lacks `permission`. `place` says where it is needed: the `target`, the `estate`, a whole `scope`, or a `secret` that the change delivers. */
   needs_right: { permission: z.string(), place: z.string() },
   /** The operation needs an API token, and the caller used another kind of credential. */
   needs_api_token: {},
@@ -57,7 +57,9 @@ export type Reasoned = {
     : { reason: R; details: ErrorDetails<R> };
 }[ErrorReason];
 
-/** The details of all reasons as one object, so that generated clients need no union that a new reason would break. */
+/**
+ * Combines the details of all reasons in one object. A union would break generated clients whenever a reason is added.
+ */
 export const zErrorDetails = z
   .strictObject(Object.assign({}, ...Object.values(ERROR_REASONS)) as Record<string, z.ZodType>)
   .partial();

@@ -1,20 +1,20 @@
 import type { ErrorDetails, ErrorReason, Reasoned } from './error-reasons.ts';
 
 /**
- * Every error code Colonnade uses between its parts. Stable: clients may switch on them.
- * HTTP puts the code into the problem document, NATS into the micro error header, Redis into the reply.
- * docs/reference/errors.md shows each code with its comment.
+ * The error codes shared by all of Colonnade. They are stable, so clients can switch on them. A code travels in the
+ * HTTP problem document, the NATS micro error header or the Redis reply. docs/reference/errors.md shows each code with
+ * its comment.
  */
 export const ERROR_CODES = [
-  /** The request cannot be parsed. Correct it. */
+  /** The request is malformed. Correct it and try again. */
   'bad_request',
-  /** The content of the request is refused. `field` names the part at fault. */
+  /** The request is well formed, but its content is invalid. `field` names the invalid part. */
   'unprocessable',
-  /** The path exists, but not with this method. */
+  /** The path exists, but does not support this method. */
   'method_not_allowed',
-  /** There is no valid token. Use another one. */
+  /** The token is missing or invalid. Use a valid token. */
   'unauthorized',
-  /** The token does not have the permission, or not for this part of the estate. */
+  /** The token lacks the permission, or has it only for another part of the estate. */
   'forbidden',
   /** There is no such path or record. */
   'not_found',
@@ -22,25 +22,25 @@ export const ERROR_CODES = [
   'unknown_master',
   /** The minion is not registered. */
   'unknown_minion',
-  /** A record with this id, or with this name and target, exists. */
+  /** A record with this ID, or with this name and target, already exists. */
   'already_exists',
-  /** The change does not fit the present estate. The message says what is in the way. */
+  /** The change conflicts with the current state of the estate. The message explains how. */
   'conflict',
   /** The request needs `If-Match` or `If-None-Match`. */
   'precondition_required',
   /** The record has changed since it was read. Read it again. */
   'precondition_failed',
-  /** The `Idempotency-Key` was used for another request. */
+  /** The `Idempotency-Key` was already used for a different request. */
   'idempotency_mismatch',
-  /** A NATS message id was used before, so the stream did not store this message. */
+  /** The NATS message ID was already used, so the stream did not store this message. */
   'duplicate',
   /** The same request is still being handled. */
   'in_flight',
   /** `PUT` does not change the value of a secret. Use `POST /pillars/:pid/replace`. */
   'secret_immutable',
-  /** The value cannot be stored: its size, depth, numbers or `$enc`. */
+  /** The value cannot be stored because of its size, its depth, a number in it or a `$enc` key. */
   'value_invalid',
-  /** The request or the merged pillar is over its limit. */
+  /** The request or the merged pillar exceeds its size limit. */
   'too_large',
   /** The body is not JSON in UTF-8, or is compressed. */
   'unsupported_media_type',
@@ -54,23 +54,23 @@ export const ERROR_CODES = [
   'key_not_configured',
   /** The value was encrypted with a key that crypto-kms does not have, or that is barred. */
   'kid_unknown',
-  /** The stored value does not decrypt in its place. It was changed, or its key is another one. */
+  /** The stored value cannot be decrypted. It was altered or moved, or the key is wrong. */
   'decrypt_failed',
-  /** crypto-kms does not answer. */
+  /** crypto-kms is not responding. */
   'kms_unavailable',
   /** crypto-kms refuses to decrypt this secret for this caller. */
   'kms_refused',
-  /** NATS does not answer, or a stream is full. */
+  /** NATS is not responding, or a stream is full. */
   'bus_unavailable',
   /** The audit record could not be stored, so nothing was done. */
   'audit_unavailable',
-  /** Redis does not answer. */
+  /** Redis is not responding. */
   'redis_unavailable',
-  /** A service or the store does not answer. */
+  /** A service or the store is not responding. */
   'unavailable',
   /** A setting is missing or wrong. The log names it. */
   'misconfigured',
-  /** An unexpected fault. The log of the service has the details. */
+  /** An unexpected error occurred. The service's log has the details. */
   'internal',
 ] as const;
 
@@ -89,13 +89,13 @@ const RETRYABLE: ReadonlySet<ErrorCode> = new Set([
 
 export type ErrorOptions = {
   cause?: unknown;
-  /** Where in the input the fault is, as a path such as `items.3.name`. */
+  /** The location of the error in the input, as a path such as `items.3.name`. */
   field?: string;
-  /** Foreign text for the caller to read, such as a hook's output. It may hold anything, so it is never recorded. */
+  /** External text to show the caller, such as a hook's output. It could contain anything, so it is never recorded. */
   said?: string | undefined;
 } & (Reasoned | { reason?: undefined; details?: undefined });
 
-/** The one error class of Colonnade. Its message is safe to show: it never holds a secret or a stored value. */
+/** Colonnade's only error class. Its message is safe to show, because it never contains a secret or a stored value. */
 export class ColonnadeError extends Error {
   override readonly name = 'ColonnadeError';
   readonly code: ErrorCode;
@@ -122,18 +122,18 @@ export class ColonnadeError extends Error {
   }
 }
 
-/** The details of an error that has this reason, or undefined for anything else. */
+/** Returns the details of an error that has this reason, or undefined for anything else. */
 export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): ErrorDetails<R> | undefined {
   if (!(thrown instanceof ColonnadeError) || thrown.reason !== reason) return undefined;
   return (thrown.details ?? {}) as ErrorDetails<R>;
 }
 
-/** The reason and details of an error, as options for another one. */
+/** Extracts an error's reason and details, for use as the options of another error. */
 export function reasonOf({ reason, details }: ColonnadeError): Reasoned | undefined {
   return reason && ({ reason, details } as Reasoned);
 }
 
-/** The options of an error about a record that does not exist. */
+/** Builds the error options for a record that does not exist. */
 export function missing(kind: string, field?: string): ErrorOptions {
   return { reason: 'missing', details: { kind }, field };
 }
@@ -142,7 +142,7 @@ export function isErrorCode(text: unknown): text is ErrorCode {
   return typeof text === 'string' && (ERROR_CODES as readonly string[]).includes(text);
 }
 
-/** Turns anything thrown into a ColonnadeError; what is not ours becomes `internal` with the original as cause. */
+/** Converts anything thrown to a ColonnadeError. Other errors become `internal`, with the original as the cause. */
 export function toColonnadeError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   return new ColonnadeError('internal', 'an unexpected fault; the service log has the details', {

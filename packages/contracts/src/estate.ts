@@ -5,9 +5,9 @@ import { LIMITS } from './limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from './names.ts';
 
 /**
- * A merger tells of a minion it sees for the first time; pillar-api registers it when the master's policy says so.
- * Idempotent. The master's token comes along, so that a merger cannot make up minions of masters that never asked.
- * With `register: false` nothing is written: the answer has the collections that the minion would be a member of, if it is not there.
+ * Reports a minion that a merger sees for the first time. pillar-api registers it if the master's policy allows. The
+ * call is idempotent, and it requires the master's token so that a merger cannot invent minions for other masters. With
+ * `register: false`, nothing is written, and the response lists the collections that an unknown minion would join.
  * Errors: unauthorized, unknown_master, unknown_minion (policy `refuse`).
  */
 export const estateRegisterMinion = defineEndpoint({
@@ -24,8 +24,8 @@ export const estateRegisterMinion = defineEndpoint({
 });
 
 /**
- * A merger misses generated values of a minion. pillar-api makes those whose recipes it finds in the minion's scopes.
- * Idempotent. Errors: unauthorized, unknown_master.
+ * Asks pillar-api to create a minion's missing generated values from the recipes in the minion's scopes. Idempotent.
+ * Errors: unauthorized, unknown_master.
  */
 export const estateGenerate = defineEndpoint({
   subject: subjectOf('estate', 'generate'),
@@ -38,13 +38,11 @@ export const estateGenerate = defineEndpoint({
     /** The names of the missing pillars, each `generated/ID`. */
     names: z.array(z.string().max(64)).min(1),
   }),
-  /** The values that cannot be made, and why. */
+  /** The values that cannot be generated, and why. */
   response: z.strictObject({ refused: z.array(z.strictObject({ name: z.string(), reason: z.string() })) }),
 });
 
-/**
- * The minions that a change touches: all of them, the members of a collection and of its descendants, or one minion.
- */
+/** The minions that a change affects: all of them, the members of a collection and its descendants, or one minion. */
 export const zTouched = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('all') }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
@@ -52,7 +50,7 @@ export const zTouched = z.discriminatedUnion('kind', [
 ]);
 export type Touched = z.infer<typeof zTouched>;
 
-/** A minion as hooks are told of it. */
+/** A minion as it is described to hooks. */
 export const zTouchedMinion = z.strictObject({
   master: z.string(),
   id: z.string(),
@@ -62,7 +60,7 @@ export const zTouchedMinion = z.strictObject({
 });
 export type TouchedMinion = z.infer<typeof zTouchedMinion>;
 
-/** The minions a change touches, page by page; a page may be short or empty and still have a next one. */
+/** Lists the minions that a change affects. A short or empty page is not necessarily the last. */
 export const estateListTouched = defineEndpoint({
   subject: subjectOf('estate', 'list-touched'),
   server: 'pillar-api',
@@ -75,7 +73,7 @@ export const estateListTouched = defineEndpoint({
   response: z.strictObject({ minions: z.array(zTouchedMinion), next: z.string().optional() }),
 });
 
-/** How large the estate is, for the log of a generation. Each version of a technique counts. */
+/** Returns the size of the estate for a generation's log. Each version of a technique counts separately. */
 export const estateTotals = defineEndpoint({
   subject: subjectOf('estate', 'totals'),
   server: 'pillar-api',

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { decode } from './codec.ts';
 import { type AnyEventType, EVENT_DATA } from './event-data.ts';
 
-/** Events of the first release, for the types that have got fields since. */
+/** Events from the first release, for the types that have gained fields since. */
 const EARLIER: [AnyEventType, string][] = [
   ['collection.updated', '{"id":"web","name":"Web","owner":"ann","parent_id":null}'],
   ['master.updated', '{"envs":[],"id":"east","on_unknown_minion":"register"}'],
   ['minion.deleted', '{"collections":[],"id":"web-1","master":"east","registered_by":"ann"}'],
 ];
 
-test('data without the fields of later releases is read', () => {
+test('reads data that lacks the fields added in later releases', () => {
   for (const [type, text] of EARLIER)
     assert.deepEqual(decode(EVENT_DATA[type], text), JSON.parse(text), type);
 });

@@ -1,5 +1,5 @@
-// The `data` of every event of Colonnade. It never holds the value of a pillar.
-// Readers meet events of other releases: a new field must be optional, and the schemas ignore unknown fields.
+// Schemas for the `data` of Colonnade's events, which never contains a pillar's value. Readers see events from other
+// releases, so new fields must be optional, and the schemas ignore unknown fields.
 import { z } from 'zod';
 import { int, zValue } from './codec.ts';
 import { zTgtType } from './names.ts';
@@ -21,10 +21,10 @@ const zCollection = z.object({
   parent_id: z.string().nullable(),
   owner: z.string(),
 });
-/** `from` is there only if the collection got another parent. */
+/** `from` is present only if the collection's parent changed. */
 const zUpdatedCollection = zCollection.extend({ from: zCollection.pick({ parent_id: true }).optional() });
 
-/** A fact that the inventory does not give is empty. */
+/** Facts that are missing from the inventory are empty. */
 const zFact = z.string().catch('');
 const zFacts = z.object({
   hostname: zFact,
@@ -60,7 +60,7 @@ const zTask = z.object({
   collections: zTexts,
 });
 
-/** `by` has caused this event. `protections` are those that the proposal hit when it was made. */
+/** `by` is the user who caused this event. `protections` lists those that applied when the proposal was made. */
 const zProposal = z.object({
   id: z.string(),
   author: z.string(),
@@ -69,7 +69,10 @@ const zProposal = z.object({
   protections: zTexts,
 });
 
-/** What pillar-api publishes. A type names a kind of thing and what happened to it. The NATS subject ends in the type. */
+/**
+ * The events that pillar-api publishes. A type names a kind of record and what happened to it, and ends the NATS
+ * subject.
+ */
 export const ESTATE_EVENTS = {
   'pillar.created': zPillar,
   'pillar.updated': zPillar,
@@ -82,7 +85,7 @@ export const ESTATE_EVENTS = {
   'minion.registered': zMinion,
   'minion.updated': zMinion,
   'minion.deleted': zMinion,
-  /** The minion went to another master. Its pillars have events of their own. */
+  /** The minion moved to another master. Its pillars get their own events. */
   'minion.moved': zMinion.extend({ from_master: z.string() }),
   'minion.inventory-received': zInventory,
   'minion.inventory-failed': z.object({ reason: zFact, inventory: z.string() }),
@@ -100,10 +103,10 @@ export const ESTATE_EVENTS = {
   'proposal.approved': zProposal,
   'proposal.applied': zProposal,
   'proposal.closed': zProposal,
-  /** Somebody wrote in an emergency. */
+  /** Someone made an emergency write. */
   'proposal.overridden': zProposal,
   'protection.changed': z.object({ id: z.string(), is_deleted: z.boolean() }),
-  /** The pillars of an import have no events of their own. This event names their scopes, in parts. */
+  /** Imported pillars do not get their own events. Instead, this event lists their scopes, split into parts. */
   'estate.imported': z.object({
     import_id: z.string(),
     part: int(),
@@ -115,7 +118,7 @@ export const ESTATE_EVENTS = {
 
 const zGeneration = z.object({ id: z.string(), updated_count: int(), failed_count: int() });
 
-/** What hook-runner publishes when a generation ends. */
+/** The events that hook-runner publishes when a generation ends. */
 export const GENERATION_EVENTS = { 'generation.finished': zGeneration, 'generation.failed': zGeneration };
 
 const zKeyVersion = z.object({
@@ -127,9 +130,9 @@ const zKeyVersion = z.object({
 });
 const zMinVersion = z.object({ key: z.string(), min_version: int(), before: int() });
 
-/** What crypto-kms publishes about its keyring. */
+/** The events that crypto-kms publishes about its keyring. */
 export const KEY_EVENTS = {
-  /** The next version was created, by hand or by age. It becomes active later. */
+  /** A new version was created, manually or on schedule. It becomes active later. */
   'key.rotated': zKeyVersion,
   'key.activated': zKeyVersion,
   'key.retired': zKeyVersion,
@@ -145,7 +148,7 @@ export const KEY_EVENTS = {
 
 const zTlsNote = z.object({ reason: z.string(), message: z.string() });
 
-/** What tls-rotator publishes. */
+/** The events that tls-rotator publishes. */
 export const TLS_EVENTS = {
   'tls.secrets_synced': zTlsNote,
   'tls.node_rotated': zTlsNote,
@@ -155,7 +158,10 @@ export const TLS_EVENTS = {
   'tls.recovered': zTlsNote,
 };
 
-/** The schema of each event's `data`, by type. A reader picks the fields that it uses, so that it depends on no others. */
+/**
+ * The schema of each event's `data`, by type. Readers should pick only the fields they use, to avoid depending on
+ * others.
+ */
 export const EVENT_DATA = {
   ...ESTATE_EVENTS,
   ...TLS_EVENTS,
@@ -166,5 +172,5 @@ export const EVENT_DATA = {
 
 export type AnyEventType = keyof typeof EVENT_DATA;
 
-/** The `data` of an event as it is published: integers are bigints. */
+/** An event's `data` as it is published, with integers as bigints. */
 export type EventData<Type extends AnyEventType> = z.input<(typeof EVENT_DATA)[Type]>;

@@ -11,7 +11,7 @@ const OWN_TYPES = [
 ];
 const OWN_KINDS = [...new Set(OWN_TYPES.map((type) => `${type.split('.')[0]}.*`))].join(', ');
 
-/** What a pattern is compared with. `service` is undefined for Colonnade's own events. */
+/** The name that patterns are matched against. `service` is undefined for Colonnade's own events. */
 export type EventName = { service: string | undefined; type: string };
 
 /** The name of the event that is stored under this subject of EVENTS or EVENTS_EXTERNAL. */
@@ -21,7 +21,10 @@ export function eventNameOf(subject: string): EventName {
   return { service, type: words.join('.') };
 }
 
-/** Whether `TYPE` names this event of Colonnade, or `SERVICE:TYPE` this event of a service. `*` stands for any service, or for the rest of a type. */
+/**
+ * Matches `TYPE` against Colonnade's events and `SERVICE:TYPE` against a service's. `*` matches any service, or the
+ * rest of a type.
+ */
 export function matchesEvent(pattern: string, { service, type }: EventName): boolean {
   const [wanted = '', of] = pattern.split(':').reverse();
   if (of === '*' ? service === undefined : of !== service) return false;

@@ -24,7 +24,7 @@ export const GENERATION_EVENT_TYPES = Object.keys(GENERATION_EVENTS) as readonly
 export const KEY_EVENT_TYPES = Object.keys(KEY_EVENTS) as readonly KeyEventType[];
 export const TLS_EVENT_TYPES = Object.keys(TLS_EVENTS) as readonly TlsEventType[];
 
-/** CloudEvents `source` of the events of keys. */
+/** The CloudEvents `source` of key events. */
 export const KEYS_SOURCE = 'urn:colonnade:keys';
 
 /** `colonnade.events.v1.pillar.created` */
@@ -33,8 +33,8 @@ export function eventSubject(type: AnyEventType): string {
 }
 
 /**
- * CloudEvents 1.0. `clock` and `incarnation` are extension attributes: the order of the estate's changes.
- * CloudEvents integers have 32 bits, so the clock is decimal text.
+ * A CloudEvents 1.0 event. The extension attributes `clock` and `incarnation` order the estate's changes. The clock is
+ * a decimal string because CloudEvents integers have only 32 bits.
  */
 export const zCloudEvent = z.strictObject({
   specversion: z.literal('1.0'),
@@ -55,7 +55,9 @@ export type CloudEvent = z.infer<typeof zCloudEvent>;
 /** CloudEvents `source` of everything the estate publishes. */
 export const ESTATE_SOURCE = 'urn:colonnade:estate';
 
-/** The subject that belongs to an event's type. Rights to publish are rights on subjects, so readers compare the two. */
+/**
+ * Returns the subject for an event's type. Publish permissions apply to subjects, so readers check that the two match.
+ */
 export function subjectOfEvent({ type }: Pick<CloudEvent, 'type'>): string {
   return subjectOf('events', type.replace(/^colonnade\.(.+)\.v\d+$/u, '$1'));
 }
@@ -72,11 +74,14 @@ export type OwnEvent<Type extends AnyEventType> = Pick<
 > & {
   type: Type;
   data: EventData<Type>;
-  /** When it happened, RFC 3339; now unless given. */
+  /** When the event happened, in RFC 3339 format. Defaults to now. */
   time?: string;
 };
 
-/** An event that is not of the estate: its clock is 0, for it has no place in the order of the estate's changes. */
+/**
+ * Builds an event that does not come from the estate. Its clock is 0, because it is not ordered with the estate's
+ * changes.
+ */
 export function buildOwnEvent<Type extends AnyEventType>({
   time = new Date().toISOString(),
   type,
@@ -92,7 +97,7 @@ export function buildOwnEvent<Type extends AnyEventType>({
   };
 }
 
-/** The `Nats-Msg-Id` of an event. It is the same for every try, from every publisher. */
+/** Returns an event's `Nats-Msg-Id`, which is the same for every attempt and every publisher. */
 export function eventMsgId(event: Pick<CloudEvent, 'source' | 'id'>): string {
   return hash('sha256', `${event.source}\n${event.id}`);
 }

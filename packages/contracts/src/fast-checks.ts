@@ -1,6 +1,8 @@
 import type { Value } from '@colonnade/value';
 
-/** Whether an object has this many fields. A caller that checks each of them knows that there is no other. */
+/**
+ * Whether an object has exactly `count` fields. A caller that checks that many fields knows that there are no others.
+ */
 export function hasKeys(
   value: Value | undefined,
   count: number,
@@ -13,7 +15,7 @@ export function hasKeys(
   );
 }
 
-/** A text of so many UTF-16 units, as zod counts them. */
+/** Whether a value is a string of `min` to `max` UTF-16 units, which is how zod counts length. */
 export function isText(value: Value | undefined, min: number, max: number): boolean {
   return typeof value === 'string' && value.length >= min && value.length <= max;
 }

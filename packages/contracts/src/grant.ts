@@ -4,12 +4,11 @@ import { encode } from './codec.ts';
 import { defineEndpoint, type Endpoint, GRANT_ACTS, type GrantAct } from './endpoints.ts';
 
 export const GRANT_AUDIENCE = 'crypto-kms';
-/** Seconds a grant may be old. */
 export const GRANT_LIFETIME_S = 30;
 
 /**
- * Claims of a grant: an HS256 JWT, `kid` = id of the user's API token, key = deriveGrantKey(token). `res` is the one request it
- * is good for, as grantResource has it. Used once (jti).
+ * The claims of a grant, which is a single-use (`jti`) HS256 JWT. Its `kid` is the ID of the user's API token, and its
+ * key comes from `deriveGrantKey`. `res` ties the grant to one request; see `grantResource`.
  */
 export const zGrantClaims = z.object({
   aud: z.literal(GRANT_AUDIENCE),
@@ -20,25 +19,25 @@ export const zGrantClaims = z.object({
 });
 export const zGrant = z.string().min(1).max(16384);
 
-/** An endpoint that answers only to a grant. */
+/** An endpoint that requires a grant. */
 export type GrantedEndpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = z.ZodType> = Endpoint<
   Req,
   Res
 > & { grant: GrantAct };
 
-/** As defineEndpoint, for one that answers only to a grant; its request has a field `grant`. */
+/** Like `defineEndpoint`, for an endpoint whose request must carry a `grant`. */
 export function defineGranted<Req extends z.ZodType, Res extends z.ZodType>(
   endpoint: Omit<GrantedEndpoint<Req, Res>, 'name'>,
 ): GrantedEndpoint<Req, Res> {
   return { ...defineEndpoint(endpoint), grant: endpoint.grant };
 }
 
-/** What such an endpoint is asked, beside the grant. */
+/** An endpoint's request without its grant. */
 export type Ungranted<Req extends z.ZodType> = Omit<z.output<Req>, 'grant'>;
 
 /**
- * The key that grants of an API token are signed with: derived, so that crypto-kms can verify a grant without ever
- * seeing the token, and pillar-api cannot make one after the request that carried the token is over.
+ * Derives the key that signs an API token's grants. This lets crypto-kms verify a grant without ever seeing the token,
+ * and keeps pillar-api from creating one after the request that carried the token has ended.
  * @returns 32 bytes
  */
 export function deriveGrantKey(apiToken: string): Buffer {
@@ -46,9 +45,9 @@ export function deriveGrantKey(apiToken: string): Buffer {
 }
 
 /**
- * `res` of a grant: a digest of the endpoint and of the whole request. So an intercepted grant is good for nothing
- * else: no other key, no more rights, no longer life, no other sealed value.
- * @param message a grant in it is ignored
+ * Computes a grant's `res` claim, a digest of the endpoint and the entire request. An intercepted grant therefore
+ * cannot be used for another key or encrypted value, more permissions or a longer lifetime.
+ * @param message any grant in it is ignored
  */
 export function grantResource<Req extends z.ZodType>(
   endpoint: Pick<GrantedEndpoint<Req>, 'subject' | 'request'>,
@@ -67,11 +66,13 @@ export function apiTokenId(token: string): string | undefined {
   return API_TOKEN.exec(token)?.[1];
 }
 
-/** API tokens, one-time tokens of hosts that enrol, and JWTs. */
+/** Matches API tokens, one-time enrollment tokens and JWTs. */
 const ANY_TOKEN =
   /(col_[A-Za-z0-9]{8,32}_|cole_[A-Za-z0-9-]{16,64}_)[\w-]{43}|eyJ[\w-]{8,}\.[\w-]{8,}\.[\w-]{8,}/gu;
 
-/** The text without tokens that stand where none belongs, such as a whole API token in place of its id, or a JWT in a URL. */
+/**
+ * Masks tokens that ended up in the wrong place, such as a full API token given instead of its ID, or a JWT in a URL.
+ */
 export function hideTokens(text: string): string {
   if (!/cole?_|eyJ/u.test(text)) return text;
   return text.replace(ANY_TOKEN, (_, id: string | undefined) => `${id ?? ''}*******`);

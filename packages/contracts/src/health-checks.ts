@@ -2,9 +2,9 @@ import type { HealthProblem } from './http/overview.ts';
 
 type HealthCheck = {
   kind: HealthProblem['kind'];
-  /** Its alert in infra/monitoring/alerts.yaml. `npm run generate` adds the rules that the file lacks. */
+  /** The check's alert in infra/monitoring/alerts.yaml. `npm run generate` adds any rules that the file lacks. */
   alert: string;
-  /** The alert's summary. `@` stands for what the problem is about. */
+  /** The alert's summary. `@` is a placeholder for the affected object. */
   summary: string;
 };
 
@@ -13,46 +13,46 @@ type HealthCheck = {
  * alert rules all come from this list.
  */
 export const HEALTH_CHECKS = {
-  service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ does not answer pillar-api.' },
-  host: { kind: 'service', alert: 'HostLacksServices', summary: 'Services on the host @ do not answer.' },
-  leaders: { kind: 'service', alert: 'SeveralLeaders', summary: 'More than one @ leads.' },
+  service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ is not responding to pillar-api.' },
+  host: { kind: 'service', alert: 'HostLacksServices', summary: 'Services on host @ are not responding.' },
+  leaders: { kind: 'service', alert: 'SeveralLeaders', summary: 'More than one @ is acting as leader.' },
   silent_master: {
     kind: 'service',
     alert: 'MasterIsSilent',
-    summary: 'The master @ has stopped asking for pillars.',
+    summary: 'Master @ has stopped requesting pillars.',
   },
-  disk: { kind: 'service', alert: 'DiskFills', summary: 'The disk of @ is nearly full.' },
+  disk: { kind: 'service', alert: 'DiskFills', summary: 'The disk used by @ is nearly full.' },
   backup: { kind: 'service', alert: 'BackupIsOld', summary: 'The last backup of the @ is over a week old.' },
-  provisioned: { kind: 'stream', alert: 'StreamIsMissing', summary: 'NATS lacks @.' },
-  storing: { kind: 'stream', alert: 'NatsStoresNothing', summary: 'NATS stores nothing in @.' },
+  provisioned: { kind: 'stream', alert: 'StreamIsMissing', summary: '@ is missing from NATS.' },
+  storing: { kind: 'stream', alert: 'NatsStoresNothing', summary: 'NATS cannot store messages in @.' },
   stream: { kind: 'stream', alert: 'StreamFills', summary: 'The stream @ is filling up.' },
-  copies: { kind: 'stream', alert: 'CopiesAreLost', summary: 'Streams lack their copy on @.' },
+  copies: { kind: 'stream', alert: 'CopiesAreLost', summary: 'Stream replicas are missing from the @.' },
   reader: { kind: 'stream', alert: 'ReaderIsBehind', summary: 'The reader @ has stopped, or is far behind.' },
-  outbox: { kind: 'stream', alert: 'EventsWait', summary: 'Events wait in the @.' },
+  outbox: { kind: 'stream', alert: 'EventsWait', summary: 'Events are stuck in the @.' },
   inbox: { kind: 'stream', alert: 'InboxFills', summary: 'The inbox of @ is nearly full.' },
   dead_letters: { kind: 'stream', alert: 'SubscriberHasDeadLetters', summary: '@ has dead letters.' },
-  webhook: { kind: 'stream', alert: 'WebhookFails', summary: 'The webhook of @ gets no events.' },
+  webhook: { kind: 'stream', alert: 'WebhookFails', summary: 'The webhook of @ is not receiving events.' },
   hook: { kind: 'hook', alert: 'HookFails', summary: 'A hook of @ failed.' },
   failed_events: {
     kind: 'hook',
     alert: 'EventHooksFail',
-    summary: 'Events are @, because their hooks failed.',
+    summary: 'Hooks failed for some events (status: @).',
   },
   generation: { kind: 'generation', alert: 'GenerationFails', summary: 'The @ generation failed.' },
   references: {
     kind: 'service',
     alert: 'ReferencesAreBroken',
-    summary: 'Broken references keep @ from their pillars.',
+    summary: 'Some @ get no pillar because of broken references.',
   },
   merges: {
     kind: 'service',
     alert: 'MergesFailOnData',
-    summary: 'Some @ get no pillar, because their merges fail.',
+    summary: 'Some @ get no pillar because their merges fail.',
   },
   emergency: {
     kind: 'service',
     alert: 'EmergencyIsUnacknowledged',
-    summary: 'Nobody has acknowledged the write in an emergency @.',
+    summary: 'Emergency write @ has not been acknowledged.',
   },
   generated: {
     kind: 'service',
@@ -68,7 +68,7 @@ export const HEALTH_CHECKS = {
   rotation: {
     kind: 'certificate',
     alert: 'TlsRotationNeedsYou',
-    summary: 'The rotation of @ waits for a person.',
+    summary: 'The rotation of @ needs manual intervention.',
   },
   token: { kind: 'token', alert: 'TokenExpires', summary: 'The token @ expires within 14 days.' },
   master_token: {
@@ -80,7 +80,7 @@ export const HEALTH_CHECKS = {
 
 export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 
-/** What `health`, `status` and `doctor` advise when NATS stores nothing. */
+/** The advice that `health`, `status` and `doctor` give when NATS cannot store messages. */
 export const RESTART_NATS =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
 

@@ -6,37 +6,39 @@ import { pageOf, secretField, zTime } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 import { zMasterId, zMinionId } from './names.ts';
 
-/** What hook-runner shows of hooks and generations, and hooks that are run by hand; pillar-api relays it. */
+/**
+ * hook-runner's endpoints for inspecting hooks and generations, and for running hooks manually. pillar-api relays them.
+ */
 
-/** Name of a folder of `hooks.d`. */
+/** The name of a folder in `hooks.d`. */
 export const zHookEventName = z
   .string()
   .regex(/^[a-z]{1,20}(-[a-z]{1,20}){1,5}$/u, 'is not an event that has hooks');
 
 const zPage = { limit: int({ min: 1, max: LIMITS.pageRows }), after: z.string().max(64).optional() };
 
-/** One executable of a folder. */
+/** An executable in a hook folder. */
 const zHookView = z.strictObject({
   name: z.string(),
   warn_ms: int({ min: 0 }),
   kill_ms: int({ min: 0 }),
-  /** What its head states and nobody can read. */
+  /** Settings in the hook's header that cannot be parsed. */
   faults: z.array(z.string()),
-  /** Why it cannot be run; it then counts as failed. */
+  /** Why the hook cannot be run, in which case it counts as failed. */
   fault: z.string().optional(),
 });
 
 export const zHookFolder = z.strictObject({
   event: z.string(),
-  /** When its hooks are run. */
+  /** Describes when this event's hooks run. */
   when: z.string(),
   veto: z.boolean(),
   parameters: z.array(z.strictObject({ name: z.string(), meaning: z.string() })),
   /** In the order they run. */
   hooks: z.array(zHookView),
-  /** What else is in the folder, and why it is no hook. */
+  /** The folder's other entries, and why each is not a hook. */
   ignored: z.array(z.strictObject({ name: z.string(), why: z.string() })),
-  /** The folder cannot be read. */
+  /** Why the folder cannot be read. */
   fault: z.string().optional(),
 });
 export type HookFolder = z.infer<typeof zHookFolder>;
@@ -52,10 +54,10 @@ export const hooksList = defineEndpoint({
 
 /** `POST /hooks/{event}/run` */
 export const zHookTry = z.strictObject({
-  /** Every parameter of the event, but those the runner knows itself. */
+  /** All of the event's parameters, except those that the runner fills in itself. */
   parameters: z
     .record(
-      z.string().regex(/^[A-Z][A-Z_]{0,63}$/u, 'is not a variable of hooks'),
+      z.string().regex(/^[A-Z][A-Z_]{0,63}$/u, 'is not a hook variable'),
       z
         .string()
         .max(LIMITS.hookParameterBytes)
@@ -65,16 +67,16 @@ export const zHookTry = z.strictObject({
         ),
     )
     .optional(),
-  /** Only say what would run, and with what. */
+  /** Only report which hooks would run, and with which environment. */
   dry_run: z.boolean('must be true or false').optional(),
 });
 
 export const zHookTried = z.strictObject({
   event: z.string(),
-  /** Its name in the history; null of a dry run. */
+  /** The run's name in the history, or null for a dry run. */
   run: z.string().nullable(),
   status: z.enum(['ok', 'warning', 'error']).nullable(),
-  /** The whole environment of its hooks. */
+  /** The complete environment passed to the hooks. */
   environment: z.record(z.string(), z.string()),
   /** The folder the hooks run in. */
   folder: z.string(),
@@ -85,8 +87,8 @@ export const zHookTried = z.strictObject({
 });
 
 /**
- * Runs the hooks of an event by hand. The event itself does not happen: no minion is deleted, and no generation begins.
- * Errors: bad_request (an unknown event, a missing or foreign parameter), unavailable.
+ * Runs an event's hooks manually. The event itself does not happen: no minion is deleted, and no generation starts.
+ * Errors: bad_request (unknown event, missing or unexpected parameter), unavailable.
  */
 export const hooksTry = defineEndpoint({
   subject: subjectOf('hooks', 'try'),
@@ -103,23 +105,23 @@ export const zHookRunView = z.strictObject({
   /** The id that a service gave its event. */
   event_id: z.string().optional(),
   begun_at: zTime,
-  /** Null: under way. */
+  /** Null while the hooks are still running. */
   ended_at: zTime.nullable(),
   status: z.enum(['ok', 'warning', 'error']).nullable(),
   fault: z.string().optional(),
-  /** `message` is only there of hooks that did not plainly succeed. */
+  /** `message` is filled in only for hooks that did not succeed cleanly. */
   results: z.array(
     zHookResult.extend({
-      /** It took longer than its warn time. */
+      /** The hook exceeded its warning threshold. */
       slow: z.boolean(),
     }),
   ),
-  /** Hooks that were not run, because one before them stopped the run. */
+  /** Hooks that were skipped because an earlier one stopped the run. */
   not_run: z.array(z.string()),
 });
 export const zHookRunPage = pageOf(zHookRunView);
 
-/** During an upgrade, a hook-runner of the last release answers without these fields. */
+/** During an upgrade, an older hook-runner responds without these fields. */
 const zReportedRun = zHookRunView.extend({
   results: z.array(
     zHookRunView.shape.results.element.extend({
@@ -134,7 +136,7 @@ export const hooksHistory = defineEndpoint({
   subject: subjectOf('hooks', 'history'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  /** Runs have `event_id` only with `event_ids`, because a pillar-api of the last release refuses that field. */
+  /** Runs include `event_id` only if `event_ids` is set, because an older pillar-api rejects that field. */
   request: z.strictObject({
     event: zHookEventName.optional(),
     event_ids: z.literal(true).optional(),
@@ -145,11 +147,11 @@ export const hooksHistory = defineEndpoint({
 });
 
 const generationFields = {
-  /** When it began. */
+  /** The time at which the generation started. */
   id: zTime,
   ended_at: zTime,
   status: z.enum(['finished', 'failed']),
-  /** A hook that stopped it may have written anything. */
+  /** Treated as secret because it can include the output of the hook that stopped the generation. */
   reason: secretField(z.string()).optional(),
   updated_count: int({ min: 0 }),
   failed_count: int({ min: 0 }),
@@ -157,16 +159,16 @@ const generationFields = {
 export const zGenerationView = z.strictObject(generationFields);
 export const zGenerationPage = pageOf(zGenerationView);
 
-/** The newest changes that a generation is for, such as `pillar.updated motd at clock 42`. */
+/** The most recent changes that triggered a generation, such as `pillar.updated motd at clock 42`. */
 const zCauses = z.array(z.string());
 
 /** `GET /generations/current` */
 export const zGenerationProgress = z.strictObject({
-  /** `minions` is 0 until the touched minions are known. */
+  /** `minions` is 0 until the affected minions are known. */
   running: z
     .strictObject({ id: zTime, step: z.string(), minions: int(), done: int(), causes: zCauses })
     .nullable(),
-  /** Changes wait for the next generation. */
+  /** Whether changes are waiting for the next generation. */
   is_due: z.boolean(),
   /** The last generation that has ended. */
   last: zTime.nullable(),
@@ -184,17 +186,18 @@ const zMinionRef = z.strictObject({ master: z.string(), minion_id: z.string() })
 export const zGenerationDetail = z.strictObject({
   ...generationFields,
   /**
-   * Whether Salt was told to refresh the updated minions. `waiting`: their masters are not notified yet. `dropped`: they could not
-   * be for too long. `off`: the hook for it is switched off. Absent: there is nobody to refresh, or nobody knows.
+   * Whether Salt was told to refresh the updated minions. `waiting`: their masters have not been notified yet.
+   * `dropped`: notification kept failing and was abandoned. `off`: the refresh hook is disabled. Absent if there is
+   * nothing to refresh or the state is unknown.
    */
   refresh: z.enum(['notified', 'waiting', 'dropped', 'off']).optional(),
   causes: zCauses.optional(),
   timing: z.array(z.strictObject({ step: z.string(), ms: int() })).optional(),
   /** Minions with new policies, at most LIMITS.generationMinions. */
   updated: z.array(zMinionRef),
-  /** Minions that keep their old ones, so many at most too. They are not told to refresh. */
+  /** Minions that keep their old policies and are not told to refresh. The same limit applies. */
   failed: z.array(zMinionRef.extend({ reason: secretField(z.string()), refresh: z.literal('withheld') })),
-  /** How many names the two lists leave out because of their limit. The counts include them. */
+  /** The number of minions omitted from the two lists because of the limit. The counts include them. */
   names_left_out: int({ min: 0 }),
 });
 
@@ -212,17 +215,17 @@ export const hooksGeneration = defineEndpoint({
   subject: subjectOf('hooks', 'generation'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  /** Only with `explained` does the answer have `causes` and `timing`, which pillar-api 0.1 refuses. */
+  /** The response includes `causes` and `timing` only with `explained`, because pillar-api 0.1 rejects them. */
   request: z.strictObject({ id: zTime, explained: z.boolean().optional() }),
   response: zGenerationDetail,
 });
 
-/** A name of a compiled pillar that is not the same in both. */
+/** A top-level key that differs between two compiled pillars. */
 export const zPolicyChange = z.strictObject({
   name: z.string(),
   kind: z.enum(['added', 'removed', 'changed']),
   is_secret: z.boolean(),
-  /** Never of a secret, and not where all values together are over LIMITS.diffBytes. */
+  /** Omitted for secrets, and when the values together exceed LIMITS.diffBytes. */
   before: zValue.optional(),
   after: zValue.optional(),
 });
@@ -230,16 +233,16 @@ export const zPolicyChange = z.strictObject({
 export const zPolicyDiff = z.strictObject({
   master: z.string(),
   minion_id: z.string(),
-  /** When the policies in force came into force, and those before them; null: there are none. */
+  /** When the current and the previous policies took effect. `before_at` is null if there were none before. */
   at: zTime,
   before_at: zTime.nullable(),
   changes: z.array(zPolicyChange),
-  /** Values are left out, because all of them would be too much. */
+  /** Whether the values were omitted because they are too large in total. */
   values_left_out: z.boolean(),
 });
 export type PolicyDiff = z.infer<typeof zPolicyDiff>;
 
-/** What differs between the policies of a minion and those before them. Errors: not_found (it has none). */
+/** Compares a minion's current policies with its previous ones. Errors: not_found (it has none). */
 export const hooksPolicyDiff = defineEndpoint({
   subject: subjectOf('hooks', 'policy-diff'),
   server: 'hook-runner',

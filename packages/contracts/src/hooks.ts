@@ -4,11 +4,11 @@ import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { secretField } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 
-/** Events whose hooks can veto an action. The service that is about to act asks for them. */
+/** Events whose hooks can veto an action. The service requests the run just before it acts. */
 export const VETO_EVENTS = ['node-pre-deletion'] as const;
 export type VetoEvent = (typeof VETO_EVENTS)[number];
 
-/** `unknown`: the runner ended while the hook ran, and nobody can say how far it came. */
+/** `unknown` means that the runner stopped while the hook was running, so the outcome is not known. */
 export const HOOK_STATUSES = ['ok', 'warning', 'error', 'killed', 'unknown'] as const;
 export type HookStatus = (typeof HOOK_STATUSES)[number];
 
@@ -17,25 +17,26 @@ export const zHookResult = z.strictObject({
   status: z.enum(HOOK_STATUSES),
   reason: z.string(),
   duration_ms: int({ min: 0 }),
-  /** The end of what it wrote, its errors before its output: that may be anything. */
+  /** The tail of the hook's output, with stderr before stdout. It could contain anything. */
   message: secretField(z.string()),
 });
 
-/** `error`: a hook failed or was killed, or the hooks could not be run; what they were asked about must not happen. */
+/**
+ * `error` means that a hook failed or was killed, or that the hooks could not be run. The action must then not proceed.
+ */
 export const zHookRun = z.strictObject({
   status: z.enum(['ok', 'warning', 'error']),
   results: z.array(zHookResult),
-  /** Hooks that were not run, because one before them stopped the run. */
+  /** Hooks that were skipped because an earlier one stopped the run. */
   not_run: z.array(z.string()),
-  /** Why it is an error without a hook's doing. */
+  /** The cause of an error that did not come from a hook. */
   fault: z.string().optional(),
 });
 export type HookRun = z.infer<typeof zHookRun>;
 
 /**
- * Runs the hooks of an event and waits for them. A second request with the same `run` gets the same answer while they
- * run. Afterwards it runs them again, since what they check may have changed. Errors: `unavailable` (no runner leads
- * now).
+ * Runs an event's hooks and waits for them. While they run, a second request with the same `run` shares the result. A
+ * later one runs them again, since what they check may have changed. Errors: `unavailable` (there is no leader).
  */
 export const hooksRun = defineEndpoint({
   subject: subjectOf('hooks', 'run'),
@@ -44,12 +45,12 @@ export const hooksRun = defineEndpoint({
   request: z.strictObject({
     event: z.enum(VETO_EVENTS),
     run: z.string().min(1).max(512),
-    /** What it is about, for history and audit, such as `/masters/east/minions/web-1`. */
+    /** The subject of the event, for the history and the audit log, such as `/masters/east/minions/web-1`. */
     subject: z.string().min(1).max(1024),
     /** The user who asked for the action. */
     by: z.string().min(1).max(256),
     parameters: z.record(
-      z.string().regex(/^RUDDER_[A-Z_]{1,64}$/u, 'is not a variable of hooks'),
+      z.string().regex(/^RUDDER_[A-Z_]{1,64}$/u, 'is not a hook variable'),
       z.string().max(LIMITS.hookParameterBytes),
     ),
   }),
@@ -65,7 +66,10 @@ export const hooksGenerate = defineEndpoint({
   response: z.strictObject({}),
 });
 
-/** Has the failed hooks of a service's event run again, with the usual retries. Without `subject` and `event`, hook-runner takes its own copy, or answers `not_found`. */
+/**
+ * Reruns the failed hooks of a service's event, with the usual retries. Without `subject` and `event`, hook-runner uses
+ * its own copy of the event, or fails with `not_found`.
+ */
 export const hooksRetry = defineEndpoint({
   subject: subjectOf('hooks', 'retry'),
   server: 'hook-runner',
@@ -81,5 +85,5 @@ export const hooksRetry = defineEndpoint({
 /** With HOOKS_HISTORY_COPY: one message for each row of hook-runner's history, and the lease. */
 export const HOOK_HISTORY_STREAM = 'HOOK_HISTORY';
 export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';
-/** Names the hook-runner that leads. It has the shape of a row's subject, so that earlier releases skip it. */
+/** Names the leading hook-runner. It looks like a row's subject, so that earlier releases skip it. */
 export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;

@@ -1,9 +1,9 @@
 import { z } from 'zod';
 
-/** The lasting key of a host: the id of its enrolment, then its own secret or the token of a trusted platform. */
+/** A host's long-lived key: its enrollment ID, followed by its own secret or a token from a trusted platform. */
 export const HOST_KEY = /^colk_([A-Za-z0-9-]{16,64})_([A-Za-z0-9._-]{32,8192})$/u;
 
-/** The key of the enrolment `sid` with this secret or token. */
+/** Builds the key for enrollment `sid` from a secret or a platform token. */
 export function hostKey(sid: string, proof: string): string {
   return `colk_${sid}_${proof}`;
 }
@@ -15,7 +15,7 @@ export const zHostSecret = z
     'must be 32–128 random characters of A–Z a–z 0–9 _ -, as from "openssl rand -hex 32"',
   );
 
-/** Which tokens of a platform, such as Kubernetes, stand for a host. */
+/** Specifies which tokens from a platform such as Kubernetes can identify a host. */
 export const zPlatformTrust = z.strictObject({
   issuer: z.string().min(1).max(512),
   subject: z.string().min(1).max(512),

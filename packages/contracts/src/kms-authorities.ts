@@ -3,15 +3,15 @@ import { int } from './codec.ts';
 import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { defineGranted, zGrant } from './grant.ts';
 
-/** The certificate authorities of crypto-kms as others ask for them: never a key. */
+/** The endpoints for crypto-kms's certificate authorities. They never expose a private key. */
 
 export const zAuthorityName = z
   .string()
   .regex(/^[a-z][a-z0-9-]{0,31}$/u, 'must be 1 to 32 of a-z, 0-9 and -, and begin with a letter');
 
-/** What a CA signs. A `*` stands for any text. */
+/** The names that a CA may sign. `*` matches any string. */
 export const AUTHORITY_RULES = {
-  /** These minions may have their own ids as names. */
+  /** These minions may use their own ID as a certificate name. */
   hosts: z
     .array(
       z.string().regex(/^[\w.*-]{1,128}\/[\w.*:-]{1,253}$/u, 'must be MASTER/ID, such as east/*.example'),
@@ -23,23 +23,23 @@ export const AUTHORITY_RULES = {
     .max(64),
 };
 
-/** A change of the root goes through these, and ends in `steady` again. */
+/** A root rotation goes through these states in order, and then returns to `steady`. */
 export const AUTHORITY_STATES = ['steady', 'trusting-new', 'signing-with-new'] as const;
 
 const zAuthority = z.strictObject({
   name: z.string(),
   ...AUTHORITY_RULES,
   state: z.enum(AUTHORITY_STATES),
-  /** It counts up with each step of a change. */
+  /** Increases with each step of a rotation. */
   step: int({ min: 1 }),
-  /** The trusted roots as PEM. The root that signs comes first, so each step has another bundle. */
+  /** The trusted roots as PEM. The signing root comes first, so the bundle changes with every step. */
   bundle: z.string(),
-  /** When the root that signs ends, milliseconds since 1970. */
+  /** When the signing root expires, as Unix time in milliseconds. */
   expires_at_ms: int({ min: 0 }),
 });
 export type Authority = z.output<typeof zAuthority>;
 
-/** In the order of their names. */
+/** Lists the CAs, sorted by name. */
 export const kmsListAuthorities = defineEndpoint({
   subject: subjectOf('kms', 'authorities-list.api'),
   server: 'crypto-kms',
@@ -58,7 +58,7 @@ export const kmsCreateAuthority = defineGranted({
   response: zAuthority,
 });
 
-/** Takes the step after `step`, with an admin's grant. A second request for the same step gets `conflict`. */
+/** Performs the step after `step`, with an admin's grant. A second request for the same step fails with `conflict`. */
 export const kmsRotateAuthority = defineGranted({
   subject: subjectOf('kms', 'authorities-rotate.api'),
   server: 'crypto-kms',

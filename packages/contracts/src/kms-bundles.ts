@@ -1,4 +1,5 @@
-// A bundle is the secrets of one scope, sealed together. A merger keeps it, and needs its key from crypto-kms for each merge.
+// A bundle holds the secrets of one scope, encrypted together. A merger caches it, but must get its key from crypto-kms
+// for every merge.
 import { z } from 'zod';
 import { int } from './codec.ts';
 import { batchOf, defineEndpoint, itemResult, subjectOf } from './endpoints.ts';
@@ -7,17 +8,17 @@ import { LIMITS } from './limits.ts';
 
 const { token, master, minion_id } = kmsOpenForMerger.request.shape;
 
-/** The key of a bundle is derived from all of this, so a false label gets a key that opens nothing. */
+/** The bundle's key is derived from the whole label, so a forged label yields a useless key. */
 const zBundleLabel = zOpenContext.omit({ name: true }).extend({
-  /** The key version that seals its secrets. */
+  /** The key version that encrypts the bundle's secrets. */
   kid: z.string().max(1024),
   secrets: int({ min: 1, max: LIMITS.kmsBatchItems }),
-  /** Random: no two bundles share a key. */
+  /** A random ID, so that no two bundles share a key. */
   id: z.string().max(64),
 });
 export type BundleLabel = z.output<typeof zBundleLabel>;
 
-/** Makes a bundle of secrets that share a scope and a key version. The answer discloses nothing without the key. */
+/** Bundles secrets that share a scope and a key version. The response reveals nothing without the key. */
 export const kmsBundle = defineEndpoint({
   subject: subjectOf('kms', 'bundle.merger'),
   sealedAnswer: true,
@@ -31,7 +32,10 @@ export const kmsBundle = defineEndpoint({
 /** For messages without pillar values, whose numbers are all integers. The reader still checks them against the schema. */
 const writeJson = (message: unknown): Uint8Array => Buffer.from(JSON.stringify(message));
 
-/** Puts merges on record, then gives the keys of their bundles. Each merge has its own success or refusal. */
+/**
+ * Records merges in the audit log, then returns the keys for their bundles. Each merge succeeds or is refused on its
+ * own.
+ */
 export const kmsRelease = defineEndpoint({
   subject: subjectOf('kms', 'release.merger'),
   sealedAnswer: true,
@@ -44,11 +48,11 @@ export const kmsRelease = defineEndpoint({
       bundles: batchOf(zBundleLabel),
       merges: batchOf(
         z.strictObject({
-          /** Positions in the lists above. */
+          /** `asker` and `bundles` are indexes into the lists above. */
           asker: int({ min: 0 }),
           bundles: batchOf(int({ min: 0 })),
           minion_id,
-          /** For the record alone. */
+          /** Used only in the audit record. */
           pillarenv: z.string(),
           clock: int({ min: 0 }),
           traceparent: z.string().max(64).optional(),
@@ -60,7 +64,7 @@ export const kmsRelease = defineEndpoint({
   response: z.compile(
     z.strictObject({
       merges: z.array(itemResult(z.null())),
-      /** Base64, in the order of the bundles; null where no merge may have it. */
+      /** Base64 keys in the order of the bundles, with null for a bundle that no merge may use. */
       keys: z.array(z.string().nullable()),
     }),
     { strict: true },

@@ -20,7 +20,7 @@ export const kmsFields = defineEndpoint({
     items: batchOf(
       z.strictObject({
         context: zOpenContext,
-        /** The stored `$enc`, and the ids of its fields that stay. */
+        /** The stored `$enc`, and the IDs of the fields to keep. */
         keep: z.strictObject({ enc: zValue, ids: z.array(zFieldId).min(1) }).optional(),
         set: z.array(z.strictObject({ id: zFieldId, value: zValue })),
         generate: z.array(zRecipe),
@@ -28,7 +28,7 @@ export const kmsFields = defineEndpoint({
     ),
   }),
   response: z.strictObject({
-    /** `made` has an outline for each recipe: its public parts plain, its private parts `!sealed`. */
+    /** `made` has an outline for each recipe, with public parts in plaintext and private parts as `!sealed`. */
     items: z.array(itemResult(z.strictObject({ enc: zEnc, made: z.array(zValue) }))),
   }),
 });

@@ -3,29 +3,29 @@ import { int } from './codec.ts';
 import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { defineGranted, zGrant } from './grant.ts';
 
-/** The keyring of crypto-kms as others ask for it: never a key. */
+/** The endpoints for crypto-kms's keyring. They never expose key material. */
 
-/** The key that pillars are sealed with. */
+/** The key that encrypts pillars. */
 export const PILLARS_KEY = 'pillars';
-/** The key that identities of workloads are signed from. It seals nothing. */
+/** The key from which the signing keys for workload identities are derived. It is never used for encryption. */
 export const IDENTITY_KEY = 'identity';
 
 export const KEY_STATES = ['prepublished', 'active', 'retired', 'destroyed'] as const;
-/** One version of a key, without the key. Times are milliseconds since the epoch. */
+/** One version of a key, without the key material. Times are in milliseconds since the epoch. */
 export const zKeyVersion = z.strictObject({
   version: int({ min: 1 }),
   kid: z.string(),
   state: z.enum(KEY_STATES),
   created_at_ms: int({ min: 0 }),
   active_from_ms: int({ min: 0 }),
-  /** When it was given up, and when it is gone for good; null: it is kept. */
+  /** When the version was destroyed, and when it will be permanently erased. Null unless it was destroyed. */
   destroyed_at_ms: int({ min: 0 }).nullable(),
   erase_after_ms: int({ min: 0 }).nullable(),
-  /** At most so many encryptions were done with it; with random nonces a key should do 2^32 at most. */
+  /** An upper bound on the number of encryptions. With random nonces, a key should not exceed 2^32. */
   encryptions: int({ min: 0 }),
 });
 
-/** The keyring, by name; empty where the KMS has none. */
+/** Lists the keys by name. The list is empty if the KMS has no keyring. */
 export const kmsListKeys = defineEndpoint({
   subject: subjectOf('kms', 'keys-list'),
   server: 'crypto-kms',
@@ -35,7 +35,7 @@ export const kmsListKeys = defineEndpoint({
     keys: z.array(
       z.strictObject({
         name: z.string(),
-        /** Older versions open nothing. */
+        /** Older versions cannot decrypt anything. */
         min_version: int({ min: 1 }),
         versions: z.array(zKeyVersion),
       }),
@@ -43,7 +43,7 @@ export const kmsListKeys = defineEndpoint({
   }),
 });
 
-/** Makes the next version of a key, with an admin's grant for this key. */
+/** Creates the next version of a key, with an admin's grant for this key. */
 export const kmsRotateKey = defineGranted({
   subject: subjectOf('kms', 'keys-rotate.api'),
   server: 'crypto-kms',
@@ -59,7 +59,7 @@ const zOneVersion = z.strictObject({
   version: int({ min: 1, max: 999_999 }),
 });
 
-/** Bars older versions of a key from opening, or lets them open again; with an admin's grant for this key and version. */
+/** Sets the oldest version of a key that can decrypt, with an admin's grant for this key and version. */
 export const kmsSetMinVersion = defineGranted({
   subject: subjectOf('kms', 'keys-min-version.api'),
   server: 'crypto-kms',
@@ -69,7 +69,7 @@ export const kmsSetMinVersion = defineGranted({
   response: z.strictObject({}),
 });
 
-/** Gives a barred version up: it is gone for good a while later. With an admin's grant for this key and version. */
+/** Schedules a barred version for permanent erasure, with an admin's grant for this key and version. */
 export const kmsDestroyKey = defineGranted({
   subject: subjectOf('kms', 'keys-destroy.api'),
   server: 'crypto-kms',
@@ -79,7 +79,7 @@ export const kmsDestroyKey = defineGranted({
   response: z.strictObject({ version: zKeyVersion }),
 });
 
-/** Takes that back, as long as it is not gone. */
+/** Restores a destroyed version, unless it has already been erased. */
 export const kmsUndestroyKey = defineGranted({
   subject: subjectOf('kms', 'keys-undestroy.api'),
   server: 'crypto-kms',

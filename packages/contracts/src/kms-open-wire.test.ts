@@ -36,8 +36,8 @@ const result = fc.oneof(
   fc.constant({ ok: false as const, error: { code: 'decrypt_failed' as const, message: 'no "x"' } }),
 );
 
-describe('the body of an open, by hand', () => {
-  test('is written as the schema writes it, and read as the schema reads it', () => {
+describe('the handwritten codec for decryption requests', () => {
+  test('writes and reads exactly as the schema does', () => {
     fc.assert(
       fc.property(anyRequest, fc.array(result, { maxLength: 5 }), (asked, items) => {
         const bytes = Buffer.from(encode(kmsOpenForMerger.request, asked));
@@ -80,7 +80,7 @@ describe('the body of an open, by hand', () => {
     ['no name', { items: [{ context: { ...context, name: '' }, enc: 1 }] }],
   ];
   for (const [what, change] of wrong) {
-    test(`with ${what} is left to the schema, which refuses it`, () => {
+    test(`leaves a request with ${what} to the schema, which rejects it`, () => {
       const bytes = Buffer.from(JSON.stringify({ ...request, items: [{ context, enc: 1 }], ...change }));
       assert.equal(wire.readRequest(bytes), undefined);
       assert.throws(() => decode(kmsOpenForMerger.request, bytes), { code: 'bad_request' });
@@ -94,7 +94,7 @@ describe('the body of an open, by hand', () => {
     '{"items":[{"ok":true}]}',
     '{"items":[{"ok":1,"result":1}]}',
   ]) {
-    test(`an answer ${answer} is left to the schema, which refuses it`, () => {
+    test(`leaves the response ${answer} to the schema, which rejects it`, () => {
       assert.equal(wire.readResponse(Buffer.from(answer)), undefined);
       assert.throws(() => decode(kmsOpenForMerger.response, answer), { code: 'bad_request' });
     });

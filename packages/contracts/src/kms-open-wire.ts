@@ -6,7 +6,7 @@ import { hasKeys, isText } from './fast-checks.ts';
 import { LIMITS } from './limits.ts';
 import { TGT_TYPES, type TgtType, zMasterId, zMinionId } from './names.ts';
 
-/** As `zOpenContext`. */
+/** Mirrors `zOpenContext`. */
 type OpenContext = { tgt_type: TgtType; tgt_id: string; pillarenv: string; name: string };
 type Item = { context: OpenContext; enc: Value };
 type Request = { token: string; master: string; minion_id: string; items: Item[] };
@@ -16,9 +16,8 @@ type Response = { items: Result[] };
 const TARGETS: ReadonlySet<unknown> = new Set(TGT_TYPES);
 
 /**
- * Writes and reads a merge's messages by hand, since the schema would cost more than the merge. It writes exactly what
- * the schema would. It reads only what is clearly valid, and gives undefined for the rest, which the schema then
- * checks.
+ * A handwritten codec for a merge's messages, since the schema would cost more than the merge. Its output is identical
+ * to the schema's. It returns undefined for any input that is not clearly valid, so that the schema checks it.
  */
 export const openForMergerWire: WireForm<Request, Response> = {
   writeRequest: ({ items, master, minion_id, token }) =>
@@ -43,7 +42,7 @@ export const openForMergerWire: WireForm<Request, Response> = {
   },
 };
 
-/** A merger sends the same sealed values again and again, in the same objects. They do not change. */
+/** Caches serialized items, because a merger sends the same immutable objects over and over. */
 const texts = new WeakMap<Item, string>();
 
 function itemText(item: Item): string {

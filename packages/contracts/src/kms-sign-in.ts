@@ -4,15 +4,15 @@ import { defineGranted, zGrant } from './grant.ts';
 import { LIMITS } from './limits.ts';
 import { zCiRuleName } from './sign-in-settings.ts';
 
-/** The API token of a new sign-in, as crypto-kms gets to know it. */
+/** The fields that crypto-kms needs about the API token of a new sign-in. */
 const NEW_TOKEN = {
   token_id: z.string().regex(/^[0-9a-f]{32}$/u),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
 };
 
 /**
- * Registers a sign-in. crypto-kms verifies the issuer's token itself, and takes name, rights and life from its own
- * SIGN_IN_FILE. The answer is empty, because pillar-api must not believe it.
+ * Registers a sign-in. crypto-kms verifies the issuer's token itself, and takes the name, permissions and lifetime from
+ * its own SIGN_IN_FILE. The response is empty, because pillar-api must not rely on it.
  */
 export const kmsSignIn = defineEndpoint({
   subject: subjectOf('kms', 'sign-in.api'),
@@ -20,14 +20,16 @@ export const kmsSignIn = defineEndpoint({
   callers: ['pillar-api'],
   request: z.strictObject({
     proof: z.string().min(1).max(LIMITS.oidcTokenChars),
-    /** The CI rule that the proof must fit. Null: the proof is a person's ID token. */
+    /** The CI rule that the proof must match, or null if the proof is a person's ID token. */
     rule: zCiRuleName.nullable(),
     ...NEW_TOKEN,
   }),
   response: z.strictObject({}),
 });
 
-/** Registers a short sign-in that has the rights of the granting API token, for as long as that token has them. */
+/**
+ * Registers a short-lived sign-in with the permissions of the granting API token, for as long as that token has them.
+ */
 export const kmsTradeToken = defineGranted({
   subject: subjectOf('kms', 'sign-in-trade.api'),
   server: 'crypto-kms',

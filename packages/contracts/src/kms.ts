@@ -10,10 +10,10 @@ import { LIMITS } from './limits.ts';
 import { zMasterId, zMinionId, zPillarName, zTgtType } from './names.ts';
 
 const zPillarenv = z.string().min(1).max(1024);
-/** Names of stored pillars: a record from before our rules must stay readable, so only the length is bounded. */
+/** Only the length of a stored name is checked, so that records that predate our naming rules stay readable. */
 const zStoredName = z.string().min(1).max(1024);
 
-/** What the KMS builds the AAD from; it checks that the parts belong together. */
+/** The fields from which the KMS builds the AAD. It checks that they are consistent. */
 export const zSealContext = z.strictObject({
   tgt_type: zTgtType,
   tgt_id: z.string().min(1).max(1024),
@@ -22,9 +22,9 @@ export const zSealContext = z.strictObject({
 });
 export const zOpenContext = zSealContext.extend({ tgt_id: z.string().max(1024), name: zStoredName });
 export type OpenContext = z.infer<typeof zOpenContext>;
-/** In a batch one faulty item must not spoil the others: what may be wrong with a single one is checked by the KMS. */
+/** Deliberately lenient, so that one invalid item does not fail the whole batch. The KMS checks each item itself. */
 const zItemContext = zOpenContext;
-/** A value with the marker `$enc`, as it is stored; the KMS checks the form and answers for each item. */
+/** A stored value with the `$enc` marker. The KMS checks its format and reports errors per item. */
 const zStoredEnc = zValue;
 
 export const kmsSeal = defineEndpoint({
@@ -35,7 +35,7 @@ export const kmsSeal = defineEndpoint({
   response: z.strictObject({ items: z.array(itemResult(zEnc)) }),
 });
 
-/** Reveal: one item, with a grant of the user who asks. */
+/** Reveals one secret, with a grant from the requesting user. */
 export const kmsOpenForApi = defineGranted({
   subject: subjectOf('kms', 'open.api'),
   sealedAnswer: true,
@@ -46,15 +46,15 @@ export const kmsOpenForApi = defineGranted({
     grant: zGrant,
     context: zItemContext,
     enc: zStoredEnc,
-    /** Ids of secret fields. The answer then maps only these to their values. */
+    /** The IDs of the secret fields to return. The response then maps only these to their values. */
     fields: z.array(z.string().max(32)).min(1).optional(),
   }),
   response: z.strictObject({ value: zValue }),
 });
 
 /**
- * Checks that `$enc` values given by a user open under exactly their AAD, without returning the plaintext.
- * Needs a reveal grant for each AAD: only who may read secrets may store sealed values.
+ * Checks that a user-supplied `$enc` value decrypts under its exact AAD, without returning the plaintext. It needs a
+ * reveal grant, because only users who can read secrets may store encrypted values.
  */
 export const kmsVerifyForApi = defineGranted({
   subject: subjectOf('kms', 'verify.api'),
@@ -66,9 +66,9 @@ export const kmsVerifyForApi = defineGranted({
 });
 
 /**
- * Opens each value under one AAD and seals it under another, for a rename or a move. No plaintext leaves the KMS. The
- * grant is for exactly these places, in this order. Its user must be allowed to read secrets, because choosing a
- * secret's place chooses its readers.
+ * Decrypts each value under one AAD and encrypts it under another, for a rename or a move. No plaintext leaves the KMS.
+ * The grant covers exactly these locations, in this order. Its user must be allowed to read secrets, because choosing a
+ * secret's location chooses its readers.
  */
 export const kmsReseal = defineGranted({
   subject: subjectOf('kms', 'reseal.api'),
@@ -83,8 +83,8 @@ export const kmsReseal = defineGranted({
 });
 
 /**
- * Whether kept `$enc` values still open in their own place: the key is known and nothing was changed. Needs no grant,
- * since it moves nothing and shows nothing.
+ * Checks that stored `$enc` values still decrypt in their own location, meaning that the key is known and nothing was
+ * altered. It needs no grant, since it moves nothing and shows nothing.
  */
 export const kmsCheck = defineEndpoint({
   subject: subjectOf('kms', 'check.api'),
@@ -94,12 +94,15 @@ export const kmsCheck = defineEndpoint({
   response: z.strictObject({ items: z.array(itemResult(z.strictObject({}))) }),
 });
 
-/** The type of each kept value, so that a new value does not change it unnoticed. Needs no grant: it shows no content. */
+/**
+ * Returns the type of each stored value, so that a replacement cannot change it unnoticed. It shows no content, so it
+ * needs no grant.
+ */
 export const kmsTypes = defineEndpoint({
   subject: subjectOf('kms', 'types.api'),
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  /** `field`: the id of one secret field, whose type is wanted. */
+  /** `field` selects one secret field by its ID. */
   request: z.strictObject({
     items: batchOf(
       z.strictObject({ context: zItemContext, enc: zStoredEnc, field: z.string().max(32).optional() }),
@@ -108,7 +111,7 @@ export const kmsTypes = defineEndpoint({
   response: z.strictObject({ items: z.array(itemResult(z.enum(VALUE_TYPES))) }),
 });
 
-/** How a DEK is wrapped: the part of `$enc` that a change of the KEK changes. */
+/** The wrapped DEK, which is the only part of `$enc` that changes when the KEK does. */
 const zWrapping = z.strictObject({
   kid: z.string().min(1).max(128),
   dek_wrap_nonce_b64: z.string().max(32),
@@ -116,8 +119,8 @@ const zWrapping = z.strictObject({
 });
 
 /**
- * Wraps the DEKs of kept values under the key that seals now. Neither the values nor their places change, so it needs no
- * grant; the values stay where they are.
+ * Rewraps the DEKs of stored values with the active key. Neither the values nor their locations change, so it needs no
+ * grant.
  */
 export const kmsRewrap = defineEndpoint({
   subject: subjectOf('kms', 'rewrap.api'),
@@ -127,7 +130,7 @@ export const kmsRewrap = defineEndpoint({
   response: z.strictObject({ items: z.array(itemResult(zWrapping)) }),
 });
 
-/** A merge: everything under one master's token, for one minion. */
+/** Decrypts the secrets for one minion's merge, authorized by its master's token. */
 export const kmsOpenForMerger = defineEndpoint({
   subject: subjectOf('kms', 'open.merger'),
   sealedAnswer: true,
@@ -143,7 +146,7 @@ export const kmsOpenForMerger = defineEndpoint({
   wire: openForMergerWire,
 });
 
-/** HMAC of a SHA-256 under a key only the KMS has: fingerprints of idempotent requests. */
+/** Computes the HMAC of a SHA-256 hash with a key that only the KMS has, to fingerprint idempotent requests. */
 export const kmsMac = defineEndpoint({
   subject: subjectOf('kms', 'mac.api'),
   server: 'crypto-kms',
@@ -152,9 +155,9 @@ export const kmsMac = defineEndpoint({
   response: z.strictObject({ mac_hex: z.string().regex(/^[0-9a-f]{64}$/u) }),
 });
 
-/** `task`: may make the identities of tasks. */
+/** `task` allows issuing task identities. */
 export const READER_RIGHTS = ['reveal', 'admin', 'task'] as const;
-/** Registers the grant key of a new API token; the grant is an admin's. */
+/** Registers the grant key of a new API token, with an admin's grant. */
 export const kmsPutReader = defineGranted({
   subject: subjectOf('kms', 'readers-put.api'),
   server: 'crypto-kms',
@@ -165,7 +168,7 @@ export const kmsPutReader = defineGranted({
     token_id: z.string().regex(/^[A-Za-z0-9]{8,32}$/u),
     sub: z.string().min(1).max(128),
     rights: z.array(z.enum(READER_RIGHTS)).min(1),
-    /** Where the right `reveal` holds: in one of these; without them everywhere. */
+    /** Limits `reveal` to these scopes. If omitted, it applies everywhere. */
     reveal_scopes: z.array(zScope).min(1).max(LIMITS.scopedRoles).optional(),
     grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
     /** Milliseconds since the epoch. */
@@ -194,7 +197,9 @@ export const kmsHasBootstrap = defineEndpoint({
 
 export const IDENTITY_ISSUER = 'colonnade';
 export const BRIDGE_AUDIENCE = 'colonnade:bridge';
-/** `typ` in the header of a master's token: no other token of the same issuer can stand in for one (RFC 8725, 3.11). */
+/**
+ * The `typ` header of a master's token, so that no other token from the same issuer can pass for one (RFC 8725, 3.11).
+ */
 export const MASTER_TOKEN_TYP = 'colonnade-master+jwt';
 
 /**
@@ -207,15 +212,15 @@ export const masterTokenRules = {
   issuer: IDENTITY_ISSUER,
   audience: BRIDGE_AUDIENCE,
   requiredClaims: ['sub', 'iat', 'nbf', 'exp', 'jti'],
-  /** Seconds by which the clocks of two hosts may differ. */
+  /** The allowed clock skew between hosts, in seconds. */
   clockTolerance: 5,
 };
-/** `sub` of a master's token. */
+/** Returns the `sub` claim of a master's token. */
 export function masterSubject(master: string): string {
   return `master:${master}`;
 }
 
-/** Makes a token for a logical master; returned once, kept nowhere. */
+/** Issues a token for a logical master. It is returned once and never stored. */
 export const kmsIssueMaster = defineGranted({
   subject: subjectOf('kms', 'identity-issue.api'),
   sealedAnswer: true,
@@ -275,10 +280,10 @@ export const kmsJwks = defineEndpoint({
   callers: ['pillar-api', 'pillar-merger', 'operator'],
   request: z.strictObject({}),
   response: z.strictObject({
-    /** `iss` of workloads' tokens. */
+    /** The `iss` claim of workload tokens. */
     issuer: z.string(),
     keys: z.array(zPublicJwk),
-    /** Which of them are for masters' tokens, and for nothing else; all others are for identities alone. */
+    /** The keys that are used only for master tokens. All other keys are used only for identities. */
     master_kids: z.array(z.string()),
   }),
 });

@@ -1,20 +1,26 @@
 import { isMapping, type Value } from '@colonnade/value';
 import { ColonnadeError } from './errors.ts';
 
-/** The pillar that says, by name, how other pillars are merged over the scopes. Minions do not get it. */
+/** The pillar that maps other pillars' names to merge strategies. Minions never receive it. */
 export const MERGE_OPTIONS = 'colonnade_merge';
 
-/** All but `whole` merge mappings. They replace lists, append them, or append the items that are new. */
+/**
+ * All strategies but `whole` merge mappings. They differ in whether lists are replaced, appended, or appended without
+ * duplicates.
+ */
 export const MERGE_STRATEGIES = ['whole', 'deep', 'deep_append', 'deep_unique'] as const;
 export type MergeStrategy = (typeof MERGE_STRATEGIES)[number];
 
-/** Accepts any pillar with another name than MERGE_OPTIONS. @throws ColonnadeError `value_invalid` */
+/**
+ * Validates the MERGE_OPTIONS pillar, and ignores all others.
+ * @throws ColonnadeError `value_invalid`
+ */
 export function checkMergeOptions(pillar: { name: string; value: Value; isSecret?: boolean }): void {
   if (pillar.name === MERGE_OPTIONS) readMergeOptions([pillar.isSecret === true ? null : pillar.value]);
 }
 
 /**
- * The strategies by name, from the values of MERGE_OPTIONS in a minion's scopes. A later value wins for its names.
+ * Combines the values of MERGE_OPTIONS from a minion's scopes. For each name, the last value wins.
  * @throws ColonnadeError `value_invalid`
  */
 export function readMergeOptions(values: readonly Value[]): ReadonlyMap<string, MergeStrategy> {

@@ -7,7 +7,7 @@ import { secretField } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from './names.ts';
 
-/** What a secret looks like wherever it is shown and not meant to be read. */
+/** The placeholder shown instead of a secret's value. */
 export const SECRET_MASK = '*******';
 
 /** A pillarenv as a master sends it: one or several environments, separated by commas, or `auto`. */
@@ -18,21 +18,21 @@ export const zPillarenvRequest = z
     (s) => Buffer.byteLength(s) <= LIMITS.pillarenvBytes,
     `pillarenv is longer than ${LIMITS.pillarenvBytes} bytes`,
   )
-  .refine((s) => !/[\u0000-\u001f\u007f]/u.test(s), 'pillarenv holds a control character');
+  .refine((s) => !/[\u0000-\u001f\u007f]/u.test(s), 'pillarenv contains a control character');
 
 /** Where a value comes from. */
 export const zOrigin = z.strictObject({
-  /** Null: a previewed change would create the pillar. */
+  /** Null if a previewed change would create the pillar. */
   pid: z.string().nullable(),
   tgt_type: zTgtType,
   tgt_id: z.string(),
   pillarenv: z.string(),
-  /** It is not saved: the position of the change it comes from, from 0. */
+  /** For an unsaved value, the zero-based index of the change that it comes from. */
   change: int().optional(),
 });
 export type Origin = z.infer<typeof zOrigin>;
 
-/** It is not known yet whether an unsaved value is a secret, so it counts as one, as in the request of a preview. */
+/** An unsaved value could turn out to be a secret, so it is treated as one, as it is in the preview's request. */
 function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
   const origins = [winner, merge === undefined ? [] : overrode].flat();
   return origins.some((origin) => (origin as { change?: unknown } | undefined)?.change !== undefined);
@@ -41,10 +41,10 @@ function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, 
 export const zExplainedKey = z.strictObject({
   name: z.string(),
   is_secret: z.boolean(),
-  /** The plain value, or SECRET_MASK; null when values are left out, and from the merger for what it was not given. */
+  /** The plain value or SECRET_MASK. Null if values are omitted, or if the merger was not given this value. */
   value: secretField(zValue, isOfUnsavedChange),
   winner: zOrigin,
-  /** The ones it overrode, nearest first. */
+  /** The origins that the winner overrode, nearest first. */
   overrode: z.array(zOrigin),
 });
 
@@ -54,7 +54,7 @@ export const zExplanation = z.strictObject({
   minion_id: z.string(),
   /** The environments as resolved and allowed, joined with commas. */
   pillarenv: z.string(),
-  /** Collections the minion is a member of by a rule over its inventory; absent: none. */
+  /** The collections that the minion belongs to through membership rules, if any. */
   rule_collections: z.array(z.string()).optional(),
   /** The environments that were read, in the order they are applied: a later one wins. */
   scopes: z.array(z.string()),
@@ -73,7 +73,7 @@ export const zUnsavedChange = z.strictObject({
 });
 export type UnsavedChange = z.infer<typeof zUnsavedChange>;
 
-/** All that a scope held, without the values, which stay with the caller. */
+/** A scope's past contents, without the values, which stay with the caller. */
 export const zPastScope = z.strictObject({
   pillarenv: z.string(),
   pillars: z.array(
@@ -88,18 +88,18 @@ export const zPastScope = z.strictObject({
 });
 export type PastScope = z.infer<typeof zPastScope>;
 
-/** Where a minion stood, in place of its present record. The minion may be deleted by now. */
+/** A minion's past memberships, used instead of its current record. The minion may since have been deleted. */
 const zFormerPlace = z.strictObject({
   collections: z.array(z.string()),
   by_rule: z.array(z.string()).optional(),
-  /** These collections and all above them. */
+  /** These collections and all their ancestors. */
   tree: z.array(z.strictObject({ id: z.string(), parent_id: z.string().optional(), owner: z.string() })),
-  /** The plain environments of its master. Absent: the present ones. */
+  /** The master's plain environments. Defaults to the current ones. */
   envs: z.array(z.string()).optional(),
 });
 export type FormerPlace = z.infer<typeof zFormerPlace>;
 
-/** Memberships that are supposed instead of a minion's own, in their order. */
+/** Hypothetical memberships that replace a minion's own, in merge order. */
 export const zSupposedCollections = z
   .array(zCollectionId)
   .max(LIMITS.collectionsPerMinion, `more than ${LIMITS.collectionsPerMinion} collections`)
@@ -117,8 +117,8 @@ export const mergerExplain = defineEndpoint({
     changes: z.array(zUnsavedChange).max(LIMITS.previewChanges).optional(),
     collections: zSupposedCollections.optional(),
     /**
-     * Used in place of what these scopes hold now. If the merge needs another scope, the answer is `unavailable`: ask
-     * again.
+     * Replaces the current contents of these scopes. If the merge needs another scope, the call fails with
+     * `unavailable` and should be retried.
      */
     past: z.array(zPastScope).optional(),
     former: zFormerPlace.optional(),
@@ -127,9 +127,9 @@ export const mergerExplain = defineEndpoint({
 });
 
 /**
- * The pillars of minions as a generation writes them: merged with `auto`, secrets sealed as they are stored. An error for
- * each that has none: unknown_master, unknown_minion; `too_large` for one over LIMITS.compilePillarBytes. The answer is bounded
- * by bytes and time: `items` are those of the first minions, at least of one. Ask again for the rest.
+ * Compiles minions' pillars for a generation: merged with `auto`, and with secrets still encrypted. An item can fail
+ * with unknown_master, unknown_minion, or too_large (over LIMITS.compilePillarBytes). The response is limited in size
+ * and time, so `items` may cover only the first minions, but always at least one. Call again for the rest.
  */
 export const mergerCompile = defineEndpoint({
   subject: subjectOf('merger', 'compile'),
@@ -140,7 +140,7 @@ export const mergerCompile = defineEndpoint({
       .array(z.strictObject({ master: zMasterId, minion_id: zMinionId }))
       .min(1)
       .max(LIMITS.compileMinions),
-    /** From the store, whatever is cached. */
+    /** Bypasses the cache and reads from the store. */
     fresh: z.boolean().optional(),
   }),
   response: z.strictObject({
@@ -160,8 +160,8 @@ export const mergerCompile = defineEndpoint({
 });
 
 /**
- * Tells a master whose pillar its Salt is to refresh: an entry of the master's refresh stream. `redis_unavailable`: nothing
- * was told. Told twice does no harm.
+ * Tells a master which minions to refresh, by adding an entry to its refresh stream. `redis_unavailable` means that
+ * nothing was added. Repeating the call is harmless.
  */
 export const mergerRefresh = defineEndpoint({
   subject: subjectOf('merger', 'refresh'),

@@ -15,9 +15,9 @@ import {
 function table(name: string, schema: z.ZodType, good: readonly string[], bad: readonly string[]): void {
   describe(name, () => {
     for (const text of good)
-      test(`takes ${JSON.stringify(text)}`, () => assert.ok(schema.safeParse(text).success));
+      test(`accepts ${JSON.stringify(text)}`, () => assert.ok(schema.safeParse(text).success));
     for (const text of bad) {
-      test(`refuses ${JSON.stringify(text.slice(0, 30))}`, () => assert.ok(!schema.safeParse(text).success));
+      test(`rejects ${JSON.stringify(text.slice(0, 30))}`, () => assert.ok(!schema.safeParse(text).success));
     }
   });
 }
@@ -64,7 +64,7 @@ table(
   ['', '_errors', 'colonnade', 'a\u0007', 'a\u0085b', '\udc00', 'x'.repeat(256)],
 );
 
-test('names that steer Salt itself are known', () => {
+test('recognizes the names that control Salt itself', () => {
   for (const name of ['schedule', 'beacons', 'mine_functions', 'master_tops'])
     assert.ok(isSaltControlName(name), name);
   for (const name of ['scheduled', 'masters', 'ntp']) assert.ok(!isSaltControlName(name), name);

@@ -9,17 +9,17 @@ function utf8Length(text: string): number {
 }
 
 /**
- * An identifier that may stand in a pillarenv or an AAD: no `:`, `;`, `,`, no control characters, so that two
+ * An identifier that can appear in a pillarenv or an AAD. It excludes `:`, `;`, `,` and control characters, so that two
  * targets can never share a pillarenv.
  */
 function identifier(what: string) {
   return z
     .string()
     .min(1, `${what} is empty`)
-    .refine((s) => s.isWellFormed(), `${what} holds a lone surrogate`)
+    .refine((s) => s.isWellFormed(), `${what} contains a lone surrogate`)
     .refine((s) => utf8Length(s) <= LIMITS.idBytes, `${what} is longer than ${LIMITS.idBytes} bytes`)
-    .refine((s) => !CONTROL.test(s), `${what} holds a control character`)
-    .refine((s) => !SEPARATORS.test(s), `${what} holds one of ":", ";", ","`)
+    .refine((s) => !CONTROL.test(s), `${what} contains a control character`)
+    .refine((s) => !SEPARATORS.test(s), `${what} contains one of ":", ";", ","`)
     .refine((s) => s === s.trim(), `${what} begins or ends with white space`);
 }
 
@@ -29,9 +29,11 @@ export const zCollectionId = identifier('collection id').refine(
   'collection id is "." or "..", which cannot be part of a URL',
 );
 export const zTemplateId = identifier('task template id');
-/** The id of a new template. It is part of URLs, like a minion's id. Values sealed under older ids still open. */
+/**
+ * A new template's ID must be safe in URLs, like a minion's. Values encrypted under older IDs can still be decrypted.
+ */
 export const zNewTemplateId = zTemplateId
-  .refine((s) => !/[/\\]/u.test(s), 'task template id holds a slash')
+  .refine((s) => !/[/\\]/u.test(s), 'task template id contains a slash')
   .refine((s) => s !== '.' && s !== '..', 'task template id is "." or "..", which cannot be part of a URL');
 export const zTaskId = identifier('task id');
 /** A plain environment such as `base` or `prod`. */
@@ -40,9 +42,9 @@ export const zEnvName = identifier('environment name');
 export const zOwnEnv = zEnvName.refine((s) => s !== 'auto', 'environment name "auto" is reserved');
 /** Salt refuses minion ids with a path separator; so do we. */
 export const zMinionId = identifier('minion id')
-  .refine((s) => !/[/\\]/u.test(s), 'minion id holds a slash')
+  .refine((s) => !/[/\\]/u.test(s), 'minion id contains a slash')
   .refine((s) => s !== '.' && s !== '..', 'minion id is "." or "..", which cannot be part of a URL');
-/** A logical master. Narrow, since it becomes part of Redis keys and of ACL patterns. */
+/** A logical master's ID. The character set is narrow because the ID becomes part of Redis keys and ACL patterns. */
 export const zMasterId = z
   .string()
   .regex(
@@ -59,11 +61,11 @@ export const POLICIES_KEY = 'colonnade_policies';
 export const zPillarName = z
   .string()
   .min(1, 'pillar name is empty')
-  .refine((s) => s.isWellFormed(), 'pillar name holds a lone surrogate')
+  .refine((s) => s.isWellFormed(), 'pillar name contains a lone surrogate')
   .refine((s) => utf8Length(s) <= LIMITS.nameBytes, `pillar name is longer than ${LIMITS.nameBytes} bytes`)
-  .refine((s) => !CONTROL.test(s), 'pillar name holds a control character')
+  .refine((s) => !CONTROL.test(s), 'pillar name contains a control character')
   .refine((s) => !REFUSED_NAMES.has(s), 'pillar name is reserved: Salt reads "_errors" as a failed pillar')
-  .refine((s) => s !== POLICIES_KEY, `pillar name is reserved: "${POLICIES_KEY}" is made from rules`)
+  .refine((s) => s !== POLICIES_KEY, `pillar name is reserved: "${POLICIES_KEY}" is generated from rules`)
   .refine((s) => s !== 'colonnade', 'pillar name is reserved: "colonnade" is the marker of the Salt module');
 
 export const TGT_TYPES = ['root', 'collection', 'minion', 'task_tpl', 'task'] as const;

@@ -10,7 +10,7 @@ test('no two endpoints share a subject or a name', () => {
   assert.equal(new Set(ENDPOINTS.map((e) => e.name)).size, ENDPOINTS.length);
 });
 
-test('a subject with a caller in it belongs to that caller alone', () => {
+test('a subject that names a caller is restricted to that caller', () => {
   const short = { api: 'pillar-api', merger: 'pillar-merger' } as const;
   for (const endpoint of ENDPOINTS) {
     const caller = short[endpoint.subject.split('.')[4] as keyof typeof short];
@@ -18,7 +18,7 @@ test('a subject with a caller in it belongs to that caller alone', () => {
   }
 });
 
-test('a user reads no inbox but its own, and only provisioner touches streams, except to make room', () => {
+test('users read only their own inbox, and only the provisioner changes streams, except to make room', () => {
   for (const [user, rights] of allBusRights()) {
     const inboxes = rights.subscribe.filter((s) => s.startsWith('_INBOX'));
     assert.deepEqual(inboxes, [`${inboxPrefix(user)}.>`]);
@@ -40,7 +40,7 @@ test('replies go to callers only', () => {
   }
 });
 
-test('a consumer is read by its own user alone: next messages, information, acknowledgements, nothing else', () => {
+test('only the owner of a consumer can use it, and only to fetch, inspect and acknowledge', () => {
   for (const [user, rights] of allBusRights()) {
     const own = POSSIBLE_CONSUMERS.filter((c) => c.user === user);
     const acks = rights.publish.filter((s) => s.startsWith('$JS.ACK'));
@@ -55,7 +55,7 @@ test('a consumer is read by its own user alone: next messages, information, ackn
   }
 });
 
-test('nobody may publish every event there is: each event has one user, who may publish it by its name', () => {
+test('each event type has exactly one publisher, and nobody has a wildcard for events', () => {
   const prefix = EVENTS_SUBJECTS.slice(0, -1);
   const publishers = new Map<string, string>();
   for (const [user, { publish }] of allBusRights())

@@ -12,7 +12,7 @@ import {
   taskTemplateEnv,
 } from './pillarenv.ts';
 
-test('the canonical forms are those of Salt.Box', () => {
+test("the canonical forms match Salt.Box's", () => {
   assert.equal(rootTarget.pillarenv, 'base');
   assert.equal(minionTarget('web-1', 'm1').pillarenv, 'minion_id:web-1;master:m1');
   assert.equal(collectionTarget('c1', 'alice').pillarenv, 'collection:c1;user:alice');
@@ -21,13 +21,13 @@ test('the canonical forms are those of Salt.Box', () => {
   assert.equal(taskTemplateEnv('t1', 'alice'), 'task_tpl:t1;user:alice');
 });
 
-test('the AADs are those of Salt.Box', () => {
+test("the AADs match Salt.Box's", () => {
   const aad = pillarAad({ ...minionTarget('web-1', 'm1'), name: 'key' });
   assert.equal(aad, 'minion:web-1:minion_id:web-1;master:m1:key');
   assert.equal(dekWrapAad('core-kek-v1', aad), `pillars-dek:core-kek-v1:${aad}`);
 });
 
-test('an environment is read back as it was built, and nothing else passes for it', () => {
+test('parses every canonical environment, and mistakes nothing else for one', () => {
   assert.deepEqual(parseEnv('base'), { kind: 'plain', name: 'base' });
   assert.deepEqual(parseEnv('collection:c1;user:alice'), {
     kind: 'collection',

@@ -1,29 +1,25 @@
 import type { TgtType } from './names.ts';
 
-/** tgt_id of every root pillar: one constant keeps the unique index meaningful. */
+/** The `tgt_id` of every root pillar. Using one constant lets the unique index catch duplicates. */
 export const ROOT_TGT_ID = 'root';
 
-/** What a pillar is bound to, after the server resolved it. */
+/** A pillar's target, after the server has resolved it. */
 export type ResolvedTarget = { tgtType: TgtType; tgtId: string; pillarenv: string };
 
 export const rootTarget: ResolvedTarget = { tgtType: 'root', tgtId: ROOT_TGT_ID, pillarenv: 'base' };
 
-/** `minion_id:{minion_id};master:{master}`. */
 export function minionEnv(minionId: string, master: string): string {
   return `minion_id:${minionId};master:${master}`;
 }
 
-/** `collection:{id};user:{sub}`, or `collection:{id}` without a user. */
 export function collectionEnv(collectionId: string, userSub?: string): string {
   return userSub === undefined ? `collection:${collectionId}` : `collection:${collectionId};user:${userSub}`;
 }
 
-/** `task:{task_id}`. */
 export function taskEnv(taskId: string): string {
   return `task:${taskId}`;
 }
 
-/** `task_tpl:{id};user:{sub}`. */
 export function taskTemplateEnv(templateId: string, userSub: string): string {
   return `task_tpl:${templateId};user:${userSub}`;
 }
@@ -53,8 +49,8 @@ export type ParsedEnv =
   | { kind: 'other' };
 
 /**
- * Reads one element of a pillarenv. `plain` has no separator at all; what has one but none of the canonical forms
- * is `other`.
+ * Parses one element of a pillarenv. A name without separators is `plain`, and one that has separators but matches no
+ * canonical form is `other`.
  */
 export function parseEnv(env: string): ParsedEnv {
   const collection = /^collection:([^:;,]+)(?:;user:([^:;,]+))?$/u.exec(env);
@@ -75,7 +71,7 @@ export function parseEnv(env: string): ParsedEnv {
   return { kind: 'other' };
 }
 
-/** What the AAD of a sealed pillar is made from. */
+/** The fields that make up an encrypted pillar's AAD. */
 export type PillarContext = { tgtType: TgtType; tgtId: string; pillarenv: string; name: string };
 
 /** Data AAD: `{tgt_type}:{tgt_id}:{pillarenv}:{name}`. */

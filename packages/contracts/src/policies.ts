@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int } from './codec.ts';
 
-/** How often a technique runs on a minion: for `one` directive, once for all of them `merged`, or `many` times. */
+/** How a technique runs on a minion: for only `one` directive, once with all directives `merged`, or `many` times. */
 export const zInstances = z.enum(['one', 'merged', 'many']);
 
 /** A directive as one rule applies it. */
@@ -19,16 +19,16 @@ export const zExplainedPolicies = z.strictObject({
   order: z.array(
     z.strictObject({
       id: z.string(),
-      /** Why it cannot run. It then has no `technique` and no `instances`. */
+      /** Why the policy cannot run. If set, `technique` and `instances` are absent. */
       error: z.string().optional(),
       technique: z.string().optional(),
       instances: zInstances.optional(),
       directives: z.array(zUse),
-      /** What does not run because this policy does. */
+      /** The directives that were discarded in favor of this policy. */
       discarded: z.array(zUse.extend({ reason: z.string() })),
     }),
   ),
-  /** Pillars that only have the name of a technique, directive or rule. The minion gets them as they are. */
+  /** Pillars that are named like a technique, directive or rule but are not one. The minion gets them unchanged. */
   ignored: z.array(z.strictObject({ name: z.string(), reason: z.string() })),
 });
 export type ExplainedPolicies = z.infer<typeof zExplainedPolicies>;

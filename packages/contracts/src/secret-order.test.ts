@@ -8,23 +8,23 @@ const plain = parseValue(TEXT);
 const opened = parseValue(canonicalText(plain));
 const sealed = (nonce: string) => ({ $enc: { nonce_b64: nonce } });
 
-test('the order comes back, also after the value was sealed again', () => {
+test('restores the key order, even after the value is encrypted again', () => {
   const stored = keepOrder(sealed('one'), plain);
   assert.equal(orderedText(restoreOrder(opened, stored)), TEXT);
   assert.equal(orderedText(restoreOrder(opened, carryOrder(sealed('two'), stored))), TEXT);
 });
 
-test('the order is positions alone: other names in the same places give the same text', () => {
+test('the order stores only positions, so it does not depend on the key names', () => {
   const orderOf = (text: string) => splitOrder(keepOrder(sealed('one'), parseValue(text))).order;
   assert.equal(orderOf('{"root":{"pin":1,"key":2},"admin":3}'), 'one 1,0,1,0');
   assert.equal(orderOf('{"z":{"b":"x","a":"y"},"c":null}'), 'one 1,0,1,0');
 });
 
-test('a sorted value has no order', () => {
+test('stores no order for a value whose keys are sorted', () => {
   assert.deepEqual(keepOrder(sealed('one'), opened), sealed('one'));
 });
 
-test('an order of another ciphertext, or one that does not fit, changes nothing', () => {
+test('ignores an order that is invalid or belongs to another ciphertext', () => {
   const { order } = splitOrder(keepOrder(sealed('one'), plain));
   assert.equal(restoreOrder(opened, joinOrder(sealed('two'), order)), opened);
   for (const wrong of ['one 0', 'one 0,0,0,0,0', 'one z,1,2,3,4', `${order},0`, 'one'])

@@ -11,17 +11,16 @@ import {
 import { ENC_MARKER, hasEncMarker } from './enc.ts';
 
 /**
- * The order of the keys in a secret. The plaintext inside `$enc` has sorted keys, so the order is kept beside it.
- * It is the nonce of its ciphertext, a blank, and for each key its position among the sorted keys, in base 36.
- *
- * In memory it is the member `$order` beside `$enc`, so it follows the value through versions, restores and copies.
- * Stores, exports and crypto-kms get the two apart.
+ * Preserves the order of the keys in a secret. The plaintext inside `$enc` has sorted keys, so the order is stored
+ * separately: the ciphertext's nonce, a space, and each key's position among the sorted keys in base 36.
+ * In memory, it is the `$order` member next to `$enc`, so it follows the value through versions, restores and copies.
+ * Stores, exports and crypto-kms receive the two separately.
  */
 const ORDER_MEMBER = '$order';
 
 export const KEY_ORDER = /^[A-Za-z0-9+/]{16} [0-9a-z,]+$/u;
 
-/** A stored value without its order, and the order. Any other value is returned as it is. */
+/** Separates a stored value from its key order. A value without one is returned unchanged. */
 export function splitOrder(stored: Value): { value: Value; order: string | undefined } {
   if (!hasEncMarker(stored)) return { value: stored, order: undefined };
   const { [ORDER_MEMBER]: order, ...rest } = stored as ValueObject;
@@ -29,26 +28,26 @@ export function splitOrder(stored: Value): { value: Value; order: string | undef
   return { value: objectOf(Object.entries(rest)), order };
 }
 
-/** The opposite of splitOrder. A value that is not sealed takes no order. */
+/** The inverse of `splitOrder`. An unencrypted value is returned unchanged. */
 export function joinOrder(value: Value, order: unknown): Value {
   if (typeof order !== 'string' || !hasEncMarker(value)) return value;
   return objectOf([...Object.entries(value as ValueObject), [ORDER_MEMBER, order]]);
 }
 
-/** A newly sealed value, with the order of its plaintext unless that is sorted. */
+/** Attaches the plaintext's key order to a newly encrypted value, unless the keys are already sorted. */
 export function keepOrder(sealed: Value, plain: Value): Value {
   if (valuesIdentical(plain, parseValue(canonicalText(plain)))) return sealed;
   const positions = positionsIn(plain).map((position) => position.toString(36));
   return joinOrder(sealed, `${nonceOf(sealed)} ${positions.join(',')}`);
 }
 
-/** A value that was sealed again, with the order that it had before. */
+/** Copies the key order to a value that was encrypted again. */
 export function carryOrder(resealed: Value, before: Value): Value {
   const positions = positionsBeside(before);
   return joinOrder(resealed, positions && `${nonceOf(resealed)} ${positions}`);
 }
 
-/** An opened secret with its keys in their order. If the order is missing or does not fit, the keys stay sorted. */
+/** Restores the key order of a decrypted secret. If the order is missing or invalid, the keys stay sorted. */
 export function restoreOrder(opened: Value, stored: Value): Value {
   const positions = positionsBeside(stored)?.split(',').values();
   if (positions === undefined) return opened;
@@ -74,7 +73,7 @@ function positionsIn(value: Value): number[] {
   ];
 }
 
-/** An earlier release replaces a value and leaves the old order in the store. The nonce shows that. */
+/** Earlier releases replace a value but leave its old order in the store. Comparing nonces detects this. */
 function positionsBeside(stored: Value): string | undefined {
   const [nonce, positions] = splitOrder(stored).order?.split(' ') ?? [];
   return positions !== undefined && nonce === nonceOf(stored) ? positions : undefined;

@@ -5,25 +5,24 @@ import { subjectOf } from './endpoints.ts';
 import { zCloudEvent } from './events.ts';
 
 /**
- * Events of services that are no part of Colonnade. They have a stream of their own: one that is full, or that somebody
- * fills, holds up nothing of the estate.
+ * Holds events from outside services. They have their own stream, so that filling it cannot block the estate's events.
  */
 export const SERVICE_EVENTS_STREAM = 'EVENTS_EXTERNAL';
 const AREA = 'events-external';
 export const SERVICE_EVENTS_SUBJECTS = subjectOf(AREA, '>');
 
-/** The newest events of each service that were refused, or that no hook could take, with the reason. */
+/** Holds each service's most recent events that were rejected or whose hooks failed, with the reason. */
 export const EVENTS_DEAD_STREAM = 'EVENTS_DEAD';
 export const EVENTS_DEAD_SUBJECTS = subjectOf('events-dead', '>');
 
 const TYPE = /^[A-Za-z][A-Za-z0-9_-]*(?:\.[A-Za-z0-9_-]+)*$/u;
 
-/** A type of events, such as `order.placed`: part of a NATS subject. What Colonnade itself publishes begins with `colonnade.`. */
+/** An event type such as `order.placed`, which becomes part of a NATS subject. The prefix `colonnade.` is reserved. */
 export const zServiceEventType = z
   .string()
-  .max(128, 'an event type is at most 128 characters')
-  .regex(TYPE, 'an event type is words of A–Z a–z 0–9 _ - joined by dots, and begins with a letter')
-  .refine((type) => !/^colonnade(?:\.|$)/iu.test(type), 'types that begin with "colonnade" are its own');
+  .max(128, 'an event type must be at most 128 characters')
+  .regex(TYPE, 'an event type must be words of A–Z a–z 0–9 _ - joined by dots, starting with a letter')
+  .refine((type) => !/^colonnade(?:\.|$)/iu.test(type), 'types that begin with "colonnade" are reserved');
 
 /** `colonnade.events-external.v1.shop.order.placed` */
 export function serviceEventSubject(service: string, type: string): string {
@@ -35,12 +34,12 @@ export function eventsDeadSubject(service: string): string {
   return subjectOf('events-dead', service);
 }
 
-/** CloudEvents `source` of what a service publishes; with the event's id it makes `Nats-Msg-Id`. */
+/** The CloudEvents `source` of a service's events. Together with the event's ID, it determines `Nats-Msg-Id`. */
 export function serviceSource(service: string): string {
   return `urn:colonnade:service:${service}`;
 }
 
-/** The service that has published an event with this source. Undefined for Colonnade's own events. */
+/** Returns the service that a source belongs to, or undefined for Colonnade's own events. */
 export function serviceOfSource(source: string): string | undefined {
   return /^urn:colonnade:service:([^#]+)/u.exec(source)?.[1];
 }
@@ -49,9 +48,10 @@ export function serviceOfSource(source: string): string | undefined {
 export const zServiceEvent = zCloudEvent.catchall(zValue);
 
 /**
- * The event as the stream keeps it. Its clock is 0, for it is not of the estate. A source of the sender's choice follows
- * the service's own after `#`: nobody can pose as another, and source and id together stay unique.
- * @param from the service, and the enrolment of its host
+ * Builds the stored form of a service's event. Its clock is 0, because it does not come from the estate. A source
+ * chosen by the sender is appended to the service's own after `#`, which prevents impersonation and keeps source and ID
+ * unique.
+ * @param from the service and its host's enrollment
  */
 export function buildServiceEvent(
   from: { service: string; enrolment: string },
@@ -73,14 +73,14 @@ export function buildServiceEvent(
 }
 
 /**
- * A stored event always has `data` and `datacontenttype`, because hook-runner's schema demands them. This attribute names
- * those that its sender did not set, separated by blanks.
+ * A stored event always has `data` and `datacontenttype`, because hook-runner's schema requires them. This attribute
+ * lists the ones that the sender did not set, separated by spaces.
  */
 export const UNSET_ATTRIBUTE = 'colonnadeunset';
 
 /**
- * A stored event as its readers get it: a valid CloudEvent, which has no empty subject and only one kind of data.
- * `orderedText` writes its numbers as they were sent. Undefined if it is no event.
+ * Converts a stored event into a valid CloudEvent for readers, with no empty subject and only one kind of data.
+ * `orderedText` writes its numbers as they were sent. Returns undefined if the payload is not an event.
  */
 export function readStoredEvent(payload: Uint8Array): ValueObject | undefined {
   try {

@@ -1,16 +1,16 @@
-// The block `sign_in` of colonnade.yaml, which is also the content of SIGN_IN_FILE.
+// The `sign_in` block of colonnade.yaml, which is also the content of SIGN_IN_FILE.
 import { z } from 'zod';
 import { zRole, zScope } from './http/tokens.ts';
 import { LIMITS } from './limits.ts';
 
-/** colonnade.yaml gives every scalar as text, and SIGN_IN_FILE has JSON's types. */
+/** Coerces its input, because colonnade.yaml yields every scalar as a string, while SIGN_IN_FILE has JSON types. */
 function wholeNumber(min: number, max: number) {
   const range = `must be a whole number from ${min} to ${max}`;
   return z.coerce.number(range).int(range).min(min, range).max(max, range);
 }
 const zFlag = z.union([z.boolean(), z.stringbool()], 'must be true or false');
 
-/** https, or http of this host itself. */
+/** Accepts https URLs and loopback http URLs, without credentials. */
 export function isSafeUrl(text: string): boolean {
   if (!URL.canParse(text)) return false;
   const { protocol, hostname, username, password } = new URL(text);
@@ -21,21 +21,22 @@ export function isSafeUrl(text: string): boolean {
 
 const SAFE_URL = 'must be an https URL, or an http URL of localhost';
 const zText = z.string().min(1, 'is empty');
-/** The shortest life outlasts an ID token, so crypto-kms remembers a used one for as long as it could work. */
+/**
+ * The minimum lifetime outlasts an ID token, so crypto-kms remembers a used token for as long as it could be replayed.
+ */
 const zLife = wholeNumber(900, 86_400);
 
 const zRoleLine = z.strictObject({ role: zRole, ...zScope.shape });
 /** A role, for the whole estate or in a scope. */
 export type RoleLine = z.infer<typeof zRoleLine>;
 
-/** Whether a role has no scope. */
 export function isForWholeEstate({ tgt_types, collections, name_prefixes }: RoleLine): boolean {
   return tgt_types === undefined && collections === undefined && name_prefixes === undefined;
 }
 
 const hasFittingScope = (line: RoleLine) =>
   isForWholeEstate(line) || !['admin', 'auditor'].includes(line.role);
-const NO_SCOPE = 'an admin has no scope, nor has an auditor: the role always applies to the whole estate';
+const NO_SCOPE = 'admin and auditor roles cannot have a scope: they always apply to the whole estate';
 
 /** Each line gives a role to the members of a group. */
 export const zGroupRoles = z
@@ -70,10 +71,10 @@ const zCiRule = z
     issuer: zText,
     jwks: z.object({ keys: z.array(z.looseObject({ kty: zText })).min(1) }).optional(),
     claims: z
-      .record(zText, z.string('must be text, in quotes').min(1, 'is empty'))
+      .record(zText, z.string('must be a quoted string').min(1, 'is empty'))
       .refine(
         (claims) => Object.keys(claims).some((name) => name === 'sub' || name.endsWith('_id')),
-        'must include sub or a claim that ends in _id, or other projects of the platform could sign in',
+        'must include sub or a claim that ends in _id, or other projects on the platform could sign in',
       ),
     life_s: zLife.default(900),
     roles: z
@@ -102,7 +103,7 @@ export const zSignInBlock = z.strictObject({
   people: zPeople.optional(),
   ci: z
     .array(zCiRule)
-    .refine((rules) => new Set(rules.map(({ name }) => name)).size === rules.length, 'has a name twice')
+    .refine((rules) => new Set(rules.map(({ name }) => name)).size === rules.length, 'a name is listed twice')
     .refine(
       (rules) => rules.every(({ name }) => name !== ROOT_KEY_RULE),
       `the name ${ROOT_KEY_RULE} is reserved`,
@@ -119,7 +120,7 @@ export const zSignInSettings = zSignInBlock
       .transform((url) => url.replace(/\/+$/u, '')),
     root_public_key: z
       .string()
-      .regex(/^[\w-]{43}$/u, 'must be what "provision.cjs root-public-key" prints')
+      .regex(/^[\w-]{43}$/u, 'must be the output of "provision.cjs root-public-key"')
       .optional(),
   })
   .refine(

@@ -20,26 +20,27 @@ import { ColonnadeError } from './errors.ts';
 import { LIMITS } from './limits.ts';
 
 /**
- * A pillar with an outline is stored as a secret: `{"$enc": …, "$outline": "…"}`. `$enc` maps the ids of its secret
- * fields to their values, or holds null. `$outline` is JSON text, because stores sort the keys of a sealed value.
- * crypto-kms opens nothing that stands beside `$enc`, so a merger that knows no outlines refuses the pillar.
+ * A pillar with an outline is stored as a secret: `{"$enc": …, "$outline": "…"}`. `$enc` maps the IDs of its secret
+ * fields to their values, or holds null. `$outline` is a JSON string, because stores sort the keys of an encrypted
+ * value. crypto-kms rejects a value with other keys next to `$enc`, so a merger that predates outlines refuses the
+ * pillar.
  */
 const OUTLINE_MEMBER = '$outline';
 
 export type Outline = {
   value: Value;
-  /** It reaches minions only through references. */
+  /** The pillar reaches minions only through references. */
   hidden: boolean;
-  /** It is a minion's own generated value, in a pillar `generated/ID`. */
+  /** The pillar holds one minion's generated value, and is named `generated/ID`. */
   generated?: boolean;
 };
 
 export type StoredOutline = Outline & {
-  /** Its `!sealed` markers, also those of generated values. */
+  /** All `!sealed` markers, including those of generated values. */
   sealed: readonly { id: string; marker: ValueObject }[];
-  /** The names of the pillars that its markers draw on. */
+  /** The names of the pillars that the markers depend on. */
   refersTo: ReadonlySet<string>;
-  /** Whether it has a `!remove`. */
+  /** Whether the outline contains a `!remove`. */
   hasRemovals: boolean;
   /** The paths of the grains that it refers to, without `colonnade:grains`. */
   grains: readonly (readonly string[])[];
@@ -49,17 +50,20 @@ export function hasOutline(stored: Value): boolean {
   return isMapping(stored) && Object.hasOwn(stored, OUTLINE_MEMBER) && Object.hasOwn(stored, ENC_MARKER);
 }
 
-/** Whether it has an outline that a user wrote. The stores have an index of these. */
+/** Whether a value has an outline that was written by a user rather than generated. The stores index these. */
 export function hasWrittenOutline(stored: Value): boolean {
   return hasOutline(stored) && String((stored as ValueObject)[OUTLINE_MEMBER]).startsWith('{"hidden"');
 }
 
-/** Whether a pillar is encrypted as a whole, with its keys. */
+/** Whether a pillar is encrypted as a whole, including its keys. */
 export function isWholeSecret(pillar: { value: Value; isSecret: boolean }): boolean {
   return pillar.isSecret && !hasOutline(pillar.value);
 }
 
-/** The stored value of an outline. @param sealed `{"$enc": …}`; anything beside it is left out */
+/**
+ * Builds the stored value for an outline.
+ * @param sealed `{"$enc": …}`; any other keys are dropped
+ */
 export function joinOutline(sealed: Value, { value, hidden, generated }: Outline): Value {
   const head = `${generated ? '"generated":true,' : ''}"hidden":${hidden}`;
   return objectOf([
@@ -68,7 +72,7 @@ export function joinOutline(sealed: Value, { value, hidden, generated }: Outline
   ]);
 }
 
-/** A value that was sealed again, with the outline that it had before, if any. */
+/** Copies the outline, if any, to a value that was encrypted again. */
 export function carryOutline(resealed: Value, before: Value): Value {
   if (!hasOutline(before)) return resealed;
   return objectOf([
@@ -77,19 +81,19 @@ export function carryOutline(resealed: Value, before: Value): Value {
   ]);
 }
 
-/** What crypto-kms takes of a stored value: `$enc`, without an outline or an order of keys. */
+/** Returns the part of a stored value that crypto-kms accepts: `$enc`, without the outline or key order. */
 export function sealedPart(stored: Value): Value {
   if (!hasEncMarker(stored)) return stored;
   const members = Object.entries(stored as ValueObject);
   return objectOf(members.filter(([key]) => key !== OUTLINE_MEMBER && key !== '$order'));
 }
 
-/** Stored values do not change, so each is read once. */
+/** Stored values are immutable, so each is parsed only once. */
 const known = new WeakMap<object, StoredOutline>();
 
 /**
- * The outline of a stored value. Undefined: it is plain, or a whole secret.
- * @throws ColonnadeError `value_invalid`: it is damaged, or has a marker of a later release
+ * Returns the outline of a stored value, or undefined for a plain value or a whole secret.
+ * @throws ColonnadeError `value_invalid` if the outline is damaged or has a marker from a later release
  */
 export function readOutline(stored: Value): StoredOutline | undefined {
   if (!hasOutline(stored)) return undefined;

@@ -2,23 +2,26 @@ import { z } from 'zod';
 import { int } from './codec.ts';
 
 /**
- * Which tasks live, for services that do not read the estate: a NATS key-value bucket that pillar-api writes. An entry
- * is in the bucket as long as its task can have an identity; a beat says how fresh all of it is.
+ * A NATS key-value bucket in which pillar-api lists the live tasks, for services that do not read the estate. A task
+ * has an entry for as long as it can have an identity, and a heartbeat shows how fresh the bucket is.
  */
 export const TASK_STATES_BUCKET = 'colonnade-tasks';
 export const TASK_STATES_STREAM = `KV_${TASK_STATES_BUCKET}`;
 const PREFIX = `$KV.${TASK_STATES_BUCKET}.`;
 export const TASK_STATES_SUBJECTS = `${PREFIX}>`;
 export const TASK_BEAT_SUBJECT = `${PREFIX}beat`;
-/** A view without a beat for longer than this says nothing any more, milliseconds. */
+/** Treat the view as stale after this many milliseconds without a heartbeat. */
 export const TASK_STATES_STALE_MS = 5000;
 
-/** The subject of a task's entry; ids from before our rules may hold what no subject can. */
+/**
+ * Encodes the task's ID, because IDs that predate our naming rules can contain characters that are invalid in a
+ * subject.
+ */
 export function taskStateSubject(task: string): string {
   return `${PREFIX}task.${Buffer.from(task, 'utf8').toString('base64url')}`;
 }
 
-/** The task an entry is about; undefined for anything else. */
+/** The inverse of `taskStateSubject`. Returns undefined for any other subject. */
 export function taskOfSubject(subject: string): string | undefined {
   const key = subject.startsWith(`${PREFIX}task.`) ? subject.slice(PREFIX.length + 5) : undefined;
   return key === undefined ? undefined : Buffer.from(key, 'base64url').toString('utf8');
@@ -27,10 +30,10 @@ export function taskOfSubject(subject: string): string | undefined {
 export const zTaskEntry = z.strictObject({
   v: int({ min: 1, max: 1 }),
   live: z.boolean(),
-  /** Milliseconds since the epoch; null: as long as it has not ended. */
+  /** Milliseconds since the epoch, or null if the task is live until it ends. */
   expires_at_ms: int({ min: 0 }).nullable(),
 });
 export type TaskEntry = z.infer<typeof zTaskEntry>;
 
-/** A beat is written after all states known at that time. A reader that has the beat has all of those. */
+/** A heartbeat is written after all the states known at that time, so a reader that has seen it has seen those too. */
 export const zTaskBeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });

@@ -5,7 +5,7 @@ import { defineEndpoint, subjectOf } from './endpoints.ts';
 import type { EventData } from './event-data.ts';
 import { buildOwnEvent, type CloudEvent, type TlsEventType } from './events.ts';
 
-/** CloudEvents `source`: they have no place in the order of the estate's changes. */
+/** The CloudEvents `source` of TLS events, which are not ordered with the estate's changes. */
 export const TLS_SOURCE = 'urn:colonnade:tls';
 
 /**
@@ -30,14 +30,13 @@ export function buildTlsEvent(
   });
 }
 
-/** Name of an IngressTLS, as Kubernetes takes it. */
 const zTlsName = z
   .string()
-  .regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u, 'is not a valid name of an IngressTLS');
+  .regex(/^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/u, 'is not a valid IngressTLS name');
 const zFailure = z.strictObject({ namespace: z.string(), reason: z.string() });
 const zCounts = z.record(z.string(), int({ min: 0 }));
 
-/** The status of one IngressTLS as the rotator has written it; times are those of Kubernetes, RFC 3339. */
+/** The status of an IngressTLS as the rotator wrote it. Times are in RFC 3339 format, as in Kubernetes. */
 export const zTlsReport = z.strictObject({
   name: z.string(),
   paused: z.boolean(),
@@ -47,7 +46,7 @@ export const zTlsReport = z.strictObject({
   source: z.strictObject({
     namespace: z.string(),
     name: z.string(),
-    /** SHA-256 of the leaf, and when the first certificate of its chain expires; absent: none was ever good. */
+    /** The leaf's SHA-256, and the earliest expiry in its chain. Absent if the source has never been valid. */
     fingerprint: z.string().optional(),
     not_after: z.string().optional(),
   }),
@@ -61,7 +60,7 @@ export const zTlsReport = z.strictObject({
     }),
   ),
   targets: zCounts,
-  /** The first few. */
+  /** Only the first few failures are listed. */
   failures: z.array(zFailure),
   nodes: z.array(
     z.strictObject({
@@ -69,14 +68,16 @@ export const zTlsReport = z.strictObject({
       address: z.string(),
       phase: z.string(),
       message: z.string(),
-      /** SHA-256 of the file with the CA. */
+      /** The SHA-256 of the CA file. */
       ca_hash: z.string(),
       finished_at: z.string(),
     }),
   ),
-  /** When old CAs are dropped; absent: not waited for. */
+  /** When the old CAs will be dropped. Absent if no drop is pending. */
   drop_old_at: z.string().optional(),
-  /** SHA-256 of the certificates that were really shown. Only on request, because older callers refuse the field. */
+  /**
+   * The SHA-256 of the certificates actually served. Included only on request, because older callers reject the field.
+   */
   served: z
     .strictObject({
       hosts: z.array(
@@ -95,20 +96,23 @@ export const zTlsReport = z.strictObject({
 });
 export type TlsReport = z.infer<typeof zTlsReport>;
 
-/** What every IngressTLS says, or one. Errors: `not_found`, `unavailable` (the API server has not been listed yet). */
+/**
+ * Returns the status of one IngressTLS or all of them. Errors: `not_found`, `unavailable` (the resources have not been
+ * listed yet).
+ */
 export const tlsStatus = defineEndpoint({
   subject: subjectOf('tls', 'status'),
   server: 'tls-rotator',
   callers: ['operator', 'pillar-api'],
   request: z.strictObject({ name: zTlsName.optional(), served: z.boolean().optional() }),
   response: z.strictObject({
-    /** Holder of the Lease; null: nobody leads now, so nothing is done. */
+    /** The holder of the Lease. Null if there is no leader, in which case nothing is rotated. */
     leader: z.string().nullable(),
     items: z.array(zTlsReport),
   }),
 });
 
-/** `finish`: work that was begun; `wait`: not now, and why; `stop`: a person has to look first. */
+/** `finish` completes work already started, `wait` postpones a step, and `stop` means that a person must intervene. */
 export const TLS_STEPS = [
   'restart',
   'reload',
@@ -130,17 +134,17 @@ export const zTlsStep = z.strictObject({
 });
 export type TlsStep = z.infer<typeof zTlsStep>;
 
-/** Steps in one plan; more are counted. */
+/** The maximum number of steps listed in a plan. Further steps are only counted. */
 export const TLS_PLAN_STEPS = 5000;
 
 export const zTlsPlan = z.strictObject({
   name: z.string(),
-  /** Why a pass would not come to its end now, as a condition would have it; empty: it would. */
+  /** Why a pass could not complete now, worded like a status condition. Null if it could. */
   blocked: z.strictObject({ reason: z.string(), message: z.string() }).nullable(),
   /** In the order in which they would be done. */
   steps: z.array(zTlsStep).max(TLS_PLAN_STEPS),
   steps_left_off: int({ min: 0 }),
-  /** Nodes that need nothing, and what would be said of the Secrets. */
+  /** The number of nodes that need no work. `targets` and `failures` predict the status of the Secrets. */
   nodes_done: int({ min: 0 }),
   targets: zCounts,
   failures: z.array(zFailure),
@@ -148,8 +152,8 @@ export const zTlsPlan = z.strictObject({
 export type TlsPlan = z.infer<typeof zTlsPlan>;
 
 /**
- * What a pass over one IngressTLS would do now; nothing is written, in Kubernetes or on a node. The nodes are looked at by
- * SSH. Errors: `not_found`, `unavailable`, `overloaded`.
+ * Shows what a pass over one IngressTLS would do now. It inspects the nodes over SSH, but changes nothing there or in
+ * Kubernetes. Errors: `not_found`, `unavailable`, `overloaded`.
  */
 export const tlsPlan = defineEndpoint({
   subject: subjectOf('tls', 'plan'),

@@ -27,7 +27,7 @@ test('known fields are still checked', () => {
   assert.throws(() => decode(tolerant(zNode), '{"op":"create","children":7}'), { field: 'children' });
 });
 
-test('no response keeps a closed object or enumeration', () => {
+test('no response schema retains a closed object or enumeration', () => {
   for (const { name, answer } of OPERATIONS) {
     const schema = z.toJSONSchema(tolerant(answer as z.ZodType), { io: 'input', unrepresentable: 'any' });
     assert.doesNotMatch(JSON.stringify(schema), /"additionalProperties":false|"enum":/u, name);

@@ -1,28 +1,34 @@
 import { z } from 'zod';
 import { int } from './codec.ts';
 
-/** Every process of every service answers here, as it answers `$SRV.PING`. */
+/** Every service process responds on this subject, as it does on `$SRV.PING`. */
 export const VITALS_SUBJECT = '$SRV.VITALS';
 
 const zAmount = int({ min: 0 });
 
-/** What only a process itself can see. Unknown fields are ignored, so that later versions can add some. */
+/**
+ * Health data that only the process itself can observe. Unknown fields are ignored, so that later releases can add
+ * more.
+ */
 export const zVitals = z.object({
   service: z.string(),
   host: z.string(),
-  /** The file systems that it writes to. */
+  /** The file systems that the process writes to. */
   disks: z.array(z.object({ folder: z.string(), free_bytes: zAmount, total_bytes: zAmount })),
-  /** Those in its files, and those that its servers show. */
+  /** The certificates in the process's files, and those presented by the servers that it connects to. */
   certificates: z.array(z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int() })),
-  /** The tokens with which Salt masters came lately. */
+  /** The tokens that Salt masters have used recently. */
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
   /** Only pillar-merger sends this: when it started, and when each master last got a pillar. */
   served: z
     .object({ since_ms: int(), last: z.array(z.object({ master: z.string(), at_ms: int() })) })
     .optional(),
-  /** The streams that left its last message unanswered, and when it sent that message. */
+  /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
-  /** Only hook-runner sends this. It counts the events whose hooks failed: those it still retries, and those it gave up. */
+  /**
+   * Only hook-runner sends this. It counts the events whose hooks failed: those it is still retrying, and those it gave
+   * up on.
+   */
   failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
   /**
    * Only hook-runner sends this, since 0.4.0; an earlier one answers only while it leads. `can_lead` is false for a standby
@@ -40,7 +46,7 @@ export const zVitals = z.object({
 });
 export type Vitals = z.infer<typeof zVitals>;
 
-/** The part of the vitals that a service hands to the bus. */
+/** The vitals that each service supplies itself. The bus adds the rest. */
 export type OwnVitals = Partial<
   Pick<
     Vitals,

@@ -7,11 +7,14 @@ import { zOpenContext } from './kms.ts';
 import { zMasterId, zMinionId, zTaskId, zTemplateId, zUserSub } from './names.ts';
 import { minionEnv, type ParsedEnv, parseEnv, taskEnv, taskTemplateEnv } from './pillarenv.ts';
 
-/** `typ` of a workload's token: no other token of the same issuer can stand in for one (RFC 8725, 3.11). */
+/**
+ * The `typ` header of a workload's token, so that no other token from the same issuer can pass for one (RFC 8725,
+ * 3.11).
+ */
 export const WORKLOAD_TOKEN_TYP = 'colonnade-workload+jwt';
-/** `aud` of a token for Colonnade itself. Colonnade accepts no other audience. */
+/** The `aud` claim of a token for Colonnade itself, which accepts no other audience. */
 export const WORKLOAD_AUDIENCE = 'colonnade';
-/** The longest life of a token, in seconds. A workload that runs longer renews its token. */
+/** The maximum lifetime of a token. A workload that runs longer must renew its token. */
 export const WORKLOAD_LIFETIME_S = 15 * 60;
 /** EdDSA is the default. kube-apiserver needs ES256 or RS256. RS256 is only for other audiences. */
 const WORKLOAD_ALGORITHMS = ['EdDSA', 'ES256', 'RS256'] as const;
@@ -20,27 +23,27 @@ export const zWorkloadAlgorithm = z.enum(
   `must be one of ${WORKLOAD_ALGORITHMS.join(', ')}`,
 );
 export type WorkloadAlgorithm = (typeof WORKLOAD_ALGORITHMS)[number];
-/** Seconds by which the clocks of two hosts may differ. */
+/** The allowed clock skew between hosts. */
 export const WORKLOAD_SKEW_S = 5;
-/** How old public keys may be that a service verifies with or publishes, milliseconds. */
+/** The maximum age of the public keys that a service verifies with or publishes. */
 export const JWKS_MAX_AGE_MS = 15_000;
 /**
- * How long services verify identities with keys that they cannot read again, in milliseconds. After that they accept
- * none, since a key may have been barred meanwhile.
+ * How long services keep trusting keys that they cannot refresh. After that they reject all identities, since a key may
+ * have been barred in the meantime.
  */
 export const JWKS_TRUST_MS = 5 * 60_000;
 /**
- * How long a client may cache the keys that it read over HTTP, in seconds. Before a new key signs, it is published for
- * longer than clients and services cache keys.
+ * How long a client may cache keys that it fetched over HTTP. A new key is not used for signing until it has been
+ * published for longer than any client or service caches keys.
  */
 export const JWKS_KEEP_S = 30;
 
 export const zServiceName = z
   .string()
-  .regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a service name is 1–48 of a–z 0–9 - and begins with a letter');
+  .regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a service name must be 1–48 of a–z 0–9 - and begin with a letter');
 
 /**
- * What an identity is about. `owner` is the user who created the task. The task gets only those pillars of its template
+ * The subject of an identity. `owner` is the user who created the task, and the task gets only the template defaults
  * that this user saved. A token that is delivered to minions has no owner.
  */
 export const zWorkload = z.discriminatedUnion('kind', [
@@ -56,10 +59,10 @@ export const zWorkload = z.discriminatedUnion('kind', [
 ]);
 export type Workload = z.infer<typeof zWorkload>;
 
-/** `sid` of a token that came of an enrolment: what is taken back when the enrolled host is lost. */
+/** The `sid` claim names the enrollment that a token came from. Revoking it cuts off a lost host. */
 const zSid = z.string().regex(/^[A-Za-z0-9_-]{16,64}$/u);
 
-/** The claims of a workload's token that are ours; those of RFC 7519 are checked by the library as well. */
+/** The claims of a workload's token. The JWT library also checks the standard ones from RFC 7519. */
 export const zWorkloadClaims = z.object({
   iss: z.string().min(1).max(512),
   sub: z.string().min(1).max(512),
@@ -69,13 +72,13 @@ export const zWorkloadClaims = z.object({
   iat: z.number().int().nonnegative(),
   jti: z.string().min(16).max(64),
   sid: zSid.optional(),
-  /** The key version that signed the first token of this line of renewals. Older tokens lack it. */
+  /** The key version that signed the first token in this chain of renewals. Older tokens lack it. */
   gen: z.number().int().min(1).optional(),
   colonnade: zWorkload,
 });
 export type WorkloadClaims = z.infer<typeof zWorkloadClaims>;
 
-/** `sub` of a workload's token. Ids hold no ":", so no two workloads share one. */
+/** Returns the `sub` claim of a workload's token. IDs cannot contain ":", so it is unique to the workload. */
 export function workloadSubject(workload: Workload): string {
   switch (workload.kind) {
     case 'task':
@@ -90,8 +93,8 @@ export function workloadSubject(workload: Workload): string {
 }
 
 /**
- * The scopes whose pillars a workload may have, secrets included. A task has its own, and what its owner saved for its
- * template. A minion has its own. A master must name the minion.
+ * The scopes whose pillars a workload may read, including secrets. A task gets its own scope and its owner's saved
+ * defaults for the template. A minion gets its own scope. A master has none, and must name a minion.
  */
 export function ownScopes(
   workload: Workload,
@@ -113,7 +116,10 @@ export function ownScopes(
   }
 }
 
-/** Whether a stored pillar lies in a workload's reach: one of its own scopes, and of a master any of its minions'. */
+/**
+ * Whether a workload may read a stored pillar: one in its own scopes or, for a master, in the scope of any of its
+ * minions.
+ */
 export function isOwnScope(
   workload: Workload,
   context: { tgt_type: string; tgt_id: string; pillarenv: string },
@@ -152,14 +158,14 @@ export const kmsIssueTask = defineGranted({
   response: zIssued,
 });
 
-/** Names an audience of the operator's choice; those of Colonnade itself are not among them. */
+/** An audience chosen by the operator. Colonnade's own audiences are not allowed. */
 export const zAudience = z
   .string()
   .regex(/^[A-Za-z0-9][A-Za-z0-9._:/-]{0,255}$/u, 'audience must be 1–256 of A–Z a–z 0–9 . _ : / -');
 
 /**
- * Renews a workload's token. With an audience, it gives a token for that audience, which cannot be renewed. With a
- * minion, a master's identity gets the identity of one of its minions.
+ * Renews a workload's token. With `audience`, it returns a non-renewable token for that audience. With `minion`, a
+ * master gets the identity of one of its minions.
  */
 export const kmsRenewWorkload = defineEndpoint({
   subject: subjectOf('kms', 'identity-renew.api'),
@@ -182,15 +188,18 @@ export const zIdentityBlock = z
   .strictObject({ file: z.boolean('must be true or false'), ...tokenForm })
   .refine(({ algorithm, audience }) => algorithm === undefined || audience !== undefined, {
     path: ['audience'],
-    error: 'is needed with an algorithm',
+    error: 'is required when algorithm is set',
   });
 export type IdentityBlock = z.output<typeof zIdentityBlock>;
 
-/** Which token a task's minions get. `permit` proves that the task's creator allowed it; it is no credential by itself. */
+/**
+ * Describes the token that a task's minions get. `permit` proves that the task's creator allowed it, but is not a
+ * credential by itself.
+ */
 export const zTaskDelivery = z.strictObject({ ...tokenForm, permit: z.string().regex(/^[0-9a-f]{64}$/u) });
 export type TaskDelivery = z.output<typeof zTaskDelivery>;
 
-/** Allows masters to fetch tokens of a task for its minions, with a grant of the task's creator. */
+/** Allows masters to fetch a task's tokens for its minions, with a grant from the task's creator. */
 export const kmsPermitDelivery = defineGranted({
   subject: subjectOf('kms', 'delivery-permit.api'),
   server: 'crypto-kms',
@@ -200,7 +209,7 @@ export const kmsPermitDelivery = defineGranted({
   response: zTaskDelivery,
 });
 
-/** Gives a master's identity a token of a living task whose delivery was permitted. */
+/** Issues a master a token for a live task whose delivery was permitted. */
 export const kmsDeliverTask = defineEndpoint({
   subject: subjectOf('kms', 'delivery-use.api'),
   sealedAnswer: true,
@@ -211,10 +220,10 @@ export const kmsDeliverTask = defineEndpoint({
 });
 
 export const ENROLMENT_TOKEN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$/u;
-/** The most a one-time token waits for its host, seconds. */
+/** The maximum lifetime of a one-time token. */
 export const ENROLMENT_LIFETIME_MAX_S = 7 * 86_400;
 
-/** Makes a one-time token, with an admin's grant: shown once, of which only the hash is kept. */
+/** Creates a one-time token, with an admin's grant. The token is shown once, and only its hash is stored. */
 export const kmsMakeEnrolment = defineGranted({
   subject: subjectOf('kms', 'enrolment-make.api'),
   sealedAnswer: true,
@@ -226,13 +235,18 @@ export const kmsMakeEnrolment = defineGranted({
     workload: zWorkload,
     sid: zSid,
     lifetime_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }),
-    /** Enrols the holders of these tokens until it is revoked. `token` is then the prefix of their keys, with the expiry 0. */
+    /**
+     * Enrolls the holders of these platform tokens until revoked. The response then has their key prefix in `token`,
+     * and an expiry of 0.
+     */
     trust: zPlatformTrust.optional(),
   }),
   response: z.strictObject({ token: z.string(), expires_at_ms: int({ min: 0 }) }),
 });
 
-/** Takes a one-time token for the first identity of the host that has it. With a secret, the host gets a lasting key and may ask again. */
+/**
+ * Exchanges a one-time token for a host's first identity. With a secret, the host gets a long-lived key and can retry.
+ */
 export const kmsEnrol = defineEndpoint({
   subject: subjectOf('kms', 'enrolment-use.api'),
   sealedAnswer: true,
@@ -245,17 +259,19 @@ export const kmsEnrol = defineEndpoint({
   response: zIssued.extend({ workload: zWorkload }),
 });
 
-/** Exchanges the lasting key of a host for a token. */
+/** Exchanges a host's long-lived key for a token. */
 export const kmsUseHostKey = defineEndpoint({
   subject: subjectOf('kms', 'host-key-use.api'),
   sealedAnswer: true,
   server: 'crypto-kms',
   callers: ['pillar-api'],
-  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is not a key of a host') }),
+  request: z.strictObject({ key: z.string().regex(HOST_KEY, 'is not a host key') }),
   response: zIssued.extend({ workload: zWorkload }),
 });
 
-/** Opens what a workload may have, under its own token; the KMS checks signature, state and scope itself. */
+/**
+ * Decrypts secrets for a workload, authorized by its own token. The KMS checks the signature, state and scope itself.
+ */
 export const kmsOpenForWorkload = defineEndpoint({
   subject: subjectOf('kms', 'open.workload'),
   sealedAnswer: true,
@@ -268,7 +284,6 @@ export const kmsOpenForWorkload = defineEndpoint({
   response: z.strictObject({ items: z.array(itemResult(zValue)) }),
 });
 
-/** Every endpoint about workloads, for the list that rights are made of. */
 export const WORKLOAD_ENDPOINTS = [
   kmsIssueTask,
   kmsRenewWorkload,

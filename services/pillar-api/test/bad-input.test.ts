@@ -320,9 +320,9 @@ describe('bad input is refused whole, with the reason', () => {
         'must be an object',
         'minion_id: is missing',
         'limit: must be 1–500',
-        'id: task template id holds a slash',
+        'id: task template id contains a slash',
         'since: there is no such time',
-        'tgt_type: must be "root", "collection" or "minion"; pillars of tasks and templates are checked against a schema and do not move there',
+        'tgt_type: must be "root", "collection" or "minion"; pillars cannot be moved to tasks or templates, which are checked against a schema',
       ],
     );
   });

@@ -132,7 +132,7 @@ describe('the life of a minion', () => {
     ['an unknown field', { ...FACTS, cpu: 1 }, /unknown field "cpu"/u],
     ['an address that is none', { ips: ['192.0.2.256'] }, /ips\.0: must be an IPv4 or IPv6 address/u],
     ['a role with a comma', { roles: ['a,b'] }, /roles\.0/u],
-    ['a line break', { hostname: 'a\nb' }, /hostname holds a control character/u],
+    ['a line break', { hostname: 'a\nb' }, /hostname contains a control character/u],
     ['a long text', { os: { string: 'x'.repeat(1025) } }, /os\.string is too long/u],
     ['too many addresses', { ips: Array.from({ length: 65 }, () => '192.0.2.1') }, /too many addresses/u],
   ];

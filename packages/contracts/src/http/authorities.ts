@@ -7,7 +7,7 @@ const zAuthorityView = z.strictObject({
   name: z.string(),
   ...AUTHORITY_RULES,
   state: z.enum(AUTHORITY_STATES),
-  /** When the root that signs ends. */
+  /** When the current signing root expires. */
   expires_at: zTime,
   /** The trusted roots as PEM. */
   bundle: z.string(),
@@ -26,9 +26,9 @@ export const AUTHORITY_OPERATIONS = [
     answer: zAuthorityView,
     status: 201,
     fields: {
-      name: 'What recipes give as `ca`.',
-      hosts: 'Minions that may have their own ids as names, as `MASTER/ID`. A `*` stands for any text.',
-      names: 'Names that any certificate may have. A `*` stands for any text.',
+      name: 'Name of the CA, which recipes refer to in `ca`.',
+      hosts: 'Minions (`MASTER/ID`) that may use their own ID as a certificate name. `*` matches any string.',
+      names: 'Names that any certificate may use. `*` matches any string.',
     },
     example: { body: { name: 'internal', hosts: ['salt-east/*.example'], names: ['*.svc.example'] } },
   }),
@@ -40,7 +40,7 @@ export const AUTHORITY_OPERATIONS = [
     answer: pageOf(zAuthorityView),
   }),
   operation('POST /authorities/:name/rotate', {
-    summary: 'Takes the next of three steps that replace the root of a certificate authority',
+    summary: "Performs the next of the three steps that replace a certificate authority's root",
     permission: 'key:write',
     scope: 'estate',
     reviewable: true,

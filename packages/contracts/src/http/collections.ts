@@ -5,23 +5,23 @@ import { zCollectionId, zUserSub } from '../names.ts';
 import { pageOf, zPageQuery } from './common.ts';
 import { operation } from './operation.ts';
 
-/** What people call a collection; unlike its id it takes part in nothing. */
+/** A collection's display name. Unlike the ID, it has no effect on behavior. */
 export const zCollectionName = z
   .string()
   .min(1, 'collection name is empty')
-  .refine((s) => s.isWellFormed(), 'collection name holds a lone surrogate')
+  .refine((s) => s.isWellFormed(), 'collection name contains a lone surrogate')
   .refine(
     (s) => Buffer.byteLength(s) <= LIMITS.nameBytes,
     `collection name is longer than ${LIMITS.nameBytes} bytes`,
   )
   .refine(
     (s) => !/[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u.test(s),
-    'collection name holds a control character',
+    'collection name contains a control character',
   );
 
 /**
- * `POST /collections`. A child has its parent's owner. A root belongs to the caller, unless an admin names another
- * owner.
+ * `POST /collections`. A child inherits its parent's owner. A top-level collection belongs to the caller, unless an
+ * admin names another owner.
  */
 export const zCollectionCreate = z.strictObject({
   id: zCollectionId.optional(),
@@ -44,26 +44,26 @@ export const zCollectionView = z.strictObject({
   name: z.string(),
   parent_id: z.string().nullable(),
   owner: z.string(),
-  /** The environment of its pillars. */
+  /** The environment of the collection's pillars. */
   pillarenv: z.string(),
-  /** What makes minions members of it; absent: only who is named. */
+  /** The membership rule. Without one, the collection has only explicitly added members. */
   rule: zValue.optional(),
   clock: int(),
   etag: z.string(),
 });
 
-/** `GET /collections/{id}`: with its ancestors, root first, itself left out, and its own pillars. */
+/** `GET /collections/{id}`. Adds the collection's ancestors, starting at the root, and its own pillars. */
 export const zCollectionDetail = zCollectionView.extend({
   ancestors: z.array(z.strictObject({ id: z.string(), name: z.string() })),
-  /** In the order of their pids, at most LIMITS.pageRows. */
+  /** Sorted by pid, and limited to LIMITS.pageRows. */
   pillars: z.array(z.strictObject({ pid: z.string(), name: z.string(), is_secret: z.boolean() })),
-  /** It has more pillars than are named. */
+  /** Whether the collection has more pillars than are listed. */
   pillars_more: z.boolean(),
 });
 
 export const zCollectionPage = pageOf(zCollectionView);
 
-/** What a rule may look at: what a minion's inventory says, and who it is. */
+/** The fields that a rule can test: a minion's identity and its inventory. */
 export const RULE_FIELDS = [
   ...(['minion_id', 'master', 'hostname', 'os.name', 'os.version', 'os.service_pack', 'os.string'] as const),
   ...(['ips', 'agent_type', 'roles'] as const),
@@ -82,7 +82,7 @@ const zScalar = zValue.refine(
     v !== null &&
     typeof v !== 'object' &&
     (typeof v !== 'string' || Buffer.byteLength(v) <= LIMITS.inventoryTextBytes),
-  'must be a text, a number or a boolean',
+  'must be a string, a number or a boolean',
 );
 const zText = z.string().refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryTextBytes, 'is too long');
 
@@ -102,7 +102,7 @@ export type RuleCondition =
   | { field: string; op: 'eq' | 'ne' | RuleComparison; value: RuleValue }
   | { field: string; op: 'in'; values: readonly RuleValue[] }
   | { field: string; op: 'glob'; pattern: string };
-/** What makes a minion a member of a collection: a condition, a negation, or several rules of which all or any hold. */
+/** A membership rule: a condition, a negation, or a list of rules of which all or any must match. */
 export type CollectionRule =
   | RuleCondition
   | { not: CollectionRule }
@@ -131,7 +131,7 @@ const zCondition = z.discriminatedUnion(
   { error: ({ code }) => (code === 'invalid_union' ? `must be one of ${RULE_OPS.join(', ')}` : undefined) },
 );
 
-/** Level by level, so that nothing is deeper than allowed. */
+/** Builds the schema one level at a time, which enforces the depth limit. */
 function ruleOfDepth(depth: number): z.ZodType {
   if (depth === 1) return zCondition;
   const inner = ruleOfDepth(depth - 1);
@@ -147,7 +147,7 @@ function ruleOfDepth(depth: number): z.ZodType {
 /** `PUT /collections/{id}/rule` */
 export const zCollectionRule = ruleOfDepth(LIMITS.ruleDepth).refine(
   (rule) => countConditions(rule as CollectionRule) <= LIMITS.ruleConditions,
-  `a rule has at most ${LIMITS.ruleConditions} conditions`,
+  `a rule can have at most ${LIMITS.ruleConditions} conditions`,
 ) as z.ZodType<CollectionRule>;
 
 function countConditions(rule: CollectionRule): number {
@@ -171,9 +171,9 @@ const zSomeMinions = z.strictObject({
 /** `POST /collections/{id}/rule/preview` */
 const zRulePreview = z.strictObject({
   matching: zSomeMinions,
-  /** They match, and are no members yet. */
+  /** Minions that match but are not members yet. */
   joining: zSomeMinions,
-  /** They are members only by the present rule, and do not match. */
+  /** Minions that are members only through the current rule, and would no longer match. */
   leaving: zSomeMinions,
 });
 export type RulePreview = z.infer<typeof zRulePreview>;
@@ -189,7 +189,8 @@ export const COLLECTION_OPERATIONS = [
     answer: zCollectionView,
     status: 201,
     fields: {
-      owner: 'Owner of a top collection. Another user than the caller needs `collection:assign-owner`.',
+      owner:
+        'Owner of a top-level collection. Naming anyone but the caller requires `collection:assign-owner`.',
       name: 'Display name.',
     },
     example: { body: { id: 'web', name: 'Web servers' } },
@@ -204,7 +205,7 @@ export const COLLECTION_OPERATIONS = [
     example: { query: { limit: '100' } },
   }),
   operation('GET /collections/:id', {
-    summary: 'Shows one collection with its parents and the names of its first 500 pillars',
+    summary: 'Shows a collection with its ancestors and the names of its first 500 pillars',
     permission: 'estate:read',
     scope: 'target',
     answer: zCollectionDetail,
@@ -231,7 +232,7 @@ export const COLLECTION_OPERATIONS = [
   }),
   operation('PUT /collections/:id/rule', {
     summary:
-      'Sets the membership rule of a collection: minions whose inventory satisfies it are members. Needs `minion:write` for the whole estate too',
+      "Sets a collection's membership rule, which adds the minions whose inventory matches. Also requires `minion:write` for the whole estate",
     permission: 'collection:write',
     scope: 'target',
     reviewable: true,
@@ -249,19 +250,20 @@ export const COLLECTION_OPERATIONS = [
     },
   }),
   operation('POST /collections/:id/rule/preview', {
-    summary: 'Shows which minions a membership rule matches, and which would join or leave. Writes nothing',
+    summary:
+      'Shows which minions a membership rule matches, and which would join or leave, without saving it',
     permission: 'estate:read',
     scope: 'estate',
     audited: { verb: 'get', resource: 'collections', subresource: 'rule' },
     floor: false,
     body: z.strictObject({ rule: zCollectionRule.nullable() }),
     answer: zRulePreview,
-    fields: { rule: 'As in `PUT /collections/:id/rule`. `null`: no rule.' },
+    fields: { rule: 'The rule, as in `PUT /collections/:id/rule`, or `null` for no rule.' },
     example: { params: { id: 'web' }, body: { rule: { field: 'minion_id', op: 'glob', pattern: 'web-*' } } },
   }),
   operation('DELETE /collections/:id/rule', {
     summary:
-      'Removes the membership rule of a collection, and its members by rule. Needs `minion:write` for the whole estate too',
+      "Removes a collection's membership rule and the members that it added. Also requires `minion:write` for the whole estate",
     permission: 'collection:write',
     scope: 'target',
     reviewable: true,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { zTimeAsked } from './common.ts';
 
-test('a time is taken as RFC 3339 writes it: fractions or none, any offset', () => {
+test('accepts RFC 3339 times with or without fractions, in any offset', () => {
   const at = '2026-11-30T03:45:00.000Z';
   for (const text of [
     '2026-11-30T03:45:00Z',
@@ -15,7 +15,7 @@ test('a time is taken as RFC 3339 writes it: fractions or none, any offset', () 
   assert.ok(zTimeAsked.safeParse('2028-02-29T00:00:00Z').success);
 });
 
-test('what is no RFC 3339 time, or no day of any calendar, is refused', () => {
+test('rejects times that are not RFC 3339 and dates that do not exist', () => {
   for (const text of [
     ...['2026-02-30T00:00:00Z', '2027-02-29T00:00:00Z', '2026-13-01T00:00:00Z', '2026-01-00T00:00:00Z'],
     ...['2026-01-01T24:00:00Z', '2026-01-01T00:60:00Z', '2026-01-01T00:00:60Z', '2026-01-01T00:00:00+24:00'],

@@ -4,18 +4,18 @@ import { zErrorDetails } from '../error-reasons.ts';
 import { ERROR_CODES } from '../errors.ts';
 import { LIMITS } from '../limits.ts';
 
-/** Says of one field whether what stands there must never be shown or recorded. */
+/** Decides whether a field's value must never be shown or recorded. */
 export type SecretRule = {
   /**
-   * @param parent the object the field stands in, as on the wire
-   * @param accepted false when the request was refused: nobody knows then what the sender took it for
+   * @param parent the object that contains the field, in its wire form
+   * @param accepted false if the request was rejected, in which case the sender's intent is unknown
    */
   isSecret: (parent: Readonly<Record<string, unknown>>, accepted: boolean) => boolean;
 };
 
 /**
- * The fields of HTTP bodies that hold secrets. It is the schema that says so, not the field's name: a pillar may well be
- * called `password` and be public, and a secret may be called anything.
+ * The fields of HTTP bodies that contain secrets. The schema decides, not the field's name, because a pillar called
+ * `password` can be public and a secret can have any name.
  */
 export const secretFields = z.registry<SecretRule>();
 
@@ -34,7 +34,7 @@ export function secretIfRefused(parent: Readonly<Record<string, unknown>>, accep
   return !accepted || secretIfMarked(parent);
 }
 
-/** The value of a pillar, where the pillar itself says whether it is a secret. */
+/** Treats a pillar's value as secret if the pillar has `is_secret` set. */
 export function secretIfMarked(parent: Readonly<Record<string, unknown>>): boolean {
   return parent.is_secret === true;
 }
@@ -42,29 +42,31 @@ export function secretIfMarked(parent: Readonly<Record<string, unknown>>): boole
 /** Media type of every error (RFC 9457). */
 export const PROBLEM_MEDIA_TYPE = 'application/problem+json';
 
-/** The problem document of every error answer; `code` is stable, `field` and the position are there when known. */
+/**
+ * The problem document in every error response. `code` is stable, and `field` and `position` are included when known.
+ */
 export const zProblem = z.strictObject({
   type: z.string(),
   title: z.string(),
   status: int({ min: 400, max: 599 }),
   detail: z.string(),
-  /** What a hook wrote that refused it. */
+  /** The output of the hook that rejected the request. */
   said: secretField(z.string()).optional(),
   code: z.enum(ERROR_CODES),
   /** Not an enum, because later releases add reasons. */
   reason: z.string().optional(),
   details: zErrorDetails.optional(),
-  /** `urn:uuid:` and the id of the request, which is also its Audit-ID. */
+  /** `urn:uuid:` followed by the request ID, which is also its Audit-ID. */
   instance: z.string(),
-  /** The id of the request's trace, while tracing is on. */
+  /** The request's trace ID, when tracing is enabled. */
   trace_id: z.string().optional(),
   field: z.string().optional(),
-  /** Place of the fault in the body's text: UTF-16 units from its start, line and column from 1. */
+  /** The location of the error in the body. `offset` is in UTF-16 units, and lines and columns start at 1. */
   position: z.strictObject({ offset: int(), line: int(), column: int() }).optional(),
 });
 export type Problem = z.infer<typeof zProblem>;
 
-/** RFC 3339 in UTC with milliseconds. A day that no month has is taken for none, not for one of the next month. */
+/** An RFC 3339 time in UTC with milliseconds. A date such as February 30 is rejected rather than rolled over. */
 export const zTime = z
   .string()
   .regex(/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/u, 'must be an RFC 3339 time in UTC')
@@ -79,7 +81,10 @@ const RFC_3339 =
   /^\d{4}-\d\d-\d\dT(?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.\d{1,9})?(?:Z|[+-](?:[01]\d|2[0-3]):[0-5]\d)$/u;
 const NO_TIME = 'must be an RFC 3339 time such as 2026-01-31T12:00:00Z';
 
-/** A time as others write it: RFC 3339, with or without fractions, in any offset. `Date.parse` reads it, to the millisecond. */
+/**
+ * A time supplied by a client: RFC 3339 in any offset, with optional fractions. `Date.parse` reads it to the
+ * millisecond.
+ */
 export const zTimeAsked = z
   .string(NO_TIME)
   .regex(RFC_3339, { error: NO_TIME, abort: true })
@@ -90,13 +95,12 @@ export const zCursor = z.string().min(1, 'cursor is empty').max(1024, 'cursor is
 
 const limitText = `must be 1–${LIMITS.pageRows}`;
 export const zPageLimit = int({ min: 1, max: LIMITS.pageRows });
-/** As zPageLimit, from the text of a query string. */
+/** Like `zPageLimit`, for a query string. */
 export const zPageLimitText = z
   .string()
   .regex(/^[1-9][0-9]{0,3}$/u, { error: limitText, abort: true })
   .refine((text) => Number(text) <= LIMITS.pageRows, limitText);
 
-/** Query string of a list. */
 export const zPageQuery = z.strictObject({ limit: zPageLimitText.optional(), cursor: zCursor.optional() });
 
 /** One page; `next_cursor` is null on the last one. */
@@ -104,5 +108,5 @@ export function pageOf<S extends z.ZodType>(item: S) {
   return z.strictObject({ items: z.array(item), next_cursor: zCursor.nullable() });
 }
 
-/** A request or an answer without content: nothing at all, or `{}`. */
+/** An empty request or response: either no body or `{}`. */
 export const zNothing = z.strictObject({}).optional();

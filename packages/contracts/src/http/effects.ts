@@ -11,16 +11,16 @@ export const zForceQuery = z.strictObject({
 
 /** The minions that a row is about. */
 const WHO = {
-  /** The row holds only for minions that ask for this environment beside `auto`. */
+  /** If set, the row applies only to minions that request this environment in addition to `auto`. */
   env: z.string().optional(),
   count: int(),
   /** The first ten, as `master/id`. */
   minions: z.array(z.string()),
-  /** The row also holds for a new minion without memberships. */
+  /** Whether the row also applies to a new minion without memberships. */
   new_minion: z.boolean(),
 };
 
-/** A place where merged pillars do not fit a schema. `scope` is that of the schema: `base` or `collection ID`. */
+/** A path at which merged pillars violate a schema. `scope` is the schema's scope: `base` or `collection ID`. */
 export const zMisfit = z.strictObject({
   name: z.string(),
   path: z.string(),
@@ -30,9 +30,9 @@ export const zMisfit = z.strictObject({
 });
 export type Misfit = z.output<typeof zMisfit>;
 
-/** What a change does to the merged pillars of all minions. */
+/** The effects of a change on the merged pillars of all minions. */
 export const zEffects = z.strictObject({
-  /** How many minions get another pillar, or a broken reference. */
+  /** The number of minions whose pillar changes or gets a broken reference. */
   affected: int(),
   /** One row for each distinct path, old value and new value. Secrets are masked. */
   changes: z.array(
@@ -44,11 +44,11 @@ export const zEffects = z.strictObject({
       ...WHO,
     }),
   ),
-  /** The references that newly break. Such a minion gets an error in place of its pillar. */
+  /** The references that the change breaks. Affected minions get an error instead of their pillar. */
   broken: z.array(z.strictObject({ path: z.string(), reason: z.string(), ...WHO })),
-  /** What newly breaks a schema. Left out: nothing does. */
+  /** The schema violations that the change introduces. Omitted if there are none. */
   misfits: z.array(zMisfit).optional(),
-  /** Rows were left out. The counts are complete. */
+  /** Whether some rows were omitted. The counts are still complete. */
   more: z.boolean(),
 });
 export type Effects = z.output<typeof zEffects>;
@@ -60,7 +60,7 @@ export const zReferrer = z.strictObject({
   tgt_id: z.string(),
   pillarenv: z.string(),
   name: z.string(),
-  /** The first hundred. `field` is the path of the marker, and `to` the path that it names. */
+  /** The first 100 references. `field` is the path of the marker, and `to` is the path that it refers to. */
   references: z.array(z.strictObject({ field: z.string(), tag: z.string(), to: z.string() })),
 });
 export type Referrer = z.output<typeof zReferrer>;
@@ -72,7 +72,7 @@ export const REFERENCE_OPERATIONS = [
     scope: 'target',
     query: zPageQuery.extend({ name: zPillarName }),
     answer: pageOf(zReferrer),
-    fields: { name: 'The name of the pillar that is referred to.' },
+    fields: { name: 'Name of the referenced pillar.' },
     example: { query: { name: 'motd' } },
   }),
 ] as const;

@@ -9,7 +9,7 @@ import { operation } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
 import { zSchemaDemands } from './schemas.ts';
 
-/** The scope of one file. `base` is the environment of that name. */
+/** The scope of one file. `base` is represented as an environment with that name. */
 export const zFileScope = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('env'), id: zOwnEnv }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
@@ -17,39 +17,39 @@ export const zFileScope = z.discriminatedUnion('kind', [
 ]);
 export type FileScope = z.output<typeof zFileScope>;
 
-/** A scope as people read it. No two scopes have the same name. */
+/** Returns a human-readable name that is unique to the scope. */
 export function nameScope(scope: FileScope): string {
   if (scope.kind === 'minion') return `minion ${scope.master}/${scope.id}`;
   return scope.kind === 'env' && scope.id === 'base' ? 'base' : `${scope.kind} ${scope.id}`;
 }
 
-const zCommit = z.string().regex(/^(?:[0-9a-f]{40}|[0-9a-f]{64})$/u, 'must be the full id of a commit');
+const zCommit = z.string().regex(/^(?:[0-9a-f]{40}|[0-9a-f]{64})$/u, 'must be a full commit ID');
 
-/** Deletions that one apply may make, unless the files say otherwise. */
+/** The maximum number of deletions in one apply, unless the files set another limit. */
 export const DEFAULT_MAX_DELETIONS = 20;
 
 /** The first record of a pull, and of a plan. */
 export const zFilesHead = z.strictObject({
   kind: z.literal('head'),
-  /** How many records follow. A stream that was cut must not look like one with deletions. */
+  /** The number of records that follow, so that a truncated stream is not mistaken for deletions. */
   records: int({ max: LIMITS.importRecords }),
   /** The clock at which the files were pulled. */
   seen: int(),
-  /** Only in a pull: the clock that the request named would hold up a plan. */
+  /** Only in a pull: whether a plan based on the requested clock would be blocked by drift. */
   drifted: z.boolean().optional(),
-  /** Left out: the files are compared with the whole estate, and cannot be applied. */
+  /** If omitted, the files are compared with the whole estate and cannot be applied. */
   repository: zRepositoryId.optional(),
-  /** The commit that holds the files. An apply needs it. */
+  /** The commit that contains the files. Required for an apply. */
   commit: zCommit.optional(),
-  /** The commit that the repository has applied last. Left out: none yet. */
+  /** The last commit applied from this repository, if any. */
   after: zCommit.optional(),
   max_deletions: int().optional(),
-  /** The paths of generated values that may be dropped, or made anew. */
+  /** The paths of generated values that may be dropped or regenerated. */
   drop_generated: z.array(z.string()).optional(),
 });
 export type FilesHead = z.output<typeof zFilesHead>;
 
-/** What files say. Unlike in an import, what a record leaves out does not exist. */
+/** A record from the estate's files. Unlike in an import, anything that a record omits is treated as nonexistent. */
 export const zFileRecord = z.discriminatedUnion(
   'kind',
   [
@@ -71,7 +71,10 @@ export const zFileRecord = z.discriminatedUnion(
       kind: z.literal('pillar'),
       scope: zFileScope,
       name: zPillarName,
-      /** Its file form: an outline without the state of generated values, and with `!secret` for stored secrets. */
+      /**
+       * The pillar's file form: an outline without the state of generated values, and with `!secret` for stored
+       * secrets.
+       */
       form: zValue,
       hidden: z.boolean(),
     }),
@@ -99,40 +102,43 @@ export const zChangeRow = z.strictObject({
   kind: z.string(),
   /** Such as `base`, `env NAME`, `collection ID` or `minion MASTER/ID`. */
   scope: z.string(),
-  /** The path in a pillar, or the field of another record. Empty: all of it. */
+  /** The path within a pillar, or the field of another record. Empty for the whole record. */
   path: z.string(),
   before: zValue.optional(),
   after: zValue.optional(),
-  /** A secret stands here before or after the change. */
+  /** Whether this path holds a secret before or after the change. */
   secret: z.boolean(),
 });
 export type ChangeRow = z.output<typeof zChangeRow>;
 
-/** What the files would change, or have changed. */
+/** The changes that the files would make, or have made. */
 export const zPlan = z.strictObject({
   /** For a plan, the clock of the estate that was compared. For an apply, the clock after it. */
   clock: int(),
-  /** Names these changes, the state that they meet, and their effects. Other writes and new minions do not change it. */
+  /**
+   * Identifies these changes, the state that they apply to, and their effects. Unrelated writes and new minions do not
+   * change it.
+   */
   digest: z.string(),
   /** Pillars, schemas, collections, and minions whose memberships change. */
   counts: z.strictObject({ created: int(), updated: int(), deleted: int() }),
   /** Deletions and secrets come first. Values are file forms, so they hold no secret. */
   changes: z.array(zChangeRow),
-  /** How many changes were left out. */
+  /** The number of changes omitted from `changes`. */
   changes_more: int(),
-  /** The first hundred reasons why the files cannot be applied. `line` is that of the record in the request. */
+  /** The first 100 reasons why the files cannot be applied. `line` is the record's line in the request. */
   problems: z.array(
     z.strictObject({ code: z.enum(PLAN_PROBLEMS), line: int().optional(), detail: z.string() }),
   ),
   problems_more: int(),
   notes: z.array(z.string()),
-  /** The protections that hold these changes, with the approvals that each needs. Left out: none. */
+  /** The protections that apply to these changes, if any, with the number of approvals that each requires. */
   protections: z
     .array(z.strictObject({ id: z.string(), approvals: int(), via: z.string().optional() }))
     .optional(),
-  /** Left out if a record is not valid. */
+  /** Omitted if any record is invalid. */
   effects: zEffects.optional(),
-  /** With `check=true`: what breaks the schemas of these scopes already now. */
+  /** With `check=true`: the existing schema violations in these scopes. */
   misfits: z.array(zMisfit).optional(),
 });
 export type Plan = z.output<typeof zPlan>;
@@ -140,11 +146,11 @@ export type Plan = z.output<typeof zPlan>;
 export const zDigest = z.string().regex(/^[0-9a-f]{64}$/u, 'is not the digest of a plan');
 
 const accepts = [BULK_MEDIA_TYPES.json];
-const NEEDS = 'for the whole estate, or the trust of the repository';
+const NEEDS = 'for the whole estate, or a CI job that the repository trusts';
 
 export const ESTATE_FILE_OPERATIONS = [
   operation('GET /estate-files', {
-    summary: `Gives the records for the files of a repository, without secrets. Needs \`estate:read\` ${NEEDS}`,
+    summary: `Returns the records for a repository's files, without secrets. Requires \`estate:read\` ${NEEDS}`,
     permission: 'self:read',
     scope: 'none',
     audited: { resource: 'pillars', subresource: 'pull' },
@@ -164,19 +170,19 @@ export const ESTATE_FILE_OPERATIONS = [
     example: {},
   }),
   operation('POST /estate-files/plan', {
-    summary: `Says what the records of files would change, also for the minions. Needs \`estate:read\` ${NEEDS}`,
+    summary: `Shows what the files' records would change, including the effects on minions. Requires \`estate:read\` ${NEEDS}`,
     permission: 'self:read',
     scope: 'none',
     floor: false,
     audited: { verb: 'get', resource: 'pillars', subresource: 'plan' },
     query: z.strictObject({ check: z.enum(['true', 'false'], 'must be true or false').optional() }),
-    fields: { check: 'Also look for what breaks a schema already now. Default: `false`.' },
+    fields: { check: 'Also report existing schema violations. Default: `false`.' },
     accepts,
     answer: zPlan,
     example: { text: { type: BULK_MEDIA_TYPES.json, body: '{"kind":"head","records":0,"seen":0}\n' } },
   }),
   operation('POST /estate-files/apply', {
-    summary: `Makes the scopes of a repository equal to its files, all or nothing. Needs \`pillar:write\` ${NEEDS}`,
+    summary: `Atomically updates a repository's scopes to match its files. Requires \`pillar:write\` ${NEEDS}`,
     permission: 'self:read',
     scope: 'none',
     reviewable: true,
@@ -184,7 +190,7 @@ export const ESTATE_FILE_OPERATIONS = [
     query: z.strictObject({ confirm: zDigest.optional() }),
     accepts,
     answer: zPlan,
-    fields: { confirm: 'The `digest` of a plan. The apply is refused (412) if its own plan differs.' },
+    fields: { confirm: 'The `digest` of a plan. The apply fails with 412 if the plan has changed.' },
     example: {
       text: {
         type: BULK_MEDIA_TYPES.json,

@@ -15,19 +15,19 @@ const zAsked = z.strictObject({
   master: zMasterId,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest.optional(),
-  /** `omit`: every value is null, so that a pillar of any size can be explained. */
+  /** With `omit`, every value is null, so that a pillar of any size can be explained. */
   values: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
   layers: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
 });
 
 /** `GET /explain` */
 export const zExplainQuery = zAsked.extend({
-  /** Pillars, memberships and collections as they were at a clock or a time; tasks as they are now. */
+  /** Uses pillars, memberships and collections as they were at this clock or time. Tasks are always current. */
   at: z.union([zTickText, zTimeAsked], 'must be a clock or an RFC 3339 time').optional(),
 });
 
 const zOriginThen = zOrigin.extend({
-  /** With `at` or `layers`: the clock of the version that stood there. */
+  /** With `at` or `layers`: the clock of the version that was in effect. */
   version: int().optional(),
   /** With `layers`: who wrote that version and when, and its value unless that is omitted or purged. */
   by: z.string().optional(),
@@ -38,40 +38,42 @@ const zOriginThen = zOrigin.extend({
   ...OUTLINE_FIELDS,
 });
 
-/** One innermost field of a key that has an outline. */
+/** A leaf field of a key that has an outline. */
 const zExplainedField = z.strictObject({
-  /** Its path below the key, as commands take it. Empty: the whole value. */
+  /** The field's path below the key, in the CLI's syntax. Empty for the whole value. */
   path: z.string(),
-  /** What the minion gets, in the form of an outline. Each secret is `*******`. Null with `fault`. */
+  /** The value that the minion gets, as an outline with each secret shown as `*******`. Null if `fault` is set. */
   value: zValue,
   is_secret: z.boolean(),
-  /** The environments that give it. */
+  /** The environments that supply the value. */
   from: z.array(z.string()),
-  /** Its marker as written, if it has one. A secret field is `!sealed`, and an unsaved one an empty `!secret`. */
+  /** The field's marker as written, if any. A secret field shows `!sealed`, or an empty `!secret` if it is unsaved. */
   marker: zValue.optional(),
-  /** With `marker`, if it is saved: its pillar, and its path in that pillar. */
+  /** For a saved marker: the pillar that contains it, and its path in that pillar. */
   pid: z.string().optional(),
   field: z.string().optional(),
-  /** For a `!generate` with `per: minion`: the pillar that holds this minion's value, once it is made. */
+  /** For a `!generate` with `per: minion`: the pillar that holds this minion's value, once it has been generated. */
   generated_pid: z.string().optional(),
-  /** The targets of a reference, and the environments that give each. A fact has none. */
+  /** The targets of a reference, and the environments that supply each. Facts have no environment. */
   refers_to: z
     .array(z.strictObject({ name: z.string(), path: z.string(), from: z.array(z.string()) }))
     .optional(),
-  /** Why it cannot be resolved. */
+  /** Why the field cannot be resolved. */
   fault: z.string().optional(),
 });
 export type ExplainedField = z.infer<typeof zExplainedField>;
 
-/** `GET /explain` and `POST /explain/preview`: what the merger says, and of the past what pillar-api adds. */
+/**
+ * The response to `GET /explain` and `POST /explain/preview`: the merger's explanation, plus history from pillar-api.
+ */
 export const zExplained = zExplanation.extend({
-  /** With `at`: the clock whose pillars these are. Tasks are those of `clock`. */
+  /** With `at`: the clock at which the pillars were read. Tasks are read at `clock`. */
   at: int().optional(),
-  /** With `at`: what the history of memberships and collections lacks for that clock. */
+  /** With `at`: gaps in the history of memberships and collections at that clock. */
   gaps: z.array(z.string()).optional(),
   /** Absent without rules, and with `values=omit`. */
   policies: zExplainedPolicies.optional(),
-  /** Only for a master with `serve: generation`. `keys` are the present ones, whether they wait or not. */
+  /** Only for a master with `serve: generation`. `keys` always shows current values, even those still waiting. */
   generation: z.union([zMinionGeneration, z.strictObject({ error: z.string() })]).optional(),
   keys: z.array(
     zExplainedKey.extend({
@@ -79,15 +81,17 @@ export const zExplained = zExplanation.extend({
       purged: z.boolean().optional(),
       winner: zOriginThen,
       overrode: z.array(zOriginThen),
-      /** How `winner` is merged with `overrode`. Absent: it replaces them. */
+      /** How `winner` is merged with `overrode`. If absent, the winner replaces them. */
       merge: z.enum(MERGE_STRATEGIES).optional(),
-      /** With `merge`: the environments that give each nested key. The empty path stands for what a secret hides. */
+      /**
+       * With `merge`: the environments that supply each nested key. The empty path covers everything inside a secret.
+       */
       paths: secretField(
         z.array(z.strictObject({ path: z.array(z.string()), from: z.array(z.string()) })),
       ).optional(),
-      /** If a layer has an outline: the minion gets the key only through references. */
+      /** Whether the minion gets the key only through references. Set only if a layer has an outline. */
       hidden: z.boolean().optional(),
-      /** If a layer has an outline, unless values are omitted. `value` is then masked, for earlier clients. */
+      /** Set if a layer has an outline and values are not omitted. `value` is then masked for older clients. */
       fields: secretField(z.array(zExplainedField)).optional(),
     }),
   ),
@@ -95,7 +99,7 @@ export const zExplained = zExplanation.extend({
 
 export type Explained = z.infer<typeof zExplained>;
 
-/** A change that is not made: the target as in `POST /pillars`. */
+/** An unsaved change. The target is specified as in `POST /pillars`. */
 const zPreviewChange = z.strictObject({
   op: z.enum(['set', 'delete'], 'must be "set" or "delete"'),
   ...zPillarCreate.pick({
@@ -107,11 +111,14 @@ const zPreviewChange = z.strictObject({
     env: true,
     name: true,
   }).shape,
-  /** The new value of a plain pillar. Without is_secret the stored pillar decides, so the value is never recorded. */
+  /**
+   * The new value of a plain pillar. It is never recorded, because without `is_secret` the stored pillar could be a
+   * secret.
+   */
   value: secretField(zValue.optional()),
   /** In place of `value`, as in `PUT /pillars/:pid/outline`. */
   ...OUTLINE_FIELDS,
-  /** Left out: what the pillar is, else false. */
+  /** Defaults to the stored pillar's setting, or false for a new pillar. */
   is_secret: z.boolean('must be true or false').optional(),
 });
 export type PreviewChange = z.infer<typeof zPreviewChange>;
@@ -131,7 +138,8 @@ export const zExplainPreview = z.strictObject({
 
 export const EXPLAIN_OPERATIONS = [
   operation('GET /explain', {
-    summary: 'Shows what a minion gets, and from which scope. An answer over 4 MiB is refused',
+    summary:
+      'Shows what a minion gets and which scope each value comes from. The response is limited to 4 MiB',
     permission: 'estate:read',
     scope: 'estate',
     audited: { resource: 'minions', subresource: 'explain' },
@@ -140,13 +148,13 @@ export const EXPLAIN_OPERATIONS = [
     fields: {
       minion_id: 'The minion to explain.',
       pillarenv:
-        'Environments, separated by commas. Default: `auto`, which is `base` and the collections of the minion.',
+        "Comma-separated environments. Default: `auto`, which means `base` and the minion's collections.",
     },
     example: { query: { master: 'salt-west', minion_id: 'web-1.example' } },
     moreExamples: [{ query: { master: 'salt-west', minion_id: 'web-1.example', at: '1' } }],
   }),
   operation('POST /explain/preview', {
-    summary: 'Shows what a minion would get with unsaved changes, or other memberships. Writes nothing',
+    summary: 'Shows what a minion would get with unsaved changes or different memberships. Nothing is saved',
     permission: 'estate:read',
     scope: 'estate',
     audited: { verb: 'get', resource: 'minions', subresource: 'explain' },
@@ -155,14 +163,14 @@ export const EXPLAIN_OPERATIONS = [
     answer: zExplained,
     fields: {
       changes:
-        'Unsaved changes: `op` (`set` or `delete`), a target and a name as in `POST /pillars`, `value` or `outline`, `hidden`, `is_secret`.',
+        'Unsaved changes. Each has `op` (`set` or `delete`), a target and name as in `POST /pillars`, and optionally `value` or `outline`, `hidden` and `is_secret`.',
       minion_id: 'The minion to explain.',
       pillarenv: 'As in `GET /explain`.',
-      collections: 'Collections of the minion, instead of its present ones.',
+      collections: "Collections to use instead of the minion's current ones.",
       moved:
-        'A collection below another parent: `collection_id`, and `parent_id` (`null` for the top). Not with `at`, `collections` or `with_rules`.',
+        'Previews moving `collection_id` under `parent_id` (`null` for the top level). Cannot be combined with `at`, `collections` or `with_rules`.',
       with_rules:
-        'Membership rules add their collections to `collections`, as after a `PUT` of the minion. The minion need not be registered.',
+        'Also apply membership rules, as a `PUT` of the minion would. The minion does not have to be registered.',
     },
     example: {
       body: {

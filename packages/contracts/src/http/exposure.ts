@@ -9,23 +9,23 @@ const zExposed = z.strictObject({
   tgt_id: z.string(),
   pillarenv: z.string(),
   name: z.string(),
-  /** The path of a secret field. Empty: the whole value. */
+  /** The path of a secret field. Empty for the whole value. */
   field: z.string(),
   why: z.array(z.enum(['wrote', 'revealed', 'was-plain', 'purged', 'scope', 'former-scope', 'referred'])),
-  /** The command that rotates or replaces it, quoted for a POSIX shell. */
+  /** The command that rotates or replaces the secret, quoted for a POSIX shell. */
   command: z.string(),
 });
 export type Exposed = z.infer<typeof zExposed>;
 
 const zExposure = pageOf(zExposed).extend({
-  /** What this page could not see, as sentences. */
+  /** Sentences that describe what could not be checked for this page. */
   limits: z.array(z.string()),
 });
 
 export const EXPOSURE_OPERATIONS = [
   operation('GET /exposure', {
     summary:
-      'Lists the present secrets that a user or a minion may know. A page may be empty and still have a `next_cursor`, and two pages may name the same secret',
+      'Lists the current secrets that a user or a minion may know. An empty page can still have a `next_cursor`, and a secret can appear on several pages',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
@@ -37,17 +37,18 @@ export const EXPOSURE_OPERATIONS = [
         .string()
         .refine(
           (ids) => ids.split(',').every((id) => zCollectionId.safeParse(id).success),
-          'must be ids of collections',
+          'must be a list of collection IDs',
         )
         .optional(),
       cursor: zCursor.optional(),
     }),
     answer: zExposure,
     fields: {
-      user: 'The user, as history and audit log name them. Not with a minion.',
-      master: 'The master of the minion.',
-      minion_id: 'The minion, which may be deleted.',
-      collections: 'Former collections of the minion that its history lacks, separated by commas.',
+      user: 'The user, as named in the history and the audit log. Cannot be combined with a minion.',
+      master: "The minion's master.",
+      minion_id: 'The minion, even a deleted one.',
+      collections:
+        'Comma-separated collections that the minion once belonged to but that are missing from its history.',
     },
     example: { query: { master: 'salt-west', minion_id: 'web-1.example' } },
   }),

@@ -10,8 +10,8 @@ import { OUTLINE_FIELDS, zPillarCreate, zPillarView } from './pillars.ts';
 const MAX_TICK = Number.MAX_SAFE_INTEGER;
 const zTick = int({ min: 1, max: MAX_TICK });
 /** A tick in a path or a query string. */
-export const zTickText = z.string().regex(/^[1-9][0-9]{0,14}$/u, 'must be a clock: digits, from 1');
-/** A moment of the past: a clock, or a time. */
+export const zTickText = z.string().regex(/^[1-9][0-9]{0,14}$/u, 'must be a clock (a positive integer)');
+/** A point in the past, given as a clock or a time. */
 export const zPast = z.union(
   [int({ min: 0, max: MAX_TICK }), zTimeAsked],
   'must be a clock or an RFC 3339 time',
@@ -21,12 +21,12 @@ const zPid = z.string().min(1, 'pid is empty').max(128, 'pid is too long');
 /** Path of `GET /pillars/{pid}/versions/{tick}`. */
 export const zVersionPath = z.strictObject({ pid: zPid, tick: zTickText });
 
-/** `GET /pillars/{pid}/diff`; without `to` the newest version. */
+/** `GET /pillars/{pid}/diff`. `to` defaults to the newest version. */
 export const zDiffQuery = z.strictObject({ from: zTickText.optional(), to: zTickText.optional() });
 
-/** What differs at one place; without `before` it was added, without `after` removed. */
+/** A difference at one path. Additions have no `before`, and removals have no `after`. */
 export const zChange = z.strictObject({
-  /** JSON Pointer (RFC 6901); empty: the whole value. */
+  /** A JSON Pointer (RFC 6901). Empty for the whole value. */
   path: z.string(),
   before: zValue.optional(),
   after: zValue.optional(),
@@ -43,12 +43,12 @@ export const zPillarVersion = z.strictObject({
   value: secretField(zValue, secretIfMarked),
   is_secret: z.boolean(),
   ...OUTLINE_FIELDS,
-  /** Its value is gone for good, and shown as null. */
+  /** Whether the value was permanently removed. It is then shown as null. */
   purged: z.boolean(),
   by: z.string(),
   at: zTime,
   clock: int(),
-  /** Only in `GET /pillars/{pid}/versions`, and below it. */
+  /** Only in `GET /pillars/{pid}/versions` and its subpaths. */
   reason: z.string().optional(),
 });
 export const zPillarVersions = pageOf(zPillarVersion);
@@ -59,15 +59,18 @@ export const zPillarDiff = z.strictObject({
   pid: z.string(),
   from: zVersionMeta,
   to: zVersionMeta,
-  /** Whether the value changed. For a secret: whether it was sealed anew. Null: unknown, because a value was purged. */
+  /** Whether the value changed or, for a secret, was encrypted again. Null if a value was purged. */
   value_changed: z.boolean().nullable(),
-  /** Never of a whole secret. If a version has `hidden`, they compare outlines: another id is another secret. */
+  /**
+   * Empty for a whole secret. If a version has `hidden`, outlines are compared, and a different ID means a different
+   * secret.
+   */
   changes: z.array(zChange),
-  /** There are more than are shown. */
+  /** Whether some changes were omitted. */
   changes_more: z.boolean(),
 });
 
-/** `POST /pillars/{pid}/restore`: the value of that version, where the pillar stands now. */
+/** `POST /pillars/{pid}/restore`. Restores that version's value at the pillar's current target. */
 export const zPillarRestore = z.strictObject({ tick: zTick });
 
 /** `POST /pillars/{pid}/replace`: the new value of a secret. */
@@ -77,15 +80,15 @@ export const zPillarReplace = z.strictObject({ value: secretField(zValue) });
 export const zPillarRename = z.strictObject({ name: zPillarName });
 
 /**
- * `POST /pillars/{pid}/move`. The target is as in `POST /pillars`, except for tasks and templates, whose pillars a
- * schema checks as a whole.
+ * `POST /pillars/{pid}/move`. The target is specified as in `POST /pillars`. Tasks and templates are excluded, because
+ * their pillars are validated together against a schema.
  */
 export const zPillarMove = zPillarCreate
   .pick({ tgt_id: true, minion_id: true, master: true, collection_id: true, env: true })
   .extend({
     tgt_type: z.enum(
       ['root', 'collection', 'minion'],
-      'must be "root", "collection" or "minion"; pillars of tasks and templates are checked against a schema and do not move there',
+      'must be "root", "collection" or "minion"; pillars cannot be moved to tasks or templates, which are checked against a schema',
     ),
   });
 
@@ -99,12 +102,12 @@ export const zScopeRestore = z.strictObject({
   dry_run: z.boolean('must be true or false').optional(),
   pids: z
     .array(zPid)
-    .min(1, 'names no pillar')
+    .min(1, 'must list at least one pillar')
     .max(LIMITS.batchPillars, `more than ${LIMITS.batchPillars} pillars`)
     .optional(),
-  /** Changes of one part. */
+  /** The maximum number of changes in one part. */
   limit: int({ min: 1, max: LIMITS.batchPillars }).optional(),
-  /** Goes on where a part ended; `at` is the one of the first part then. */
+  /** Continues after the previous part. `at` must then be the value returned for the first part. */
   cursor: zCursor.optional(),
 });
 
@@ -123,9 +126,9 @@ export const zScopeRestored = z.strictObject({
   update: z.array(z.strictObject({ pid: z.string(), name: z.string(), version: int(), now: int() })),
   delete: z.array(z.strictObject({ pid: z.string(), name: z.string(), now: int() })),
   unchanged: int(),
-  /** While there are any, nothing is restored; `pids` can leave them out. */
+  /** Any conflict blocks the whole restore. Use `pids` to exclude the conflicting pillars. */
   conflicts: z.array(z.strictObject({ pid: z.string(), name: z.string(), reason: z.enum(SCOPE_CONFLICTS) })),
-  /** More is left: the next part. A part can be empty. */
+  /** The cursor for the next part, if there is one. A part can be empty. */
   next_cursor: zCursor.nullable(),
 });
 
@@ -133,14 +136,14 @@ export const zScopeRestored = z.strictObject({
 export const zRetention = z.strictObject({
   keep_versions: int().nullable(),
   keep_days: int().nullable(),
-  /** Milliseconds between two runs; 0: only when asked. */
+  /** The interval between runs. With 0, retention runs only on request. */
   run_ms: int(),
 });
 
-/** `POST /history/retention`: one run now, for as long as a request may take. */
+/** `POST /history/retention`. Runs retention now, until the request's time limit. */
 export const zRetentionRun = z.strictObject({
   removed: int(),
-  /** False: it goes on with the next run. */
+  /** If false, the next run continues the work. */
   finished: z.boolean(),
 });
 
@@ -157,7 +160,7 @@ export const HISTORY_OPERATIONS = [
     example: { params: { pid: '$key' }, body: { value: 'n3w' } },
   }),
   operation('POST /pillars/:pid/rename', {
-    summary: 'Renames a pillar. A secret needs `secret:reveal` too',
+    summary: 'Renames a pillar. Renaming a secret also requires `secret:reveal`',
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -168,7 +171,7 @@ export const HISTORY_OPERATIONS = [
     example: { params: { pid: '$key' }, body: { name: 'db_password' } },
   }),
   operation('POST /pillars/:pid/move', {
-    summary: 'Moves a pillar to another target. A secret needs `secret:reveal` too',
+    summary: 'Moves a pillar to another target. Moving a secret also requires `secret:reveal`',
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -183,18 +186,18 @@ export const HISTORY_OPERATIONS = [
     },
   }),
   operation('GET /pillars/:pid/versions', {
-    summary: 'Lists the versions of a pillar, the oldest first. Removed values are null',
+    summary: 'Lists the versions of a pillar, oldest first. Purged values are null',
     permission: 'estate:read',
     scope: 'target',
     query: zPageQuery.extend({
       order: z.enum(['oldest', 'newest'], 'must be "oldest" or "newest"').optional(),
     }),
     answer: zPillarVersions,
-    fields: { order: '`newest`: the newest version first.' },
+    fields: { order: '`newest`: list the newest version first.' },
     example: { params: { pid: '$motd' }, query: { limit: '10' } },
   }),
   operation('GET /pillars/:pid/versions/:tick', {
-    summary: 'Shows one version of a pillar, also of a deleted one',
+    summary: 'Shows one version of a pillar, even a deleted pillar',
     permission: 'estate:read',
     scope: 'target',
     params: zVersionPath,
@@ -202,8 +205,7 @@ export const HISTORY_OPERATIONS = [
     example: { params: { pid: '$key', tick: '$key_clock' } },
   }),
   operation('GET /pillars/:pid/diff', {
-    summary:
-      'Shows what differs between two versions. For a secret, it shows only whether the encrypted value changed',
+    summary: 'Compares two versions. For a secret, it shows only whether the encrypted value changed',
     permission: 'estate:read',
     scope: 'target',
     query: zDiffQuery,
@@ -215,7 +217,7 @@ export const HISTORY_OPERATIONS = [
     example: { params: { pid: '$key' }, query: { from: '$key_clock' } },
   }),
   operation('POST /pillars/:pid/restore', {
-    summary: 'Restores the value of an earlier version, as a new one. It also restores a deleted pillar',
+    summary: "Restores an earlier version's value as a new version. This also restores a deleted pillar",
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -223,7 +225,7 @@ export const HISTORY_OPERATIONS = [
     body: zPillarRestore,
     ifMatch: '/pillars/:pid',
     conditions: {
-      'If-Match': 'The ETag that was read. Required unless the pillar is deleted.',
+      'If-Match': "The pillar's ETag. Required unless the pillar is deleted.",
       'If-None-Match': '`*`. Required if the pillar is deleted.',
     },
     answer: zPillarView,
@@ -232,7 +234,7 @@ export const HISTORY_OPERATIONS = [
   }),
   operation('POST /scopes/restore', {
     summary:
-      'Restores a whole scope as it was. A dry run shows the changes and gives the ETag that the restore needs',
+      'Restores a whole scope to an earlier state. A dry run shows the changes and returns the ETag that the restore requires',
     permission: 'pillar:write',
     scope: 'estate',
     reviewable: true,
@@ -242,21 +244,21 @@ export const HISTORY_OPERATIONS = [
     answer: zScopeRestored,
     fields: {
       pids: 'Only these pillars.',
-      pillarenv: 'The scope, as pillars show it.',
+      pillarenv: 'The scope, as shown in the `pillarenv` of its pillars.',
       limit: 'Maximum number of changes in one transaction.',
     },
     example: { body: { pillarenv: 'base', at: '2026-01-31T12:00:00.000Z', dry_run: true } },
   }),
   operation('POST /pillars/:pid/purge-history', {
-    summary: "Removes the values of a pillar's past versions for good",
+    summary: "Permanently removes the values of a pillar's past versions",
     permission: 'pillar:purge-history',
     scope: 'estate',
     example: { params: { pid: '$motd' } },
   }),
   operation('POST /pillars/:pid/purge', {
-    summary: 'Removes a pillar with all its history for good',
+    summary: 'Permanently removes a pillar and all its history',
     ifMatch: '/pillars/:pid',
-    conditions: { 'If-Match': 'The ETag that was read. Required unless the pillar is deleted.' },
+    conditions: { 'If-Match': "The pillar's ETag. Required unless the pillar is deleted." },
     permission: 'pillar:purge-history',
     scope: 'estate',
     reviewable: true,

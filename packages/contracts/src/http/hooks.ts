@@ -20,10 +20,8 @@ export const zGenerationCreate = z
   .strictObject({ all: z.boolean('must be true or false').optional() })
   .optional();
 
-/** Path of one generation. */
 export const zGenerationPath = z.strictObject({ id: zTime });
 
-/** Path of the policies of a minion. */
 export const zPoliciesPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
 /** `GET /hooks/runs` */
@@ -33,7 +31,6 @@ export const zHookRunsQuery = z.strictObject({
   cursor: zCursor.optional(),
 });
 
-/** Path of the hooks of an event. */
 export const zHookPath = z.strictObject({ event: zHookEventName });
 
 export const HOOK_OPERATIONS = [
@@ -43,11 +40,11 @@ export const HOOK_OPERATIONS = [
     scope: 'estate',
     body: zGenerationCreate,
     status: 202,
-    fields: { all: 'Write all policies, changed or not.' },
+    fields: { all: 'Write all policies, even unchanged ones.' },
     example: { body: { all: false } },
   }),
   operation('GET /generations', {
-    summary: 'Lists generations, the newest first',
+    summary: 'Lists generations, newest first',
     permission: 'estate:read',
     scope: 'estate',
     query: zPageQuery,
@@ -69,7 +66,7 @@ export const HOOK_OPERATIONS = [
     example: { params: { id: '$generation' } },
   }),
   operation('GET /masters/:master/minions/:id/policies/diff', {
-    summary: "Shows what differs between a minion's last two compiled pillars",
+    summary: "Compares a minion's last two compiled pillars",
     permission: 'estate:read',
     scope: 'estate',
     params: zPoliciesPath,
@@ -77,7 +74,8 @@ export const HOOK_OPERATIONS = [
     example: { params: { master: 'salt-west', id: 'web-1.example' }, later: true },
   }),
   operation('GET /masters/:master/minions/:id/policies', {
-    summary: 'Shows which generation a minion is on, what waits, and which directives should report',
+    summary:
+      "Shows a minion's generation, its pending changes, and the directives that are expected to report",
     permission: 'estate:read',
     scope: 'estate',
     params: zPoliciesPath,
@@ -92,7 +90,7 @@ export const HOOK_OPERATIONS = [
     answer: zHookFolderPage,
   }),
   operation('GET /hooks/runs', {
-    summary: 'Lists runs of hooks, the newest first',
+    summary: 'Lists hook runs, newest first',
     permission: 'estate:read',
     scope: 'estate',
     query: zHookRunsQuery,
@@ -101,20 +99,20 @@ export const HOOK_OPERATIONS = [
     example: { query: { event: 'policy-generation-finished' } },
   }),
   operation('POST /hooks/:event/run', {
-    summary: 'Runs the hooks of an event by hand',
+    summary: "Runs an event's hooks manually",
     permission: 'hook:run',
     scope: 'estate',
     params: zHookPath,
     body: zHookTry,
     answer: zHookTried,
-    fields: { parameters: 'Variables of the event.' },
+    fields: { parameters: "The event's variables." },
     example: {
       params: { event: 'policy-generation-started' },
       body: { parameters: { RUDDER_GENERATION_DATETIME: '2026-01-31T12:00:00.000Z' }, dry_run: true },
     },
   }),
   operation('POST /events/:number/retry-hooks', {
-    summary: "Runs the failed hooks of a service's event again",
+    summary: "Reruns the failed hooks of a service's event",
     permission: 'hook:run',
     scope: 'estate',
     params: z.strictObject({

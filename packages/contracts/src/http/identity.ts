@@ -6,24 +6,27 @@ import { ENROLMENT_LIFETIME_MAX_S, zAudience, zWorkload, zWorkloadAlgorithm } fr
 import { pageOf, secretField, secretIfMarked, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
-/** A token of a workload: shown once, kept nowhere. */
+/** A workload's token, which is shown once and never stored. */
 export const zIdentityToken = z.strictObject({
   token: secretField(z.string()),
   jti: z.string(),
   expires_at: zTime,
 });
 
-/** `GET /identity`: whose the token is. */
+/** `GET /identity` */
 export const zIdentityView = z.strictObject({
   sub: z.string(),
   workload: zWorkload,
-  /** The enrolment it came of; null for a task's. */
+  /** The enrollment that the token came from, or null for a task's token. */
   sid: z.string().nullable(),
   jti: z.string(),
   expires_at: zTime,
 });
 
-/** `POST /identity/renew`. With an audience, a token for somebody else; with a minion, a master's for one of its own. */
+/**
+ * `POST /identity/renew`. `audience` requests a token for a third party, and a master can set `minion` to get a token
+ * for one of its minions.
+ */
 export const zIdentityRenew = z
   .strictObject({
     audience: zAudience.optional(),
@@ -33,13 +36,13 @@ export const zIdentityRenew = z
   })
   .optional();
 
-/** `POST /identity/enrol`: the first token of a host that came with a one-time token. */
+/** `POST /identity/enrol`. The first token of a host that presented a one-time token. */
 export const zIdentityEnrolled = zIdentityToken.extend({
   workload: zWorkload,
   key: secretField(z.string()).optional(),
 });
 
-/** One pillar as a workload gets it: opened. */
+/** A pillar as a workload receives it, with secrets decrypted. */
 const zOwnPillar = z.strictObject({
   name: z.string(),
   tgt_type: zTgtType,
@@ -50,7 +53,7 @@ const zOwnPillar = z.strictObject({
 /** `GET /identity/pillars`. A task gets its template's pillars, then its own, all read at one moment. */
 export const zOwnPillars = z.strictObject({
   items: z.array(zOwnPillar),
-  /** The names of the pillars that are hidden or have references. Only a minion's merge gives these. */
+  /** The names of pillars that are hidden or contain references. Only a minion's merge can resolve these. */
   left_out: z.array(z.string()).optional(),
   clock: int(),
 });
@@ -63,7 +66,7 @@ export const zEnrolmentCreate = z
   .strictObject({ expires_in_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }).optional() })
   .optional();
 
-/** A one-time token: shown once. `id` is what is deleted among the master's tokens when the host is lost. */
+/** A one-time token, which is shown once. If the host is lost, revoke `id` from the master's tokens. */
 export const zEnrolment = z.strictObject({
   id: z.string(),
   token: secretField(z.string()),
@@ -72,7 +75,7 @@ export const zEnrolment = z.strictObject({
 
 export const IDENTITY_OPERATIONS = [
   operation('GET /identity', {
-    summary: 'Shows whose identity the token is',
+    summary: 'Shows the identity that the token belongs to',
     permission: 'identity:self',
     scope: 'none',
     audited: { verb: 'get' },
@@ -80,7 +83,7 @@ export const IDENTITY_OPERATIONS = [
     example: { bearer: '$task_token' },
   }),
   operation('POST /identity/renew', {
-    summary: 'Creates the next token of the workload, or one for another audience',
+    summary: "Renews a workload's token, or issues one for another audience",
     permission: 'identity:self',
     scope: 'none',
     idempotency: 'refused',
@@ -89,7 +92,7 @@ export const IDENTITY_OPERATIONS = [
       audience: 'Audience of the new token. Default: Colonnade.',
       algorithm: 'Signature algorithm for another audience. Default: `EdDSA`.',
       minion: 'The minion that gets the token. Only a master may set it.',
-      task: 'For masters only: a task of `GET /identity/tasks`. Its `identity` block sets audience and algorithm.',
+      task: 'For masters only: a task from `GET /identity/tasks`. Its `identity` block sets the audience and algorithm.',
     },
     answer: zIdentityToken,
     status: 201,
@@ -104,7 +107,7 @@ export const IDENTITY_OPERATIONS = [
     answer: zIdentityEnrolled,
     fields: {
       secret:
-        'Random text that the host has chosen. The answer then has a lasting `key`, and the request can be repeated.',
+        'A random string chosen by the host. If set, the response includes a long-lived `key`, and the request can be retried.',
     },
     status: 201,
     example: { bearer: '$enrolment_token', keep: { master_token: 'token' } },
@@ -117,7 +120,7 @@ export const IDENTITY_OPERATIONS = [
     ],
   }),
   operation('POST /identity/token', {
-    summary: 'Exchanges the lasting key of a host for a token of 15 minutes',
+    summary: "Exchanges a host's long-lived key for a 15-minute token",
     permission: 'identity:enrol',
     scope: 'none',
     idempotency: 'refused',
@@ -156,7 +159,7 @@ export const IDENTITY_OPERATIONS = [
   }),
   operation('GET /identity/tasks', {
     summary:
-      'Lists the active tasks whose tokens the calling master delivers, each with the minions of that master',
+      "Lists the active tasks whose tokens the calling master delivers, with that master's minions in each",
     permission: 'identity:minions',
     scope: 'none',
     query: zPageQuery,

@@ -25,20 +25,23 @@ import { zServiceCreate } from './services.ts';
 import { taskTargets, zTaskState } from './tasks.ts';
 import { zTemplateUpdate } from './templates.ts';
 
-/** Media types of an import and an export: a stream of YAML documents, or of JSON texts, one to a line. */
+/** The media types for imports and exports: a stream of YAML documents, or newline-delimited JSON. */
 export const BULK_MEDIA_TYPES = { yaml: 'application/yaml', json: 'application/x-ndjson' } as const;
 export type BulkFormat = keyof typeof BULK_MEDIA_TYPES;
 
-/** The first and the last record of an export. An import needs none, but one that begins as an export ends as one, from version 2 on. */
+/**
+ * The first and last record of an export. It is optional in an import, but since version 2, a file that starts with one
+ * must also end with one.
+ */
 export const zEstateRecord = z.strictObject({
   kind: z.literal('estate'),
   version: int({ min: 1, max: 2 }),
-  /** The clock at the export. It is only for people to read. */
+  /** The clock at the time of the export, for information only. */
   clock: int().optional(),
   incarnation: z.string().max(64).optional(),
-  /** At the end of an export: how many records stand between its first and this one. */
+  /** In the closing record: the number of records between the opening record and this one. */
   records: int().optional(),
-  /** At the end of an export: pillars of adopted records, which no import can make. */
+  /** In the closing record: the number of adopted pillars that were skipped because an import cannot recreate them. */
   left_out: int().optional(),
 });
 
@@ -48,7 +51,7 @@ export const zCollectionRecord = z.strictObject({
   name: zCollectionName,
   parent_id: zCollectionId.nullable().optional(),
   owner: zUserSub.optional(),
-  /** Left out: a rule that is there stays; null: there is none from now on. */
+  /** If omitted, an existing rule is kept. Null removes the rule. */
   rule: zCollectionRule.nullable().optional(),
 });
 
@@ -66,7 +69,7 @@ export const zMinionRecord = z.strictObject({
   ...zMinionPut.partial().shape,
 });
 
-/** What a minion has told of itself. Without a minion of that name it waits for somebody to accept it. */
+/** The facts that a minion has reported about itself. If the minion is not registered, it becomes pending. */
 export const zInventoryRecord = z.strictObject({
   kind: z.literal('inventory'),
   master: zMasterId,
@@ -76,7 +79,7 @@ export const zInventoryRecord = z.strictObject({
 
 export const zTemplateRecord = zTemplateUpdate.extend({ kind: z.literal('template'), id: zNewTemplateId });
 
-/** A task as it is, also one that has ended. Minions and collections of it may be gone. */
+/** A task in any state, including ended. Its minions and collections may no longer exist. */
 export const zTaskRecord = z.strictObject({
   kind: z.literal('task'),
   id: zTaskId,
@@ -88,29 +91,29 @@ export const zTaskRecord = z.strictObject({
   delivery: zTaskDelivery.optional(),
 });
 
-/** A service and its event types. Its hosts must enrol again, since their credentials are not exported. */
+/** A service and its event types. Its hosts must enroll again, since their credentials are not exported. */
 export const zServiceRecord = zServiceCreate.extend({ kind: z.literal('service') });
 
 /**
- * As in `POST /pillars`. A secret is plain and is sealed on its way in, or comes as it was exported, `$enc`. An exported
- * outline has its `$enc` as `value`.
+ * Like the body of `POST /pillars`. A secret is either plaintext, which the import encrypts, or an exported `$enc`
+ * object. An exported outline has its `$enc` in `value`.
  */
 export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
   kind: z.literal('pillar'),
-  /** With tgt_type task_tpl: whose defaults; the caller's, when it is left out. */
+  /** For `tgt_type: task_tpl`, the user that the defaults belong to. Defaults to the caller. */
   user: zUserSub.optional(),
-  /** With a sealed value: the order of its keys, as it was exported. */
+  /** The exported key order of an encrypted value. */
   key_order: z.string().regex(KEY_ORDER, 'is not from an export').optional(),
 });
 
-/** The schema of a pillar. Without a collection, it stands in `base`. */
+/** A pillar's schema. Without a collection, it belongs to `base`. */
 export const zSchemaRecord = zSchemaDemands.extend({
   kind: z.literal('schema'),
   collection_id: zCollectionId.optional(),
   name: zPillarName,
 });
 
-/** One record of an import or an export. The records that it names must be in the estate, or come before it. */
+/** One record of an import or export. Any records that it refers to must already exist or come earlier in the file. */
 export const zBulkRecord = z.discriminatedUnion(
   'kind',
   [
@@ -128,25 +131,25 @@ const zFlag = z.enum(['true', 'false'], 'must be true or false');
 export const zImportQuery = z.strictObject({
   dry_run: zFlag.optional(),
   effects: zFlag.optional(),
-  /** The value that a dry run gave. The import is refused (412) unless it makes exactly those changes. */
+  /** The value returned by a dry run. The import fails with 412 unless it makes exactly the same changes. */
   confirm: z
     .string()
     .regex(/^[0-9a-f]{64}$/u, 'is not from a dry run')
     .optional(),
-  /** A secret that is there gets the value in the file, sealed anew; otherwise that is refused. */
+  /** Allows the file to replace existing secrets, which is otherwise refused. */
   replace_secrets: zFlag.optional(),
-  /** The media type says it too; when both are there they must agree. */
+  /** Must agree with the media type if both are given. */
   format: z.enum(['yaml', 'json']).optional(),
 });
 
 const zCounts = z.strictObject({ created: int(), updated: int(), unchanged: int() });
 
-/** What an import does, or would do. */
+/** The changes that an import made, or would make. */
 export const zImportReport = z.strictObject({
   dry_run: z.boolean(),
-  /** Nothing of the file is refused. */
+  /** True if no record in the file was rejected. */
   acceptable: z.boolean(),
-  /** Names exactly these changes on exactly this state of what they touch. */
+  /** Identifies these changes and the state of the records that they affect. */
   confirm: z.string(),
   /** For a dry run, the clock of the estate that was compared. For a real import, the clock after it. */
   clock: int(),
@@ -178,7 +181,7 @@ export const zImportReport = z.strictObject({
         'schema',
       ]),
       op: z.enum(['create', 'update']),
-      /** `scope name` of a pillar, the id of the others. */
+      /** `scope name` for a pillar, and the ID for other records. */
       key: z.string(),
       is_secret: z.boolean().optional(),
       before: secretField(zValue, secretIfMarked).optional(),
@@ -188,7 +191,7 @@ export const zImportReport = z.strictObject({
     }),
   ),
   diff_more: z.boolean(),
-  /** The first hundred records that a dry run refuses. */
+  /** The first 100 records that a dry run rejects. */
   problems: z.array(
     z.strictObject({
       line: int(),
@@ -198,7 +201,7 @@ export const zImportReport = z.strictObject({
       detail: z.string(),
     }),
   ),
-  /** What may not be stored as it was meant: at most a hundred warnings, those of secrets first. */
+  /** Up to 100 warnings about values that may not be stored as intended. Warnings about secrets come first. */
   warnings: z.array(z.strictObject({ line: int(), detail: z.string() })),
   /** With `effects=true`, if no record is refused. */
   effects: zEffects.optional(),
@@ -208,20 +211,20 @@ export type ImportReport = z.output<typeof zImportReport>;
 /** `GET /export` */
 export const zExportQuery = z.strictObject({
   format: z.enum(['yaml', 'json']).optional(),
-  /** `sealed`: as they are stored, for which the caller must be allowed to reveal; `omit`: left out. */
+  /** `sealed` exports secrets as they are stored, and requires permission to reveal them. `omit` leaves them out. */
   secrets: z.enum(['sealed', 'omit']).optional(),
 });
 
 export const BULK_OPERATIONS = [
   operation('POST /import', {
-    summary: 'Imports many records, all or nothing',
+    summary: 'Imports many records atomically',
     permission: 'pillar:write',
     scope: 'estate',
     reviewable: true,
     audited: { resource: 'pillars', subresource: 'import' },
     query: zImportQuery,
     answer: zImportReport,
-    fields: { effects: 'With `dry_run`: also show what changes for the minions. Default: `false`.' },
+    fields: { effects: 'With `dry_run`, also show the effects on minions. Default: `false`.' },
     accepts: Object.values(BULK_MEDIA_TYPES),
     example: {
       query: { dry_run: 'true' },
@@ -232,7 +235,7 @@ export const BULK_OPERATIONS = [
     },
   }),
   operation('GET /export', {
-    summary: 'Exports the estate of one moment. Secrets need `secret:reveal` too',
+    summary: 'Exports a consistent snapshot of the estate. Exporting secrets also requires `secret:reveal`',
     permission: 'estate:read',
     scope: 'estate',
     audited: { resource: 'pillars', subresource: 'export' },

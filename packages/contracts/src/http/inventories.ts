@@ -7,22 +7,22 @@ import { operation } from './operation.ts';
 
 const CONTROL = /[\u0000-\u001f\u007f-\u009f\u2028\u2029]/u;
 
-/** One line of text; it may become a variable of a hook. */
+/** Allows only a single line, because the value may be passed to a hook in an environment variable. */
 function line(what: string) {
   return z
     .string(`${what} must be text`)
-    .refine((s) => s.isWellFormed(), `${what} holds a lone surrogate`)
+    .refine((s) => s.isWellFormed(), `${what} contains a lone surrogate`)
     .refine((s) => Buffer.byteLength(s) <= LIMITS.inventoryTextBytes, `${what} is too long`)
-    .refine((s) => !CONTROL.test(s), `${what} holds a control character`);
+    .refine((s) => !CONTROL.test(s), `${what} contains a control character`);
 }
 
 const zAddress = z.union([z.ipv4(), z.ipv6()], 'must be an IPv4 or IPv6 address');
 const zAddresses = z.array(zAddress).max(LIMITS.inventoryItems, 'too many addresses');
 const zRoles = z
-  .array(line('a role').regex(/^[^,]+$/u, 'a role is empty or holds a comma'))
+  .array(line('a role').regex(/^[^,]+$/u, 'a role is empty or contains a comma'))
   .max(LIMITS.inventoryItems, 'too many roles');
 
-/** What a minion tells of itself. What is not told is absent. */
+/** The facts that a minion reports about itself. */
 export const zInventoryFacts = z.strictObject({
   hostname: line('hostname').optional(),
   os: z
@@ -36,7 +36,6 @@ export const zInventoryFacts = z.strictObject({
   ips: zAddresses.optional(),
   agent_type: line('agent_type').optional(),
   roles: zRoles.optional(),
-  /** Whatever else is worth keeping. */
   properties: zValue.optional(),
 });
 export type InventoryFacts = z.infer<typeof zInventoryFacts>;
@@ -68,7 +67,6 @@ export const zInventoryQuery = z.strictObject({
   cursor: zCursor.optional(),
 });
 
-/** Path of everything about one inventory. */
 export const zInventoryPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
 export const INVENTORY_OPERATIONS = [
@@ -84,10 +82,10 @@ export const INVENTORY_OPERATIONS = [
       hostname: 'Fully qualified host name.',
       os: 'Operating system: `name`, `version`, `service_pack`, `string`.',
       ips: 'IPv4 and IPv6 addresses.',
-      agent_type: 'Kind of the agent. Hooks get `salt` if it is missing.',
-      properties: 'Any other JSON. No secrets.',
-      minion_id: 'The minion that reports.',
-      roles: 'Roles of the minion, without commas.',
+      agent_type: 'Type of agent. If omitted, hooks get `salt`.',
+      properties: 'Any other JSON data. Do not include secrets.',
+      minion_id: 'The reporting minion.',
+      roles: "The minion's roles. A role cannot contain a comma.",
     },
     example: {
       body: {
@@ -122,7 +120,7 @@ export const INVENTORY_OPERATIONS = [
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('DELETE /masters/:master/minions/:id/inventory', {
-    summary: 'Deletes an inventory. A pending minion is refused with it',
+    summary: 'Deletes an inventory. If the minion is pending, this rejects it',
     permission: 'minion:write',
     scope: 'target',
     params: zInventoryPath,

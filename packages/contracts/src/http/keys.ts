@@ -4,44 +4,44 @@ import { KEY_STATES } from '../kms-keys.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
-/** One version of a key of the KMS, without the key. */
+/** One version of a crypto-kms key, without the key material. */
 export const zKeyVersionView = z.strictObject({
   name: z.string(),
-  /** What it is for: values of pillars, or identities of workloads. */
+  /** `seal` keys encrypt pillar values, and `sign` keys sign workload identities. */
   purpose: z.enum(['seal', 'sign']),
   version: int({ min: 1 }),
-  /** What `$enc` of a sealed value names it by; a token names the key that was derived from it. */
+  /** The ID that an encrypted value's `$enc` refers to. Tokens refer to a key derived from this version instead. */
   kid: z.string(),
   state: z.enum(KEY_STATES),
-  /** Or verifies. False below the least version, and when it is destroyed. */
+  /** Whether the version can decrypt or verify. False if it is below the minimum version or destroyed. */
   opens: z.boolean(),
-  /** Values stored under it: pillars, all their versions, and what imports have staged. */
+  /** The number of values encrypted with this version, including past versions of pillars and staged imports. */
   values: int({ min: 0 }),
-  /** At most so many encryptions were done with it; 2^32 are the limit. */
+  /** An upper bound on the number of encryptions with this version. The limit is 2^32. */
   encryptions: int({ min: 0 }),
   created_at: zTime,
-  /** From then on it seals, or signs. */
+  /** When the version starts being used to encrypt or sign. */
   active_from: zTime,
   destroyed_at: zTime.nullable(),
-  /** A destroyed one can be taken back until then. */
+  /** A destroyed version can be restored until this time. */
   erased_after: zTime.nullable(),
 });
 export const zKeyVersionPage = pageOf(zKeyVersionView);
 
-/** One version of a key, of which something is asked. */
+/** A request body that selects one version of a key. */
 export const zKeyVersionAsk = z.strictObject({
   version: int({ min: 1, max: 999_999 }),
 });
 
-/** How far the stored values of a key are brought under the version that seals. */
+/** The progress of rewrapping stored values with a key's active version. */
 export const zRewrapView = z.strictObject({
   name: z.string(),
   state: z.enum(['idle', 'running']),
-  /** The version that seals. */
+  /** The active version. */
   kid: z.string(),
-  /** Values under older versions now. */
+  /** The number of values that still use older versions. */
   left: int({ min: 0 }),
-  /** The run under way, or the last one. Null: there was none. */
+  /** The current or most recent run, or null if there has been none. */
   run: z
     .strictObject({
       by: z.string(),
@@ -50,7 +50,7 @@ export const zRewrapView = z.strictObject({
       updated_at: zTime,
       finished_at: zTime.nullable(),
       rewrapped: int({ min: 0 }),
-      /** Values that do not open in their place. */
+      /** The number of values that could not be decrypted. */
       failed: int({ min: 0 }),
     })
     .nullable(),
@@ -65,7 +65,7 @@ export const KEY_OPERATIONS = [
     answer: zKeyVersionPage,
   }),
   operation('POST /keys/:name/rotate', {
-    summary: 'Creates the next version of a key. It is used a minute later',
+    summary: 'Creates the next version of a key, which becomes active a minute later',
     permission: 'key:write',
     scope: 'estate',
     answer: zKeyVersionView,
@@ -104,7 +104,7 @@ export const KEY_OPERATIONS = [
     example: { params: { name: 'pillars' }, body: { version: 1 }, refused: 409 },
   }),
   operation('POST /keys/:name/undestroy', {
-    summary: 'Restores a destroyed version of a key that is not erased yet',
+    summary: 'Restores a destroyed version of a key, unless it has already been erased',
     permission: 'key:write',
     scope: 'estate',
     body: zKeyVersionAsk,

@@ -12,7 +12,7 @@ const zEnvs = z
   .refine((envs) => new Set(envs).size === envs.length, 'an environment is listed twice');
 const zOnUnknownMinion = z.enum(['register', 'refuse'], 'must be "register" or "refuse"');
 const zServe = z.enum(['live', 'generation']);
-/** Seconds a master's token lives; the bounds are those of crypto-kms. */
+/** The lifetime of a master's token in seconds, with the same bounds as in crypto-kms. */
 const zTokenLifetime = int({ min: 60, max: 366 * 86400 });
 
 /** `POST /masters` */
@@ -35,29 +35,29 @@ export const zMasterView = z.strictObject({
   id: z.string(),
   envs: z.array(z.string()),
   on_unknown_minion: zOnUnknownMinion,
-  /** Absent: `live`. */
+  /** Defaults to `live`. */
   serve: zServe.optional(),
-  /** jti of the tokens that are valid now. */
+  /** The `jti` of each token that is currently valid. */
   token_ids: z.array(z.string()),
   clock: int(),
   etag: z.string(),
 });
 export const zMasterPage = pageOf(zMasterView);
 
-/** A master's token: shown once, kept nowhere. */
+/** A master's token, which is shown once and never stored. */
 export const zMasterToken = z.strictObject({
   jti: z.string(),
   token: secretField(z.string()),
   expires_at: zTime,
 });
 
-/** What a Salt admin needs to connect this master: shown once. */
+/** Includes the credentials that a Salt admin needs to connect this master. They are shown only once. */
 export const zMasterCreated = zMasterView.extend({
   token: zMasterToken,
   bridge: z.strictObject({
     redis_user: z.string(),
     redis_password: secretField(z.string()),
-    /** For `ACL SETUSER <redis_user> …`, or joined with blanks in an aclfile; the password only as its hash. */
+    /** Arguments for `ACL SETUSER <redis_user> …`, or join them with spaces for an aclfile. The password is hashed. */
     redis_acl_rules: secretField(z.array(z.string())),
     /** The master's option `bridge_key`, if the installation has a sealed bridge. */
     bridge_key: z.string().optional(),
@@ -69,14 +69,14 @@ export const zMasterTokenCreate = z.strictObject({ token_lifetime_s: zTokenLifet
 
 export const MASTER_OPERATIONS = [
   operation('POST /masters', {
-    summary: 'Registers a logical master. Its token and its Redis user are shown once',
+    summary: 'Registers a logical master. Its token and Redis credentials are shown only once',
     permission: 'master:write',
     scope: 'estate',
     idempotency: 'refused',
     body: zMasterCreate,
     answer: zMasterCreated,
     status: 201,
-    fields: { id: 'Id of the master.' },
+    fields: { id: 'ID of the master.' },
     example: { body: { id: 'salt-west', envs: ['prod'] } },
     moreExamples: [{ body: { id: 'salt-north' } }, { body: { id: 'salt-south' } }],
   }),
@@ -96,7 +96,7 @@ export const MASTER_OPERATIONS = [
     example: { params: { id: 'salt-west' } },
   }),
   operation('PUT /masters/:id', {
-    summary: 'Changes the environments of a master, and what happens to unknown minions',
+    summary: "Changes a master's environments and how it handles unknown minions",
     permission: 'master:write',
     scope: 'estate',
     reviewable: true,
@@ -109,14 +109,14 @@ export const MASTER_OPERATIONS = [
     },
   }),
   operation('DELETE /masters/:id', {
-    summary: 'Deletes a master that has no minions, and revokes its tokens. Its Redis user stays',
+    summary: 'Deletes a master that has no minions, and revokes its tokens. Its Redis user is not removed',
     permission: 'master:write',
     scope: 'estate',
     ifMatch: '/masters/:id',
     example: { params: { id: 'salt-west' } },
   }),
   operation('POST /masters/:id/tokens', {
-    summary: 'Creates another token of a master, shown once',
+    summary: 'Creates another token for a master. The token is shown only once',
     permission: 'master:write',
     scope: 'estate',
     idempotency: 'refused',
@@ -126,13 +126,13 @@ export const MASTER_OPERATIONS = [
     example: { params: { id: 'salt-west' }, body: { token_lifetime_s: 86400 }, keep: { jti: 'jti' } },
   }),
   operation('DELETE /masters/:id/tokens/:jti', {
-    summary: 'Revokes a token of a master',
+    summary: "Revokes one of a master's tokens",
     permission: 'master:write',
     scope: 'estate',
     example: { params: { id: 'salt-west', jti: '$jti' } },
   }),
   operation('POST /masters/:id/enrolments', {
-    summary: 'Creates a one-time token, with which a host of the master gets its identity',
+    summary: "Creates a one-time token that one of the master's hosts can exchange for its identity",
     permission: 'master:write',
     scope: 'estate',
     idempotency: 'refused',

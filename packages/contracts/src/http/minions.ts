@@ -5,7 +5,7 @@ import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { pageOf, zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
 
-/** `PUT /masters/{master}/minions/{id}`: direct memberships in their order, a later one wins. */
+/** `PUT /masters/{master}/minions/{id}`. Lists the direct memberships in merge order, so later ones win. */
 export const zMinionPut = z.strictObject({
   collections: z
     .array(zCollectionId)
@@ -16,9 +16,9 @@ export const zMinionPut = z.strictObject({
 export const zMinionView = z.strictObject({
   master: z.string(),
   id: z.string(),
-  /** By name, in their order. */
+  /** The explicit memberships, in merge order. */
   collections: z.array(z.string()),
-  /** By rule, before those by name; absent: none. */
+  /** The memberships that come from rules, if any. They are merged before the explicit ones. */
   rule_collections: z.array(z.string()).optional(),
   registered_by: z.string(),
   clock: int(),
@@ -37,13 +37,12 @@ const zAllMinionsQuery = z.strictObject({
   search: z
     .string()
     .max(512, 'is longer than 512 characters')
-    .refine((text) => !/\p{Cc}/u.test(text), 'holds a control character')
+    .refine((text) => !/\p{Cc}/u.test(text), 'contains a control character')
     .optional(),
   master: zMasterId.optional(),
   ...zMinionQuery.shape,
 });
 
-/** Path of everything about one minion. */
 export const zMinionPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
 /** `POST /masters/{master}/minions/{id}/move` */
@@ -54,10 +53,12 @@ export const zMinionMove = z
     message: 'give a new master, a new id, or both',
   });
 
-/** The memberships that a minion had from one clock on. */
+/** A minion's memberships, starting at a given clock. */
 const zMinionState = z.strictObject({
   clock: int(),
-  /** `known`: the oldest state that is kept. `gap`: the history lacks what happened before it. */
+  /**
+   * `known` marks the oldest retained state. `gap` means that changes before this state are missing from the history.
+   */
   op: z.enum(['known', 'update', 'delete', 'gap']),
   collections: z.array(z.string()),
   rule_collections: z.array(z.string()),
@@ -79,7 +80,7 @@ export const MINION_OPERATIONS = [
     answer: zMinionView,
     status: 201,
     otherStatus: 200,
-    fields: { collections: 'Collections of the minion. A later one wins.' },
+    fields: { collections: "The minion's collections, in merge order. Later ones win." },
     ifMatch: '/masters/:master/minions/:id',
     conditions: CREATE_OR_CHANGE,
     example: {
@@ -92,13 +93,13 @@ export const MINION_OPERATIONS = [
     ],
   }),
   operation('GET /minions', {
-    summary: 'Lists the minions of all masters, sorted by master and id',
+    summary: 'Lists the minions of all masters, sorted by master and ID',
     permission: 'estate:read',
     scope: 'target',
     query: zAllMinionsQuery,
     answer: zMinionPage,
     fields: {
-      search: 'Only minions whose id contains this text. A to Z match in either case.',
+      search: 'Only minions whose ID contains this string, ignoring ASCII case.',
       master: 'Only minions of this master.',
     },
     example: { query: { search: 'web' } },
@@ -119,7 +120,7 @@ export const MINION_OPERATIONS = [
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('GET /masters/:master/minions/:id/history', {
-    summary: 'Lists the memberships that a minion has had, oldest first. The minion may be deleted',
+    summary: "Lists a minion's membership history, oldest first, even if the minion was deleted",
     permission: 'estate:read',
     scope: 'estate',
     params: zMinionPath,
@@ -128,7 +129,7 @@ export const MINION_OPERATIONS = [
     example: { params: { master: 'salt-west', id: 'web-1.example' } },
   }),
   operation('DELETE /masters/:master/minions/:id', {
-    summary: 'Deletes a minion without pillars, if the hooks of `node-pre-deletion` agree',
+    summary: 'Deletes a minion that has no pillars, unless a `node-pre-deletion` hook vetoes it',
     permission: 'minion:write',
     scope: 'target',
     reviewable: true,
@@ -139,7 +140,7 @@ export const MINION_OPERATIONS = [
   }),
   operation('POST /masters/:master/minions/:id/move', {
     summary:
-      'Moves a minion with its pillars to another master or id. Needs `pillar:write` too, and `secret:reveal` for secrets',
+      'Moves a minion and its pillars to another master or ID. Also requires `pillar:write`, and `secret:reveal` for secrets',
     permission: 'minion:write',
     scope: 'target',
     reviewable: true,
@@ -148,7 +149,7 @@ export const MINION_OPERATIONS = [
     answer: zMinionView,
     fields: {
       master: 'The new master.',
-      id: 'The new id. For hooks and subscribers, the old id is deleted and the new one is registered or updated.',
+      id: 'The new ID. Hooks and subscribers see the old ID deleted and the new one registered or updated.',
     },
     ifMatch: '/masters/:master/minions/:id',
     example: {

@@ -12,88 +12,95 @@ export type PathParams<Path extends string> = Path extends `${string}:${infer Pa
     : never;
 
 /**
- * How far an operation looks at scoped roles. `target`: its code asks for the right to all that it shows or changes.
- * `estate`: it is about no single target, so the permission must hold for the whole estate. `none`: it shows nothing
- * of the estate.
+ * How an operation treats scoped roles.
+ * `target`: the handler checks the permission for everything that it shows or changes.
+ * `estate`: there is no single target, so the permission must cover the whole estate.
+ * `none`: the operation shows nothing from the estate.
  */
 export type OperationScope = 'target' | 'estate' | 'none';
 
 /**
- * One request that works. A test runs all examples in the order of OPERATIONS, so each may use what earlier ones made.
- * Deletions come last, in reverse order. An example that uses a kept value waits until it is there.
+ * A working request. A test runs all examples in the order of OPERATIONS, so each can use what earlier ones created.
+ * Deletions run last, in reverse order. An example that uses a kept value waits until that value is available.
  */
 export type Example = {
-  /** `$name` stands for what an earlier answer gave; see `keep`. */
+  /** `$name` is replaced with a value from an earlier response; see `keep`. */
   params?: Readonly<Record<string, string>>;
   query?: Readonly<Record<string, string>>;
-  /** A text that is `$name` and nothing else stands for what was kept, a number where that is one. */
+  /** A string that is exactly `$name` is replaced with the kept value, which can be a number. */
   body?: Readonly<Record<string, unknown>>;
   /** A body that is not JSON. */
   text?: { type: string; body: string };
-  /** Sends `If-None-Match: *`. Other examples send the present ETag if their operation has `ifMatch`. */
+  /** Sends `If-None-Match: *`. Other examples send the current ETag if their operation has `ifMatch`. */
   ifNoneMatch?: true;
-  /** Comes with this token, which was kept, in place of the reader's own. */
+  /** Sends this kept token instead of the default one. */
   bearer?: string;
-  /** Keeps a field of the answer (a path with dots) under a name, for other examples. */
+  /** Saves response fields, given as dotted paths, under names that other examples can use. */
   keep?: Readonly<Record<string, string>>;
-  /** Waits for the examples of these operations, though they stand further down. */
+  /** Waits for the examples of these operations, even though they are listed later. */
   after?: readonly string[];
-  /** Its result appears by itself, a moment after the earlier examples. */
+  /** The result appears asynchronously, shortly after the earlier examples. */
   later?: true;
-  /** What the test's estate answers instead: there it cannot be done. */
+  /** The error status to expect, because the request cannot succeed in the test estate. */
   refused?: number;
 };
 
-/** The description of an operation. Its schemas check the requests and the answers. */
+/** Describes an operation. Its schemas validate both requests and responses. */
 type Description<P, Q, B, A> = {
-  /** What it does, in a line. */
+  /** A one-line description. */
   summary: string;
-  /** `anonymous`: it needs no token. */
+  /** `anonymous` operations need no token. */
   permission: Permission | 'anonymous';
   scope: OperationScope;
   /**
-   * The operation is recorded whatever the audit policy says, and gives no answer without its record. By default every
-   * method but GET has a floor, since it changes something. A GET that shows credentials sets it, and a query with a
-   * body clears it.
+   * The operation is recorded regardless of the audit policy, and does not respond until its record is stored. This is
+   * the default for every method but GET. Set it for a GET that shows credentials, and clear it for a query with a
+   * body.
    */
   floor?: boolean;
-  /** What audit policies call it, where that does not follow from its method and its path; null: nothing. */
+  /**
+   * Overrides the names that audit policies match, which otherwise follow from the method and path. Null means none.
+   */
   audited?: { verb?: string; resource?: string | null; subresource?: string | null };
-  /** `kept`: answers are stored for repeated keys. `refused`: the answer holds a secret. Left out: `ignored`. */
+  /**
+   * `kept` stores responses for repeated keys. `refused` is for responses that contain a secret. Defaults to `ignored`.
+   */
   idempotency?: 'kept' | 'refused' | 'ignored';
-  /** A protection may hold its write. So its query also takes `propose` and `emergency`, and it may answer 202. */
+  /**
+   * A protection can hold the write, so the query also accepts `propose` and `emergency`, and the status can be 202.
+   */
   reviewable?: true;
-  /** Left out: any text. */
+  /** By default, path parameters can be any string. */
   params?: P;
   query?: Q;
   body?: B;
-  /** Left out: nothing. */
+  /** By default, the response has no body. */
   answer?: A;
-  /** The status of a success. Default: 200, or 204 when the answer has no body. */
+  /** The success status. Defaults to 200, or 204 if the response has no body. */
   status?: number;
-  /** The status of a success when the record already exists. */
+  /** The success status when the record already exists. */
   otherStatus?: number;
-  /** Media types of a body that is read as it arrives, of any size. */
+  /** The media types of a streamed request body, which can be any size. */
   accepts?: readonly string[];
-  /** Media types of an answer that is a stream. */
+  /** The media types of a streamed response. */
   answers?: readonly string[];
   /** The data of each server-sent event, by the name of the event. */
   events?: Readonly<Record<string, z.ZodType>>;
   /**
-   * The path of the record whose ETag a request sends in If-Match: the operation's own path, or its beginning.
-   * The header is required, unless `conditions` says otherwise. Commands read the ETag from this path.
+   * The path of the record whose ETag goes in If-Match: the operation's own path or a prefix of it. The header is
+   * required unless `conditions` says otherwise. The CLI reads the ETag from this path.
    */
   ifMatch?: string;
   /** Headers that only some requests need, and when. The handler checks them. */
   conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
-  /** What fields of the query and the body mean, where `field-texts.ts` does not say it. */
+  /** Descriptions of the query and body fields that `field-texts.ts` does not cover. */
   fields?: Readonly<Record<string, string>>;
   example?: Example;
-  /** Further ones that are only run: other examples need what they make. */
+  /** Examples that are run but not published, because other examples need what they create. */
   moreExamples?: readonly Example[];
 };
 
-/** One operation of the HTTP API: what routes, OpenAPI, audit records and commands know of it. */
+/** An HTTP API operation, as used by the routes, the OpenAPI document, audit records and the CLI. */
 export type Operation<
   Name extends string = string,
   P extends z.ZodType = z.ZodType,
@@ -111,7 +118,7 @@ type Defaulted = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer
 
 /** The `conditions` of a PUT that creates a record or changes it. */
 export const CREATE_OR_CHANGE = {
-  'If-Match': 'The ETag that was read. Required to change a record that exists.',
+  'If-Match': "The record's ETag. Required to change an existing record.",
   'If-None-Match': '`*`. Required to create the record.',
 };
 
@@ -122,7 +129,9 @@ export function requiresIfMatch({ ifMatch, conditions }: Operation): boolean {
 
 const zSwitch = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
 
-/** These are no headers, because an earlier pillar-api would ignore a header and write. */
+/**
+ * These are query fields rather than headers, because an older pillar-api would ignore a header and perform the write.
+ */
 function withReviewFields(query: z.ZodType | undefined): z.ZodType {
   const shape = query instanceof z.ZodObject ? query.shape : {};
   return z.strictObject({ ...shape, propose: zSwitch, emergency: zSwitch });
@@ -130,7 +139,7 @@ function withReviewFields(query: z.ZodType | undefined): z.ZodType {
 
 const zAnyParams = z.record(z.string(), z.string());
 
-/** Describes one operation, by its method and its path: `DELETE /services/:id`. */
+/** Defines an operation, named by its method and path, as in `DELETE /services/:id`. */
 export function operation<
   const Name extends `${Method} /${string}`,
   P extends z.ZodType<Readonly<Record<PathParams<Name>, string>>> = z.ZodType<

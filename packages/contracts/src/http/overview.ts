@@ -15,7 +15,7 @@ const zHealthProblem = z.strictObject({
   /** `now`: something does not work. `soon`: something will stop working. */
   urgency: z.enum(['now', 'soon']),
   title: z.string(),
-  /** It may hold what a hook wrote. */
+  /** Treated as secret because it can include a hook's output. */
   detail: secretField(z.string()),
   /** For a hook: its event, and the subject of the failed run. */
   run: z.strictObject({ event: z.string(), subject: z.string() }).optional(),
@@ -24,22 +24,22 @@ export type HealthProblem = z.infer<typeof zHealthProblem>;
 
 const zHealthReport = z.strictObject({
   at: zTime,
-  /** The urgent ones first. */
+  /** Urgent problems come first. */
   problems: z.array(zHealthProblem),
   /** One for each process. */
   services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string() })),
   streams: z.array(z.strictObject({ name: z.string(), messages: zCount, bytes: zCount, max_bytes: zCount })),
   readers: z.array(z.strictObject({ stream: z.string(), name: z.string(), waiting: zCount })),
-  /** The earliest first. A token is named by its id. */
+  /** Expiry times, earliest first. Tokens are named by their ID. */
   ends: z.array(z.strictObject({ kind: z.enum(['certificate', 'token']), name: z.string(), at: zTime })),
 });
 export type HealthReport = z.infer<typeof zHealthReport>;
 
-/** Operations that sum up the estate and the installation. */
+/** Operations that summarize the estate and the installation. */
 export const OVERVIEW_OPERATIONS = [
   operation('GET /audit', {
     summary:
-      'Finds finished requests in the audit log, the newest first, without bodies. A page may be short, or empty, and still have a `next_cursor`',
+      'Searches the audit log for completed requests, newest first, without their bodies. A short or empty page can still have a `next_cursor`',
     permission: 'audit:read',
     scope: 'estate',
     floor: true,
@@ -48,17 +48,17 @@ export const OVERVIEW_OPERATIONS = [
       .extend({ notes: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional() }),
     answer: pageOf(zAuditEntry).extend({ unverified: zCount }),
     fields: {
-      user: 'Only requests of this user.',
+      user: 'Only requests by this user.',
       verb: 'Only this verb, such as `update`.',
       resource: 'Only this kind of object, such as `pillars` or `pillars/reveal`.',
       namespace: 'Only objects in this namespace, such as `collection:web`.',
       name: 'Only objects with this name.',
-      cluster: 'Only records of this Kubernetes cluster.',
+      cluster: 'Only records from this Kubernetes cluster.',
       audit_id: 'Only the request with this Audit-ID.',
       kind: 'Only requests with this outcome. `notable`: all but `read`.',
       since: 'Only requests at or after this time.',
       until: 'Only requests at or before this time.',
-      notes: '`show`: add what each write did, and the reason that its caller gave.',
+      notes: '`show`: include what each write did and the reason that its caller gave.',
     },
     example: { query: { resource: 'pillars', kind: 'change', limit: '10' } },
   }),
@@ -71,7 +71,7 @@ export const OVERVIEW_OPERATIONS = [
     answer: zHealthReport,
   }),
   operation('GET /counts', {
-    summary: 'Counts the minions of each master, and of each collection with the collections below it',
+    summary: 'Counts the minions of each master and of each collection, including its descendants',
     permission: 'estate:read',
     scope: 'estate',
     audited: { verb: 'get' },
@@ -82,7 +82,7 @@ export const OVERVIEW_OPERATIONS = [
     }),
   }),
   operation('GET /pillars/:pid/impact', {
-    summary: 'Counts the minions that a pillar reaches, and those for which a later scope replaces it',
+    summary: 'Counts the minions that a pillar applies to, and those for which a later scope overrides it',
     permission: 'estate:read',
     scope: 'estate',
     answer: z.strictObject({
@@ -92,14 +92,14 @@ export const OVERVIEW_OPERATIONS = [
       overrides: z.array(
         z.strictObject({ master: z.string(), minion_id: z.string(), pillarenv: z.string() }),
       ),
-      /** The first 500 pillars that refer to its name. Left out if there are none. */
+      /** The first 500 pillars that refer to this pillar's name. Omitted if there are none. */
       used_by: z.array(zReferrer).optional(),
     }),
     example: { params: { pid: '$motd' } },
   }),
   operation('GET /masters/:master/minions/:id/changes', {
     summary:
-      'Lists the changes in the present scopes of a minion, the newest first, each with the version before. Deletions are listed too',
+      "Lists the changes and deletions in a minion's current scopes, newest first, each with the previous version",
     permission: 'estate:read',
     scope: 'estate',
     params: z.strictObject({ master: zMasterId, id: zMinionId }),

@@ -16,14 +16,14 @@ import { zForceQuery } from './effects.ts';
 import { operation } from './operation.ts';
 
 /**
- * `POST /pillars`. `tgt_id` may be sent as the id of the target; `pillarenv` may be sent and is always overwritten
- *, as in Salt.Box.
+ * `POST /pillars`. The target's ID can also be sent as `tgt_id`. As in Salt.Box, `pillarenv` is accepted but always
+ * overwritten.
  */
 export const zPillarCreate = z.strictObject({
   tgt_type: z.enum(TGT_TYPES, 'must be "root", "collection", "minion", "task" or "task_tpl"'),
   name: zPillarName,
   value: secretField(zValue, secretIfRefused).optional(),
-  /** In place of `value`. It may hold new secrets. */
+  /** An alternative to `value`. It can contain new secrets in plaintext. */
   outline: secretField(zValue).optional(),
   hidden: z.boolean('must be true or false').optional(),
   is_secret: z.boolean('must be true or false').optional(),
@@ -49,10 +49,10 @@ const zOutlineUpdate = z.strictObject({
   hidden: z.boolean('must be true or false').optional(),
 });
 
-/** What answers add for a pillar with an outline. Its `value` is masked, so earlier clients see a secret. */
+/** Extra response fields for a pillar with an outline. Its `value` is masked, so older clients see a secret. */
 export const OUTLINE_FIELDS = { outline: secretField(zValue).optional(), hidden: z.boolean().optional() };
 
-/** A pillar as shown; a secret's value is SECRET_MASK. */
+/** A pillar as the API shows it. A secret's value is replaced with SECRET_MASK. */
 export const zPillarView = z.strictObject({
   pid: z.string(),
   tgt_type: zTgtType,
@@ -66,14 +66,14 @@ export const zPillarView = z.strictObject({
   updated_by: z.string(),
   created_at: zTime,
   updated_at: zTime,
-  /** Tick of its last change. */
+  /** The clock of the pillar's last change. */
   clock: int(),
-  /** As in the ETag header. */
+  /** The same value as the ETag header. */
   etag: z.string(),
 });
 export type PillarView = z.infer<typeof zPillarView>;
 
-/** `POST /pillars/{pid}/unseal`: what was a secret until now. */
+/** `POST /pillars/{pid}/unseal`. The value was a secret until this request, so it is not recorded. */
 export const zPillarUnsealed = zPillarView.extend({ value: secretField(zValue) });
 
 export const zPillarPage = pageOf(zPillarView);
@@ -91,7 +91,7 @@ export const PILLAR_OPERATIONS = [
     status: 201,
     fields: {
       outline:
-        'In place of `value`: a value with markers for secret fields, references and generated values.',
+        'A structured value with markers for secret fields, references and generated values. Use it instead of `value`.',
       hidden: 'Minions get the pillar only through references. Default: `false`.',
       is_secret: 'Encrypt the value. Default: `false`.',
       created_by: 'Must be the caller.',
@@ -132,7 +132,8 @@ export const PILLAR_OPERATIONS = [
     example: { params: { pid: '$motd' }, body: { value: 'good morning' } },
   }),
   operation('PUT /pillars/:pid/outline', {
-    summary: 'Sets the outline of a pillar: its plain fields, secret fields, references and generated values',
+    summary:
+      "Sets a pillar's structured value: its plain fields, secret fields, references and generated values",
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -141,20 +142,21 @@ export const PILLAR_OPERATIONS = [
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
     fields: {
-      outline: 'The whole outline. `{"!secret": null}` keeps the secret field at its path.',
-      hidden: 'Minions get the pillar only through references. Default: as it is.',
+      outline:
+        'The complete structured value. `{"!secret": null}` keeps the existing secret field at that path.',
+      hidden: 'Minions get the pillar only through references. Default: unchanged.',
     },
     example: { params: { pid: '$mail' }, body: { outline: { port: 587, password: { '!secret': null } } } },
   }),
   operation('GET /pillars/:pid', {
-    summary: 'Shows one pillar. The value of a secret is `*******`',
+    summary: "Shows one pillar. A secret's value is shown as `*******`",
     permission: 'estate:read',
     scope: 'target',
     answer: zPillarView,
     example: { params: { pid: '$motd' } },
   }),
   operation('DELETE /pillars/:pid', {
-    summary: 'Deletes a pillar. Its history stays',
+    summary: 'Deletes a pillar but keeps its history',
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -163,7 +165,7 @@ export const PILLAR_OPERATIONS = [
     example: { params: { pid: '$motd' } },
   }),
   operation('POST /pillars/:pid/seal', {
-    summary: 'Makes a plain pillar a secret, and removes the plain values of its history',
+    summary: 'Turns a plain pillar into a secret, and removes the plaintext values from its history',
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -173,7 +175,7 @@ export const PILLAR_OPERATIONS = [
     example: { params: { pid: '$motd' } },
   }),
   operation('POST /pillars/:pid/unseal', {
-    summary: 'Makes a secret a plain pillar. Needs `pillar:write` too',
+    summary: 'Turns a secret into a plain pillar. Also requires `pillar:write`',
     permission: 'secret:reveal',
     scope: 'target',
     reviewable: true,
@@ -192,7 +194,7 @@ export const zPillarReveal = z.strictObject({
   clock: int(),
 });
 
-/** An empty field is refused, because a script with an unset variable would get all secrets. */
+/** An empty field is rejected, because a script with an unset variable would otherwise get all the secret fields. */
 const zFieldQuery = z.strictObject({ field: z.string().min(1, 'is empty').max(4096).optional() });
 
 export const REVEAL_OPERATIONS = [
@@ -205,16 +207,16 @@ export const REVEAL_OPERATIONS = [
     answer: zPillarReveal,
     fields: {
       field:
-        'For an outline, the path of the field to show. Default: all fields. References are not followed.',
+        'Path of the field to show in a structured value. Default: all fields. References are not followed.',
     },
     example: { params: { pid: '$key' } },
   }),
   operation('GET /pillars/:pid/type', {
-    summary: 'Shows the type of a value, also of a secret. It is `null` if crypto-kms does not say',
+    summary: 'Shows the type of a value, even a secret. The type is `null` if crypto-kms does not report it',
     permission: 'pillar:write',
     scope: 'target',
     query: zFieldQuery,
-    fields: { field: 'For an outline, the path of a secret field.' },
+    fields: { field: 'Path of a secret field in a structured value.' },
     answer: z.strictObject({ type: z.enum(VALUE_TYPES).nullable() }),
     example: { params: { pid: '$key' } },
   }),

@@ -5,46 +5,46 @@ import { zEffects } from './effects.ts';
 import { zChangeRow, zDigest } from './estate-files.ts';
 import { operation } from './operation.ts';
 
-/** `overridden` is the record of a write in an emergency. */
+/** `overridden` records an emergency write. */
 export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as const;
 export type ProposalState = (typeof PROPOSAL_STATES)[number];
 
-/** A write that waits for approvals, or has waited. It shows no values. */
+/** A write that needs or needed approval. The view includes no values. */
 export const zProposalView = z.strictObject({
   id: z.string(),
   state: z.enum(PROPOSAL_STATES),
-  /** It is open, or nobody has acknowledged its emergency yet. */
+  /** True if the proposal is open, or is an emergency write that has not been acknowledged. */
   waiting: z.boolean(),
   reason: z.string(),
   author: z.string(),
   created_at: zTime,
   expires_at: zTime,
-  /** The protections that it hit when it was made. */
+  /** The protections that applied when the proposal was made. */
   protections: z.array(z.string()),
-  /** The first hundred records that it changes. */
+  /** The first 100 records that the proposal changes. */
   changes: z.array(zChangeRow.pick({ op: true, kind: true, scope: true, path: true })),
   changes_more: int(),
-  /** Each counts only while its digest is that of the present plan. */
+  /** An approval counts only while its digest matches the current plan. */
   approvals: z.array(z.strictObject({ by: z.string(), at: zTime, digest: z.string() })),
   repository: z.string().optional(),
   commit: z.string().optional(),
-  /** The user who applied, closed or acknowledged it. A proposal that a seal or a purge has closed has none. */
+  /** Who applied, closed or acknowledged the proposal. Absent if a seal or a purge closed it. */
   ended: z.strictObject({ by: z.string(), at: zTime, reason: z.string().optional() }).optional(),
   clock: int(),
 });
 export type ProposalView = z.output<typeof zProposalView>;
 
-/** What an open proposal would do now. */
+/** The changes that an open proposal would make if it were applied now. */
 export const zProposalPlan = z.strictObject({
-  /** Names the changes, their effects and the protections. Other writes and new minions do not change it. */
+  /** Identifies the changes, their effects and the protections. Unrelated writes and new minions do not change it. */
   digest: z.string(),
-  /** All of them. A proposal whose records have changed since has none. */
+  /** The complete list. Empty if the proposal's records have changed since it was made. */
   changes: z.array(zChangeRow),
-  /** What the changes and the effects do not show. */
+  /** Consequences that `changes` and `effects` do not show. */
   notes: z.array(z.string()),
   /** Left out for a caller who may not read the whole estate. */
   effects: zEffects.optional(),
-  /** The protections that hold it now. `approved_by` has the approvals that count. */
+  /** The protections that currently apply. `approved_by` lists the approvals that count. */
   needs: z.array(
     z.strictObject({
       protection: z.string(),
@@ -53,9 +53,9 @@ export const zProposalPlan = z.strictObject({
       approved_by: z.array(z.string()),
     }),
   ),
-  /** Why it cannot be applied even with its approvals. */
+  /** Reasons why the proposal cannot be applied even if it is approved. */
   problems: z.array(z.string()),
-  /** What the caller may do with it now. */
+  /** The actions currently available to the caller. */
   may: z.strictObject({ approve: z.boolean(), apply: z.boolean(), close: z.boolean() }),
 });
 export type ProposalPlan = z.output<typeof zProposalPlan>;
@@ -65,7 +65,8 @@ const OF_ONE = { permission: 'self:read', scope: 'none', answer: zProposalView, 
 
 export const PROPOSAL_OPERATIONS = [
   operation('GET /proposals', {
-    summary: 'Lists proposals, the newest first. Without `estate:read` for the whole estate, only your own',
+    summary:
+      'Lists proposals, newest first. Without `estate:read` for the whole estate, you see only your own',
     permission: 'self:read',
     scope: 'none',
     query: zPageQuery.extend({ state: z.enum(PROPOSAL_STATES).optional() }),
@@ -75,25 +76,26 @@ export const PROPOSAL_OPERATIONS = [
   }),
   operation('GET /proposals/:id', {
     ...OF_ONE,
-    summary: 'Shows one proposal, to its author and to those who may read the whole estate',
+    summary: 'Shows a proposal to its author, or to anyone who can read the whole estate',
   }),
   operation('GET /proposals/:id/effects', {
     ...OF_ONE,
-    summary: 'Says what an open proposal would do now, and which approvals it needs',
+    summary: 'Shows what an open proposal would do now, and which approvals it needs',
     answer: zProposalPlan,
   }),
   operation('POST /proposals/:id/approve', {
     ...OF_ONE,
-    summary: 'Approves the present plan of a proposal, as an approver who is not its author',
+    summary: "Approves a proposal's current plan. The caller must be an approver other than the author",
     body: z.strictObject({ digest: zDigest }),
     fields: {
-      digest: 'The `digest` of the plan that you have read. It is refused (412) if the plan is another now.',
+      digest:
+        'The `digest` of the plan that you reviewed. The request fails with 412 if the plan has changed.',
     },
     example: { ...MISSING, body: { digest: '5d41402a'.repeat(8) } },
   }),
   operation('POST /proposals/:id/apply', {
     ...OF_ONE,
-    summary: 'Writes an approved proposal, as its author or an approver',
+    summary: 'Applies an approved proposal. The caller must be its author or an approver',
   }),
   operation('POST /proposals/:id/close', {
     ...OF_ONE,
@@ -101,6 +103,6 @@ export const PROPOSAL_OPERATIONS = [
   }),
   operation('POST /proposals/:id/acknowledge', {
     ...OF_ONE,
-    summary: 'Ends the alert for a write in an emergency, as an approver who is not its author',
+    summary: 'Clears the alert for an emergency write. The caller must be an approver other than the author',
   }),
 ] as const;

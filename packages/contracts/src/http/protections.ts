@@ -20,7 +20,7 @@ const zProtectionUpdate = z.strictObject({
 
 export const zProtectionView = z.strictObject({
   id: z.string(),
-  /** Null: it covers all minions. */
+  /** Null if the protection covers all minions. */
   collection: z.string().nullable(),
   approvers: z.array(z.string()),
   approvals: int(),
@@ -34,26 +34,26 @@ export const zProtectionView = z.strictObject({
 
 export const PROTECTION_OPERATIONS = [
   operation('PUT /protections/:id', {
-    summary: 'Creates a protection, or changes one. A change needs the approvals of the protection as it is',
+    summary: 'Creates or changes a protection. A change needs approval under the existing protection',
     permission: 'review:write',
     scope: 'estate',
     reviewable: true,
     params: z.strictObject({ id: zRepositoryId }),
     body: zProtectionUpdate,
-    /** `notes` names the tokens that it believes, and the users who cannot act yet. */
+    /** `notes` lists the tokens that count under their own names, and the users who cannot act yet. */
     answer: zProtectionView.extend({ notes: z.array(z.string()) }),
     status: 201,
     otherStatus: 200,
     ifMatch: '/protections/:id',
     conditions: CREATE_OR_CHANGE,
     fields: {
-      collection: 'It covers the members of this collection and of all below it. `null`: all minions.',
+      collection: 'The collection to protect, including its descendants, or `null` for all minions.',
       approvers: 'The users who may approve.',
-      approvals: 'How many of them must approve. Default: 1.',
-      via: 'A repository whose CI applies without approvals.',
+      approvals: 'Number of approvals required. Default: 1.',
+      via: 'A repository whose CI jobs can apply changes without approval.',
       trusted: 'Users who may write tasks, delete minions, and send inventories that change memberships.',
-      on_call: 'Users who may write in an emergency, beside admins.',
-      tokens: 'Ids of later API tokens that count under their own names, not as their makers.',
+      on_call: 'Users besides admins who may make emergency writes.',
+      tokens: "IDs of API tokens created later that count under their own names rather than their creators'.",
     },
     example: {
       params: { id: 'prod' },
@@ -79,7 +79,7 @@ export const PROTECTION_OPERATIONS = [
     example: { params: { id: 'prod' }, refused: 404 },
   }),
   operation('DELETE /protections/:id', {
-    summary: 'Deletes a protection. That needs its approvals',
+    summary: 'Deletes a protection. This needs approval under that protection',
     permission: 'review:write',
     scope: 'estate',
     reviewable: true,

@@ -18,10 +18,10 @@ export const zRepositoryScope = z.discriminatedUnion('kind', [
 ]);
 export type RepositoryScope = z.output<typeof zRepositoryScope>;
 
-/** What a job may write beyond what an editor may. */
+/** Extra things that a CI job can be allowed to write, beyond what an editor can. */
 export const REPOSITORY_ALLOWANCES = ['salt-control', 'secret-refs'] as const;
 
-/** What the jobs may do that sign in by one CI rule. */
+/** The permissions of the jobs that sign in through one CI rule. */
 export const zRepositoryTrust = z.strictObject({
   ci: z.string().min(1, 'is empty').max(LIMITS.idBytes),
   may: z.enum(['plan', 'apply']),
@@ -36,7 +36,7 @@ const zRepositoryUpdate = z.strictObject({
 
 export const zRepositoryView = z.strictObject({
   id: z.string(),
-  /** The user who owns the trees of collections that its files create. */
+  /** The owner of the collection trees that the repository's files create. */
   owner: z.string(),
   owns: z.array(zRepositoryScope),
   trusts: z.array(zRepositoryTrust),
@@ -50,32 +50,32 @@ const zReviewState = z.strictObject({ enabled: z.boolean() });
 
 const fields = {
   id: 'Name of the repository.',
-  owns: 'Its scopes: `kind` is `all`, `root`, or with an `id` one of `env`, `collection` and `master`.',
+  owns: 'The scopes that the repository owns. `kind` is `all`, `root`, `env`, `collection` or `master`. The last three need an `id`.',
   trusts:
-    'The CI rules whose jobs `may` `plan` or `apply`, by their name in `ci`. `allow` adds `salt-control` and `secret-refs`. Default: as before, or none.',
+    'The trusted CI rules. `ci` names the rule, `may` is `plan` or `apply`, and `allow` can add `salt-control` and `secret-refs`. Default: unchanged, or none for a new repository.',
 };
 
 export const REPOSITORY_OPERATIONS = [
   operation('PUT /review', {
-    summary: 'Enables or disables reviews. Processes of earlier releases refuse an estate with reviews',
+    summary: 'Enables or disables reviews. Earlier releases cannot open an estate that has reviews enabled',
     permission: 'review:write',
     scope: 'estate',
     body: zReviewState,
     answer: zReviewState,
     fields: {
-      enabled: '`false` is refused while there is a repository, a schema, a protection or an open proposal.',
+      enabled: '`false` is rejected while any repository, schema, protection or open proposal exists.',
     },
     example: { body: { enabled: true } },
   }),
   operation('GET /review', {
-    summary: 'Says whether reviews are enabled',
+    summary: 'Shows whether reviews are enabled',
     permission: 'estate:read',
     scope: 'none',
     answer: zReviewState,
     example: {},
   }),
   operation('POST /repositories', {
-    summary: 'Creates a repository, whose files own some scopes',
+    summary: 'Creates a repository whose files manage the given scopes',
     permission: 'review:write',
     scope: 'estate',
     reviewable: true,
@@ -94,7 +94,8 @@ export const REPOSITORY_OPERATIONS = [
     example: {},
   }),
   operation('GET /repositories/:id', {
-    summary: 'Shows one repository. Needs `estate:read` for the whole estate, or the trust of the repository',
+    summary:
+      'Shows one repository. Requires `estate:read` for the whole estate, or a CI job that the repository trusts',
     permission: 'self:read',
     scope: 'none',
     answer: zRepositoryView,
@@ -115,7 +116,7 @@ export const REPOSITORY_OPERATIONS = [
     },
   }),
   operation('DELETE /repositories/:id', {
-    summary: 'Deletes a repository. Its pillars stay',
+    summary: 'Deletes a repository but keeps its pillars',
     permission: 'review:write',
     scope: 'estate',
     reviewable: true,

@@ -23,7 +23,7 @@ export const PERMISSIONS = [
   'review:write',
   'hook:run',
 ] as const;
-/** What only workloads may, by their own identity; no role has any of these. */
+/** Permissions that workloads get through their own identity. No role includes them. */
 export const WORKLOAD_PERMISSIONS = [
   'identity:self',
   'identity:pillars',
@@ -37,7 +37,7 @@ export type Permission = (typeof PERMISSIONS)[number] | (typeof WORKLOAD_PERMISS
 
 const READ = ['self:read', 'estate:read', 'metrics:read'] as const satisfies readonly Permission[];
 
-/** What each role may do; what is not listed is denied. Roles of one token add up. */
+/** Anything not listed is denied. A token with several roles has the permissions of all of them. */
 export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
   viewer: READ,
   editor: [...READ, 'pillar:write', 'collection:write', 'minion:write'],
@@ -46,7 +46,6 @@ export const ROLE_PERMISSIONS: Readonly<Record<Role, readonly Permission[]>> = {
   admin: PERMISSIONS,
 };
 
-/** What all of these roles together allow. */
 export function permissionsOf(roles: readonly Role[]): ReadonlySet<Permission> {
   return new Set(roles.flatMap((role) => ROLE_PERMISSIONS[role]));
 }
@@ -63,17 +62,19 @@ const CONTROL_NAMES: ReadonlySet<string> = new Set([
   'proxy',
 ]);
 
-/** True for names by which a pillar changes how Salt itself behaves (scheduler, beacons, mine, master options), or admits code. */
+/** Whether a pillar with this name controls Salt itself (scheduler, beacons, mine, master options) or lets code run. */
 export function isSaltControlName(name: string): boolean {
   return CONTROL_NAMES.has(name) || name.startsWith('master_') || name.startsWith('technique/');
 }
 
-/** What may be in a scope. A pillar has a name; a collection, a minion or a template itself has none. */
+/**
+ * Something that a role's scope can cover. `name` is set for a pillar, but not for a collection, minion or template.
+ */
 export type ScopeTarget = { tgtType: TgtType; tgtId: string; name?: string };
 
 /**
- * Whether a scoped role covers a target. For a collection's target, `branch` has the ids of the collection and of its ancestors. A scope with
- * prefixes of names may read a target without a name, which holds no value, but may not write it.
+ * Whether a scoped role covers a target. For a collection, `branch` lists the IDs of the collection and its ancestors.
+ * A role limited to name prefixes can read a target without a name, since it holds no value, but cannot write it.
  */
 export function isInScope(
   scope: {

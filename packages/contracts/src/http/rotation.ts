@@ -4,7 +4,7 @@ import { zPillarView } from './pillars.ts';
 
 export const ROTATION_OPERATIONS = [
   operation('POST /pillars/:pid/rotate', {
-    summary: 'Replaces a generated value. The values of all minions are replaced in the background',
+    summary: 'Replaces a generated value. Per-minion values are replaced in the background',
     permission: 'pillar:write',
     scope: 'target',
     reviewable: true,
@@ -19,10 +19,10 @@ export const ROTATION_OPERATIONS = [
     }),
     answer: zPillarView,
     ifMatch: '/pillars/:pid',
-    conditions: { 'If-Match': 'The ETag that was read. Without it, any version of the pillar is rotated.' },
+    conditions: { 'If-Match': "The pillar's ETag. If omitted, the pillar is rotated whatever its version." },
     fields: {
-      field: 'The path of the `!generate`. Default: the only one of the pillar.',
-      minion: 'For `per: minion`: replace only the value of this minion, as `MASTER/ID`.',
+      field: 'Path of the `!generate` marker. Optional if the pillar has only one.',
+      minion: "With `per: minion`, replace only this minion's value, given as `MASTER/ID`.",
       drop_previous: 'Do not keep the replaced value as `previous`. Default: `false`.',
     },
     example: { params: { pid: '$generated' }, body: { field: 'password' } },

@@ -4,15 +4,15 @@ import { zCollectionId, zPillarName } from '../names.ts';
 import { pageOf, zPageQuery, zTime } from './common.ts';
 import { CREATE_OR_CHANGE, operation } from './operation.ts';
 
-/** The pillar's name that a schema is for, and its collection. Without a collection, it stands in `base`. */
+/** The pillar name and collection that a schema applies to. Without a collection, the schema belongs to `base`. */
 export type SchemaPlace = { collectionId: string | undefined; name: string };
 
-/** `root:NAME` or `collection:ID:NAME`. The id of a collection has no colon. */
+/** Returns `root:NAME` or `collection:ID:NAME`, which is unambiguous because collection IDs cannot contain colons. */
 export function schemaIdOf({ collectionId, name }: SchemaPlace): string {
   return collectionId === undefined ? `root:${name}` : `collection:${collectionId}:${name}`;
 }
 
-/** The place that the id of a schema names. The name is empty if the id has another form. */
+/** Parses a schema ID. The name is empty if the ID is malformed. */
 export function readSchemaId(id: string): SchemaPlace {
   const [, collectionId, name = ''] = /^(?:root|collection:([^:]+)):(.+)$/su.exec(id) ?? [];
   return { collectionId, name };
@@ -21,9 +21,9 @@ export function readSchemaId(id: string): SchemaPlace {
 const zSchemaId = z.string().refine((id) => {
   const { collectionId, name } = readSchemaId(id);
   return zPillarName.safeParse(name).success && zCollectionId.optional().safeParse(collectionId).success;
-}, 'must be root:NAME or collection:ID:NAME, with the name of a pillar');
+}, 'must be root:NAME or collection:ID:NAME, where NAME is a pillar name');
 
-/** What a schema demands of the merged pillar. */
+/** A schema's requirements for the merged pillar. */
 export const zSchemaDemands = z.strictObject({
   required: z.boolean('must be true or false').optional(),
   schema: zValue.optional(),
@@ -32,7 +32,7 @@ export type SchemaDemands = z.output<typeof zSchemaDemands>;
 
 const zSchemaView = z.strictObject({
   id: z.string(),
-  /** Null: it stands in `base`. */
+  /** Null for a schema in `base`. */
   collection_id: z.string().nullable(),
   name: z.string(),
   required: z.boolean(),
@@ -48,7 +48,7 @@ const example = { params: { id: 'root:timezone' } };
 
 export const SCHEMA_OPERATIONS = [
   operation('PUT /schemas/:id', {
-    summary: 'Creates or replaces the schema of a pillar. The id is `root:NAME` or `collection:ID:NAME`',
+    summary: "Creates or replaces a pillar's schema. The ID is `root:NAME` or `collection:ID:NAME`",
     permission: 'pillar:write',
     scope: 'estate',
     reviewable: true,
@@ -60,13 +60,13 @@ export const SCHEMA_OPERATIONS = [
     ifMatch: '/schemas/:id',
     conditions: CREATE_OR_CHANGE,
     fields: {
-      required: 'Every minion of the scope must get the pillar. Default: `false`.',
-      schema: 'The JSON Schema that the merged value must fit. Default: `true`, which every value fits.',
+      required: 'Every minion in the scope must get the pillar. Default: `false`.',
+      schema: 'The JSON Schema that the merged value must match. Default: `true`, which matches any value.',
     },
     example: { ...example, body: { schema: { type: 'string' } }, ifNoneMatch: true, after: ['PUT /review'] },
   }),
   operation('GET /schemas', {
-    summary: 'Lists the schemas of pillars',
+    summary: 'Lists pillar schemas',
     permission: 'estate:read',
     scope: 'target',
     query: zPageQuery,
@@ -82,7 +82,7 @@ export const SCHEMA_OPERATIONS = [
     example: { ...example, after: ['PUT /schemas/:id'] },
   }),
   operation('DELETE /schemas/:id', {
-    summary: 'Deletes the schema of a pillar. The pillar stays',
+    summary: "Deletes a pillar's schema but keeps the pillar",
     permission: 'pillar:write',
     scope: 'estate',
     reviewable: true,

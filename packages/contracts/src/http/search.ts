@@ -14,21 +14,21 @@ import { zPillarPage } from './pillars.ts';
 
 const zPart = z.string().min(1, 'is empty').max(1024, 'is longer than 1024 characters');
 
-/** `POST /pillars/search`: pillars of every kind and scope; what is left out does not matter. */
+/** `POST /pillars/search`. Searches all targets and scopes, and an omitted field matches everything. */
 export const zPillarSearch = z.strictObject({
   tgt_type: z.enum(TGT_TYPES, `must be one of ${TGT_TYPES.join(', ')}`).optional(),
-  /** Environments, as in `pillarenv` of a pillar. */
+  /** Environments, as shown in a pillar's `pillarenv`. */
   scopes: z.array(z.string().min(1).max(1024)).min(1, 'is empty').max(100, 'more than 100 scopes').optional(),
   name: zPillarName.optional(),
   name_prefix: zPart.optional(),
   /**
-   * A part of the canonical text of a plain value: no blanks, sorted keys, text in double quotes. It may be a leaked
-   * secret that a user searches for.
+   * A substring of a plain value's canonical JSON (no whitespace, sorted keys, double-quoted strings). It is treated as
+   * secret because a user may be searching for a leaked one.
    */
   value: secretField(zPart).optional(),
   created_by: zUserSub.optional(),
   updated_by: zUserSub.optional(),
-  /** Changed last at this time or later, and before that one. */
+  /** Filters by the time of the last change. `since` is inclusive, and `until` is exclusive. */
   since: zTimeAsked.optional(),
   until: zTimeAsked.optional(),
   limit: zPageLimit.optional(),
@@ -41,7 +41,7 @@ export const zPillarList = z.strictObject({
   tgt_type: z
     .enum(
       ['minion', 'root'],
-      'must be "minion" or "root"; GET /collections/{id} names the pillars of a collection',
+      'must be "minion" or "root"; use GET /collections/{id} to list the pillars of a collection',
     )
     .optional(),
   name: zPillarName.optional(),
@@ -53,19 +53,19 @@ export const zPillarList = z.strictObject({
 });
 export type PillarList = z.infer<typeof zPillarList>;
 
-/** `GET /pillars/{pid}/reach`: minions, in the order of master and id. */
+/** `GET /pillars/{pid}/reach`. Minions are sorted by master and ID. */
 export const zReachPage = pageOf(
   z.strictObject({
     master: z.string(),
     minion_id: z.string(),
-    /** The collection through which the minion gets the pillar. Null: it gets it directly. */
+    /** The collection through which the minion gets the pillar, or null if it gets it directly. */
     collection: z.string().nullable(),
   }),
 );
 
 /**
- * `GET /pillars/for-target`: the pillars of exactly one pillarenv, which is
- * `{tgt_type}:{tgt_id};user:{user_sub}`, or `{tgt_type}:{tgt_id}` without a user; or the one named.
+ * `GET /pillars/for-target`. Selects exactly one environment: `pillarenv` if given, and otherwise
+ * `{tgt_type}:{tgt_id};user:{user_sub}`, or `{tgt_type}:{tgt_id}` without a user.
  */
 export const zForTargetQuery = z.strictObject({
   tgt_type: zTgtType,
@@ -91,28 +91,28 @@ export const SEARCH_OPERATIONS = [
     body: zPillarList,
     answer: zPillarPage,
     fields: {
-      tgt_type: 'Only pillars with this kind of target.',
+      tgt_type: 'Only pillars with this type of target.',
       name: 'Only pillars with this name.',
       minion_id: 'Only pillars of this minion.',
     },
     example: { body: { tgt_type: 'root', name: 'motd', limit: 10 } },
   }),
   operation('GET /pillars/for-target', {
-    summary: 'Lists the pillars of exactly one environment of a target',
+    summary: "Lists a target's pillars in one environment",
     permission: 'estate:read',
     scope: 'target',
     audited: { verb: 'list' },
     query: zForTargetQuery,
     answer: zPillarPage,
     fields: {
-      user_sub: 'User of the environment, for collections and saved defaults.',
-      tgt_id: 'Id of the target. `root` for the pillars of all minions.',
-      pillarenv: 'The environment itself, instead of `user_sub`.',
+      user_sub: "The user in the environment's name, for collections and saved defaults.",
+      tgt_id: 'ID of the target, or `root` for the pillars that apply to all minions.',
+      pillarenv: 'The full name of the environment, as an alternative to `user_sub`.',
     },
     example: { query: { tgt_type: 'task', tgt_id: '$task' } },
   }),
   operation('GET /pillars/:pid/reach', {
-    summary: 'Lists the minions that a pillar reaches',
+    summary: 'Lists the minions that a pillar applies to',
     permission: 'estate:read',
     scope: 'target',
     query: zPageQuery,
@@ -121,7 +121,7 @@ export const SEARCH_OPERATIONS = [
   }),
   operation('POST /pillars/search', {
     summary:
-      'Finds pillars of all scopes by name, value, user and time. A page may be short, or empty, and still have a `next_cursor`',
+      'Searches the pillars of all scopes by name, value, user and time. A short or empty page can still have a `next_cursor`',
     permission: 'estate:read',
     scope: 'target',
     audited: { verb: 'list' },
@@ -129,13 +129,14 @@ export const SEARCH_OPERATIONS = [
     body: zPillarSearch,
     answer: zPillarPage,
     fields: {
-      updated_by: 'Only pillars that this user changed last.',
-      scopes: 'Only pillars of these environments.',
+      updated_by: 'Only pillars last changed by this user.',
+      scopes: 'Only pillars in these environments.',
       name_prefix: 'Only pillars whose names have this prefix.',
-      tgt_type: 'Only pillars with this kind of target.',
+      tgt_type: 'Only pillars with this type of target.',
       name: 'Only pillars with this name.',
-      value: 'Only plain pillars whose value contains this, as JSON with sorted keys and no blanks.',
-      created_by: 'Only pillars that this user created.',
+      value:
+        'Only plain pillars whose value contains this string when written as compact JSON with sorted keys.',
+      created_by: 'Only pillars created by this user.',
     },
     example: { body: { name_prefix: 'mo', value: 'good', limit: 10 } },
   }),

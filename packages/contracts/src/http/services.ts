@@ -9,10 +9,10 @@ import { zEnrolment, zEnrolmentCreate } from './identity.ts';
 import { operation } from './operation.ts';
 import { zSubscription, zWarnings } from './subscriptions.ts';
 
-/** A type of events that a service may publish. Without a schema, its data may be anything. */
+/** An event type that a service may publish. Without a schema, any data is accepted. */
 const zServiceType = z.strictObject({
   type: zServiceEventType,
-  /** A JSON Schema of draft 2020-12, or of draft-07 when its `$schema` says so. */
+  /** JSON Schema draft 2020-12, or draft-07 if `$schema` says so. */
   schema: zValue.optional(),
 });
 export type ServiceType = z.infer<typeof zServiceType>;
@@ -36,7 +36,7 @@ export const zServiceView = z.strictObject({
   id: z.string(),
   types: z.array(z.strictObject({ type: z.string(), schema: zValue.optional() })),
   subscription: zSubscription.optional(),
-  /** The enrolments of hosts that have an identity of this service, or may ask for one. */
+  /** The enrollments of hosts that have this service's identity or can request it. */
   enrolment_ids: z.array(z.string()),
   clock: int(),
   etag: z.string(),
@@ -45,19 +45,18 @@ export const zServicePage = pageOf(zServiceView);
 
 /** `POST /events`: the short form of an event. */
 export const zEventPublish = z.strictObject({
-  /** The same for every try of one event: what is sent twice is stored once. */
+  /** Must be the same for every attempt, so that an event that is sent twice is stored once. */
   id: z.string().regex(/^[\x21-\x7e]{1,128}$/u, 'id must be 1–128 visible ASCII characters'),
   type: zServiceEventType,
-  /** What it is about. */
   subject: z
     .string()
     .max(LIMITS.nameBytes, `subject is longer than ${LIMITS.nameBytes} characters`)
-    // A hook gets it in a variable, which can hold no NUL.
-    .refine((text) => !/\p{Cc}/u.test(text), 'subject holds a control character')
+    // Hooks receive the subject in an environment variable, which cannot contain NUL.
+    .refine((text) => !/\p{Cc}/u.test(text), 'subject contains a control character')
     .optional(),
-  /** When it happened; now, unless it says so. */
+  /** Defaults to now. */
   time: zTimeAsked.optional(),
-  /** Anything may be in it, so no record shows it. */
+  /** The data could contain anything, so it is kept out of audit records. */
   data: secretField(zValue).optional(),
 });
 
@@ -65,9 +64,9 @@ const zAttribute = z
   .string()
   .min(1)
   .max(1024)
-  .refine((text) => !/\p{Cc}/u.test(text), 'holds a control character');
+  .refine((text) => !/\p{Cc}/u.test(text), 'contains a control character');
 
-/** An event in the JSON format of CloudEvents 1.0. Further fields are extension attributes. */
+/** An event in the CloudEvents 1.0 JSON format. Any other fields are extension attributes. */
 export const zCloudEventPublish = zEventPublish
   .extend({
     specversion: z.literal('1.0'),
@@ -81,7 +80,7 @@ export const zCloudEventPublish = zEventPublish
       context.addIssue({ code: 'custom', path: [name.slice(0, 64)], message });
     if (data !== undefined && data_base64 !== undefined) refuse('data', 'send data or data_base64, not both');
     for (const [name, value] of Object.entries(attributes)) {
-      if (!/^[a-z0-9]{1,64}$/u.test(name)) refuse(name, 'the name of an attribute is 1–64 of a–z 0–9');
+      if (!/^[a-z0-9]{1,64}$/u.test(name)) refuse(name, 'an attribute name must be 1–64 of a–z 0–9');
       if (['clock', 'incarnation', UNSET_ATTRIBUTE].includes(name))
         refuse(name, 'Colonnade sets this attribute');
       if (!['string', 'boolean', 'bigint'].includes(typeof value))
@@ -92,22 +91,22 @@ export type SentEvent = z.infer<typeof zEventPublish> & { source?: string; data_
 
 export const zEventPublished = z.strictObject({
   id: z.string(),
-  /** It was stored before, with this id. */
+  /** True if an event with this ID was already stored. */
   duplicate: z.boolean(),
   warnings: zWarnings,
 });
 
 export const SERVICE_OPERATIONS = [
   operation('POST /services', {
-    summary: 'Registers a service, with the types of events it may publish',
+    summary: 'Registers a service and the event types that it may publish',
     permission: 'service:write',
     scope: 'estate',
     body: zServiceCreate,
     answer: zServiceView.extend({ warnings: zWarnings }),
     status: 201,
     fields: {
-      id: 'Name of the service: a letter, then letters, digits and `-`.',
-      subscription: 'What it receives, as in `PUT /services/:id/subscription`.',
+      id: 'Name of the service: a letter followed by letters, digits and `-`.',
+      subscription: 'The events that the service receives, as in `PUT /services/:id/subscription`.',
     },
     example: {
       body: {
@@ -151,14 +150,14 @@ export const SERVICE_OPERATIONS = [
     },
   }),
   operation('DELETE /services/:id', {
-    summary: 'Deletes a service. Its identities end at once',
+    summary: 'Deletes a service and immediately revokes its identities',
     permission: 'service:write',
     scope: 'estate',
     ifMatch: '/services/:id',
     example: { params: { id: 'shop' } },
   }),
   operation('POST /services/:id/enrolments', {
-    summary: 'Creates a one-time token, with which a host of the service gets its identity',
+    summary: "Creates a one-time token that one of the service's hosts can exchange for its identity",
     permission: 'service:write',
     scope: 'estate',
     idempotency: 'refused',
@@ -174,17 +173,17 @@ export const SERVICE_OPERATIONS = [
   }),
   operation('POST /services/:id/trusts', {
     summary:
-      'Enrols every host that has a matching token of a platform, such as a Kubernetes service account',
+      'Enrolls every host that presents a matching platform token, such as that of a Kubernetes service account',
     permission: 'service:write',
     scope: 'estate',
     body: zPlatformTrust,
     answer: z.strictObject({ id: z.string(), key_prefix: z.string() }),
     status: 201,
     fields: {
-      issuer: '`iss` of the tokens.',
-      subject: '`sub` of the tokens.',
-      audience: '`aud` of the tokens. Choose one that only Colonnade accepts.',
-      jwks: "The issuer's public keys as JSON text. Default: crypto-kms reads them from the issuer.",
+      issuer: "The tokens' `iss` claim.",
+      subject: "The tokens' `sub` claim.",
+      audience: "The tokens' `aud` claim. Choose an audience that only Colonnade accepts.",
+      jwks: "The issuer's public keys as a JSON string. Default: crypto-kms fetches them from the issuer.",
     },
     example: {
       params: { id: 'shop' },
@@ -196,14 +195,14 @@ export const SERVICE_OPERATIONS = [
     },
   }),
   operation('DELETE /services/:id/enrolments/:sid', {
-    summary: 'Revokes the identity of one host at once',
+    summary: "Immediately revokes one host's identity",
     permission: 'service:write',
     scope: 'estate',
     example: { params: { id: 'shop', sid: '$enrolment' } },
   }),
   operation('POST /events', {
     summary:
-      'Publishes an event in this short form, or CloudEvents in structured, binary or batched mode. 200 means that they were stored before',
+      'Publishes an event in this short form, or CloudEvents in structured, binary or batched mode. Returns 200 if the events were already stored',
     permission: 'event:publish',
     scope: 'none',
     body: zEventPublish,
@@ -211,11 +210,11 @@ export const SERVICE_OPERATIONS = [
     status: 201,
     otherStatus: 200,
     fields: {
-      type: 'One of the types of the service.',
+      type: "One of the service's event types.",
       subject: 'What the event is about.',
-      time: 'When it happened. Default: now.',
-      data: 'Data of the event, up to 64 KiB.',
-      id: 'Id of the event, the same for every attempt.',
+      time: 'When the event happened. Default: now.',
+      data: "The event's data, up to 64 KiB.",
+      id: 'ID of the event. Use the same ID when you retry.',
     },
     example: {
       bearer: '$service_token',

@@ -5,7 +5,7 @@ import { zMasterId, zMinionId } from '../names.ts';
 import { secretField, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
-/** Encrypted pieces of files between minions, and for each source the list of its files. Every message expires. */
+/** Holds the encrypted pieces of files shared between minions, and each source's file list. Every message expires. */
 export const SHARED_FILES_STREAM = 'SHARED_FILES';
 export const SHARED_FILES_PREFIX = 'colonnade.files.v1';
 
@@ -15,7 +15,7 @@ const zName = z
 const zMac = z.string().regex(/^[0-9a-f]{64}$/u, 'must be 64 hex digits');
 const zFilePath = z.strictObject({ id: z.uuid() });
 const zPiecePath = zFilePath.extend({
-  index: z.string().regex(/^(?:0|[1-9]\d{0,3})$/u, 'must be a number from 0'),
+  index: z.string().regex(/^(?:0|[1-9]\d{0,3})$/u, 'must be a non-negative integer'),
 });
 
 const zOffer = z.strictObject({
@@ -43,33 +43,33 @@ const FOR_MASTERS = {
   scope: 'none',
   fields: {
     source: 'The minion that shares the file.',
-    source_master: 'Master of the source. Default: the caller.',
+    source_master: "The source's master. Default: the caller.",
     target: 'The minion that may read the file.',
-    target_master: 'Master of the target. Default: the caller.',
+    target_master: "The target's master. Default: the caller.",
     name: 'Name by which both minions know the file.',
     size: 'Size of the file in bytes.',
-    ttl_s: 'Seconds from the signature until the file expires.',
+    ttl_s: 'Lifetime of the file in seconds, counted from the signature.',
     signed_at_ms: 'When the source signed its request, in milliseconds since 1970.',
-    fingerprint: 'A keyed hash of the content. The same content is not uploaded again.',
-    data: 'The piece, encrypted with the key of the file, in base64.',
-    mac: 'A hash of the content, keyed with the key of the file.',
+    fingerprint: 'A keyed hash of the content, used to avoid uploading the same content again.',
+    data: "The piece, encrypted with the file's key and encoded as base64.",
+    mac: "A MAC of the content, computed with the file's key.",
   },
 } as const;
 
-// An example cannot hold the present time, so each shows a refusal.
+// An example cannot contain the current time, so each one expects an error.
 const REFUSED = { bearer: '$master_token', refused: 404 };
 const FILE = { source: 'ca-1.example', target: 'mail-1.example', name: 'certificate' };
 const PIECE = { id: '3f0c8a52-7d1e-4b69-9a40-5e2b6c1d8f73', index: '0' };
 const MAC = '5e'.repeat(32);
 
-/** A master calls these for a minion whose signature it has checked. */
+/** A master calls these on behalf of a minion after verifying the minion's signature. */
 export const SHARED_FILE_OPERATIONS = [
   operation('POST /shared-files', {
     ...FOR_MASTERS,
-    summary: 'Begins the upload of a file from one minion to another, and shows its key',
+    summary: "Starts uploading a file from one minion to another, and returns the file's key",
     idempotency: 'refused',
     body: zOffer,
-    /** Without `key`, the same file is there already. */
+    /** `key` is omitted if the same file has already been uploaded. */
     answer: z.strictObject({ id: z.string(), key: secretField(z.string()).optional(), expires_at: zTime }),
     example: {
       ...REFUSED,
@@ -85,14 +85,14 @@ export const SHARED_FILE_OPERATIONS = [
   }),
   operation('POST /shared-files/:id/finish', {
     ...FOR_MASTERS,
-    summary: 'Ends an upload. The file replaces the previous file of this name',
+    summary: 'Finishes an upload. The file replaces any previous file with the same name',
     params: zFilePath,
     body: z.strictObject({ source: zMinionId, mac: zMac }),
     example: { ...REFUSED, params: { id: PIECE.id }, body: { source: FILE.source, mac: MAC } },
   }),
   operation('POST /shared-files/open', {
     ...FOR_MASTERS,
-    summary: 'Shows a shared file and its key to the master of its target',
+    summary: "Returns a shared file's details and key to the target's master",
     idempotency: 'refused',
     body: zWanted,
     answer: z.strictObject({ id: z.string(), key: secretField(z.string()), size: int(), mac: zMac }),
@@ -100,7 +100,7 @@ export const SHARED_FILE_OPERATIONS = [
   }),
   operation('GET /shared-files/:id/pieces/:index', {
     ...FOR_MASTERS,
-    summary: 'Shows one encrypted piece of a shared file',
+    summary: 'Returns one encrypted piece of a shared file',
     params: zPiecePath,
     query: zWanted,
     answer: z.strictObject({ data: secretField(z.string()) }),

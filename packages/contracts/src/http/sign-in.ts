@@ -8,10 +8,10 @@ import { zTokenCreated } from './tokens.ts';
 
 /** RFC 7636. The challenge is the SHA-256 of the verifier, as base64url. */
 const zVerifier = z.string().regex(/^[\w.~-]{43,128}$/u, 'must be 43–128 of A–Z a–z 0–9 . _ ~ -');
-const zChallenge = z.string().regex(/^[\w-]{43}$/u, 'must be a SHA-256 as base64url');
+const zChallenge = z.string().regex(/^[\w-]{43}$/u, 'must be a SHA-256 hash in base64url');
 const zProof = z.string().min(1, 'is empty').max(LIMITS.oidcTokenChars, 'is too long');
 
-/** Whether the fields that are given are exactly those of one form. */
+/** Builds a check that the given fields are exactly those of one of the forms. */
 function hasOneForm(forms: readonly (readonly string[])[]) {
   return (given: object) => {
     const names = Object.keys(given);
@@ -27,12 +27,12 @@ const zSignInQuery = z
   })
   .refine(
     hasOneForm([[], ['redirect_uri', 'state', 'code_challenge']]),
-    'redirect_uri, state and code_challenge are given together or not at all',
+    'redirect_uri, state and code_challenge must be given together or not at all',
   );
 
 const zSignInOffer = z.strictObject({
   methods: z.array(z.enum(['browser', 'device', 'ci'])),
-  /** `aud` that a platform's token needs. Null without SIGN_IN_FILE. */
+  /** The `aud` claim that a platform's token must have. Null without SIGN_IN_FILE. */
   audience: z.string().nullable(),
   /** Where to send the browser. Null without `redirect_uri`. */
   authorization_url: z.string().nullable(),
@@ -43,7 +43,7 @@ const zDeviceCode = z.strictObject({
   user_code: secretField(z.string()),
   verification_uri: z.string(),
   expires_in_s: int(),
-  /** The pause between two requests to `POST /sign-in`. */
+  /** How long to wait between requests to `POST /sign-in`. */
   interval_s: int(),
 });
 
@@ -64,15 +64,15 @@ const zSignIn = z
     'give callback_url and verifier, or device_code and verifier, or ci and token',
   );
 
-/** The person has not confirmed the device's code yet. With `slow_down`, pause five seconds longer from now on. */
+/** The user has not confirmed the device code yet. After `slow_down`, wait five seconds longer between requests. */
 const zSignInPending = z.strictObject({ pending: z.enum(['authorization_pending', 'slow_down']) });
 export type SignInPending = z.infer<typeof zSignInPending>;
 
-const CHALLENGE = 'The SHA-256 of the PKCE verifier, as base64url.';
+const CHALLENGE = 'The SHA-256 hash of the PKCE verifier, in base64url.';
 
 export const SIGN_IN_OPERATIONS = [
   operation('GET /sign-in', {
-    summary: 'Shows the ways to sign in, and where to send a browser',
+    summary: 'Shows the available sign-in methods, and where to send a browser',
     permission: 'anonymous',
     scope: 'none',
     query: zSignInQuery,
@@ -80,12 +80,12 @@ export const SIGN_IN_OPERATIONS = [
     fields: {
       redirect_uri:
         'Where the issuer sends the browser back: `URL/console/` or `http://127.0.0.1:PORT/callback`.',
-      state: 'A random text. The client checks that it comes back.',
+      state: 'A random string. The client must check that it is returned unchanged.',
       code_challenge: CHALLENGE,
     },
   }),
   operation('POST /sign-in/device', {
-    summary: 'Starts a sign-in with a code that the person enters on another device',
+    summary: 'Starts a sign-in with a code that the user enters on another device',
     permission: 'anonymous',
     scope: 'none',
     idempotency: 'refused',
@@ -95,7 +95,8 @@ export const SIGN_IN_OPERATIONS = [
     example: { body: { code_challenge: 'E9Melhoa2OwvFrEMTJguCHaoeK1t8URWbuGJSstw-cM' }, refused: 409 },
   }),
   operation('POST /sign-in', {
-    summary: "Trades an issuer's answer for a short-lived API token. Answers 202 while a device's code waits",
+    summary:
+      "Exchanges an issuer's response for a short-lived API token. Returns 202 while a device code is pending",
     permission: 'anonymous',
     scope: 'none',
     idempotency: 'refused',
@@ -104,16 +105,16 @@ export const SIGN_IN_OPERATIONS = [
     status: 201,
     otherStatus: 202,
     fields: {
-      callback_url: 'The whole URL to which the issuer has sent the browser.',
+      callback_url: 'The full URL that the issuer redirected the browser to.',
       device_code: 'From `POST /sign-in/device`.',
       verifier: 'The PKCE verifier, for `callback_url` or `device_code`.',
       ci: 'The name of a CI rule.',
-      token: "The job's token from its platform, for `ci`.",
+      token: "The job's token from its CI platform. Used with `ci`.",
     },
     example: { body: { ci: 'estate', token: 'eyJ…' }, refused: 409 },
   }),
   operation('DELETE /sign-in', {
-    summary: "Ends the caller's sign-in",
+    summary: 'Signs the caller out',
     permission: 'self:read',
     scope: 'none',
     example: { refused: 409 },

@@ -6,7 +6,7 @@ import { pageOf, secretField, zPageQuery, zTime, zTimeAsked } from './common.ts'
 import { operation } from './operation.ts';
 import { zScope } from './tokens.ts';
 
-/** What a service receives, and how. */
+/** The events that a service receives, and how they are delivered. */
 export const zSubscription = z.strictObject({
   events: z.array(zEventPattern).min(1).max(LIMITS.patternsPerSubscription),
   scope: zScope.optional(),
@@ -14,36 +14,36 @@ export const zSubscription = z.strictObject({
 });
 export type Subscription = z.infer<typeof zSubscription>;
 
-/** What was accepted, but is probably not what the caller meant. Absent if there is nothing to say. */
+/** Warnings about input that was accepted but is probably a mistake. Absent if there are none. */
 export const zWarnings = z.array(z.string()).optional();
 
 const zSubscriptionState = zSubscription.extend({
   waiting: int(),
   unacknowledged: int(),
   dead_letters: int(),
-  /** Further events wait in their streams until the inbox has room. */
+  /** While the inbox is full, further events wait in their streams. */
   is_full: z.boolean(),
-  /** Events that wait in their streams for room in the inbox. A scope may leave out some of them. */
+  /** The number of events waiting in their streams for room in the inbox. A scope may filter some of them out. */
   waiting_in_streams: int(),
   /** The earliest time at which one of those events expires. */
   first_expires_at: zTime.optional(),
   /** Why the webhook last failed, and when. */
   last_error: z.string().optional(),
   last_error_at: zTime.optional(),
-  /** When the webhook last took an event. */
+  /** When the webhook last accepted an event. */
   last_success_at: zTime.optional(),
-  /** The webhook gets no request until then, because it answered with `Retry-After` or 410. */
+  /** The webhook is not called until this time, because it responded with `Retry-After` or 410. */
   paused_until: zTime.optional(),
 });
 
-/** A CloudEvent. Its data may be anything, so no audit record shows it. */
+/** A CloudEvent. Its data could contain anything, so it is kept out of audit records. */
 const zEvent = secretField(zValue);
 const zStoredEvent = z.strictObject({ number: int(), stored_at: zTime, event: zEvent });
-/** `reason` is why the last attempt failed. A dead letter of an earlier release has neither field. */
+/** `reason` says why the last attempt failed. Dead letters from earlier releases have neither field. */
 const zDeadEvent = zStoredEvent.extend({ attempts: int().optional(), reason: z.string().optional() });
 const zReceipt = z
   .string()
-  .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is no receipt from POST /events/next');
+  .regex(/^[0-9]{1,20}(?:\.[0-9]{1,20}){4}$/u, 'is not a receipt from POST /events/next');
 
 const ofAdmin = { permission: 'service:write', scope: 'estate' } as const;
 const ofSubscriber = { permission: 'event:receive', scope: 'none', floor: false } as const;
@@ -52,13 +52,13 @@ const onLetters = {
   ...ofAdmin,
   body: z.strictObject({ number: int({ min: 1 }).optional() }).optional(),
   answer: z.strictObject({ count: int() }),
-  fields: { number: 'Number of one dead letter. Default: all of them.' },
+  fields: { number: 'The number of a single dead letter. Default: all dead letters.' },
   example: { params, body: {} },
 };
 
 export const SUBSCRIPTION_OPERATIONS = [
   operation('PUT /services/:id/subscription', {
-    summary: 'Sets which events a service receives, and ends a pause of its webhook',
+    summary: 'Sets which events a service receives, and resumes its webhook if it is paused',
     ...ofAdmin,
     body: zSubscription,
     answer: zSubscriptionState.extend({ warnings: zWarnings }),
@@ -71,7 +71,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     example: { params, body: { events: ['pillar.*', 'shop:order.*'] } },
   }),
   operation('GET /services/:id/subscription', {
-    summary: 'Shows a subscription, and how many events wait in its inbox',
+    summary: 'Shows a subscription and how many events are waiting in its inbox',
     permission: 'estate:read',
     scope: 'estate',
     answer: zSubscriptionState,
@@ -91,23 +91,23 @@ export const SUBSCRIPTION_OPERATIONS = [
     example: { params },
   }),
   operation('GET /services/:id/dead-letters', {
-    summary: 'Lists the events that a subscriber did not acknowledge in any attempt',
+    summary: 'Lists the events that a subscriber failed to acknowledge after all attempts',
     ...ofAdmin,
     query: zPageQuery,
     answer: pageOf(zDeadEvent),
     example: { params },
   }),
   operation('POST /services/:id/dead-letters/replay', {
-    summary: 'Delivers dead letters to their subscriber again',
+    summary: 'Redelivers dead letters to their subscriber',
     ...onLetters,
   }),
   operation('POST /services/:id/dead-letters/discard', {
-    summary: 'Deletes dead letters of a subscriber',
+    summary: "Deletes a subscriber's dead letters",
     ...onLetters,
     audited: { verb: 'delete' },
   }),
   operation('GET /events', {
-    summary: 'Lists stored events, oldest first. A page may be empty and still have a next one',
+    summary: 'Lists stored events, oldest first. An empty page can still have a `next_cursor`',
     ...ofAdmin,
     query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeAsked.optional() }),
     answer: pageOf(zStoredEvent),
@@ -118,7 +118,7 @@ export const SUBSCRIPTION_OPERATIONS = [
     example: { query: { match: 'pillar.*' } },
   }),
   operation('POST /events/next', {
-    summary: 'Takes the next events of the calling service. They come again unless it acknowledges them',
+    summary: "Fetches the calling service's next events. They are redelivered unless they are acknowledged",
     ...ofSubscriber,
     body: z
       .strictObject({
@@ -130,13 +130,13 @@ export const SUBSCRIPTION_OPERATIONS = [
       items: z.array(z.strictObject({ receipt: zReceipt, attempt: int(), event: zEvent })),
     }),
     fields: {
-      limit: 'Events at most. Default: 10.',
-      wait_s: 'Seconds to wait for a first event. Default: 0.',
+      limit: 'Maximum number of events. Default: 10.',
+      wait_s: 'Seconds to wait for the first event. Default: 0.',
     },
     example: { bearer: '$service_token', body: { limit: 10, wait_s: 1 } },
   }),
   operation('POST /events/ack', {
-    summary: 'Acknowledges events, so that they do not come again',
+    summary: 'Acknowledges events so that they are not redelivered',
     ...ofSubscriber,
     body: z.strictObject({ receipts: z.array(zReceipt).max(LIMITS.eventsPerRequest) }),
     fields: { receipts: 'The receipts that came with the events.' },

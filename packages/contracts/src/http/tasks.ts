@@ -18,23 +18,23 @@ export const taskTargets = {
     .array(z.strictObject({ master: zMasterId, minion_id: zMinionId }))
     .max(LIMITS.minionsPerTask, `more than ${LIMITS.minionsPerTask} minions`)
     .optional(),
-  /** Members of these, and of what is below them. */
+  /** Targets the members of these collections and their descendants. */
   collections: z
     .array(zCollectionId)
     .max(LIMITS.collectionsPerTask, `more than ${LIMITS.collectionsPerTask} collections`)
     .optional(),
 };
 
-/** `POST /tasks`: a task of a template, with its pillars. */
+/** `POST /tasks`. Creates a task and its pillars from a template. */
 export const zTaskCreate = z.strictObject({
   tpl_id: zTemplateId,
   ...taskTargets,
   pillars: zNamedValues,
-  /** Names of the caller's defaults whose values are taken as they are; a secret's is not shown on the way. */
+  /** The names of the caller's saved defaults to copy into the task. Secrets are copied without being shown. */
   from_defaults: zPillarNames.optional(),
-  /** Also saves `pillars` as the caller's defaults of the template. */
+  /** Also saves `pillars` as the caller's defaults for the template. */
   save_as_defaults: z.boolean('must be true or false').optional(),
-  /** Seconds until nobody gets its pillars any more, whatever its state. */
+  /** After this many seconds, the task's pillars are no longer served, whatever its state. */
   expires_in_s: int({ min: 1, max: 366 * 86400 }).optional(),
   identity: zIdentityBlock.optional(),
 });
@@ -44,13 +44,13 @@ export const zTaskView = z.strictObject({
   id: z.string(),
   tpl_id: z.string(),
   state: zTaskState,
-  /** Its minions can have its pillars now: it has neither ended nor expired. */
+  /** True while the task has neither ended nor expired, so its minions can get its pillars. */
   live: z.boolean(),
   minions: z.array(z.strictObject({ master: z.string(), minion_id: z.string() })),
   collections: z.array(z.string()),
   /** The environment from which the task's runner reads its pillars. */
   pillarenv: z.string(),
-  /** Absent if its minions get no token. */
+  /** Absent if the task's minions get no token. */
   identity_block: zIdentityBlock.optional(),
   created_by: z.string(),
   updated_by: z.string(),
@@ -65,12 +65,12 @@ export const zTaskDetail = zTaskView.extend({
   pillars: z.array(z.strictObject({ pid: z.string(), name: z.string(), is_secret: z.boolean() })),
 });
 /**
- * A task that was just created. `identity` is its token, or null if its creator cannot have one made (see
+ * A newly created task. `identity` is its token, or null if one cannot be issued for its creator (see
  * docs/optional/identities.md).
  */
 export const zTaskCreated = zTaskDetail.extend({
   identity: zIdentityToken.nullable(),
-  /** Why there is none; null where there is one. */
+  /** Why no identity was issued, or null if one was. */
   identity_refused: z.strictObject({ code: z.enum(ERROR_CODES), detail: z.string() }).nullable(),
 });
 export const zTaskPage = pageOf(zTaskView);
@@ -88,18 +88,18 @@ export const zTaskStateChange = z.strictObject({ state: zTaskState });
 
 export const TASK_OPERATIONS = [
   operation('POST /tasks', {
-    summary: 'Creates a task with its pillars. Its `identity` needs `secret:reveal` too',
+    summary: 'Creates a task with its pillars. Getting its `identity` also requires `secret:reveal`',
     permission: 'pillar:write',
     scope: 'target',
     idempotency: 'kept',
     body: zTaskCreate,
     answer: zTaskCreated,
     fields: {
-      tpl_id: 'The template.',
-      minions: 'Minions of the task. These or `collections` are required.',
+      tpl_id: 'ID of the template.',
+      minions: "The task's minions. Required unless `collections` is given.",
       collections: 'Collections whose members belong to the task.',
-      from_defaults: 'Names of saved defaults that the task takes. Secrets need `secret:reveal`.',
-      save_as_defaults: 'Also save `pillars` as defaults of the caller.',
+      from_defaults: 'Names of saved defaults to copy into the task. Secrets require `secret:reveal`.',
+      save_as_defaults: "Also save `pillars` as the caller's defaults.",
       identity:
         "With `file`, the minions get the task's token as a file. Default: `x-colonnade-identity` in the template's schema.",
     },
@@ -117,13 +117,13 @@ export const TASK_OPERATIONS = [
     },
   }),
   operation('GET /tasks', {
-    summary: 'Lists tasks, the oldest first',
+    summary: 'Lists tasks, oldest first',
     permission: 'estate:read',
     scope: 'target',
     query: zTaskQuery,
     answer: zTaskPage,
     fields: {
-      tpl_id: 'Only tasks of this template.',
+      tpl_id: 'Only tasks created from this template.',
       state: 'Only tasks in this state.',
     },
     example: { query: { state: 'created', tpl_id: 'deploy' } },
@@ -156,7 +156,7 @@ export const TASK_OPERATIONS = [
     example: { params: { task_id: '$task' } },
   }),
   operation('POST /tasks/:task_id/token', {
-    summary: 'Creates another token for a task that has not ended. Needs `pillar:write` too',
+    summary: 'Creates another token for a task that has not ended. Also requires `pillar:write`',
     permission: 'secret:reveal',
     scope: 'target',
     idempotency: 'refused',

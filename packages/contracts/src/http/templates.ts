@@ -7,10 +7,9 @@ import { pageOf, secretField, secretIfRefused, zPageQuery, zTime } from './commo
 import { operation } from './operation.ts';
 import { zPillarView } from './pillars.ts';
 
-/** What people call a template. */
 const zTemplateName = zCollectionName;
 
-/** `POST /tasks/templates`. The schema is a JSON Schema of draft 2020-12, or of draft-07 when its `$schema` says so. */
+/** `POST /tasks/templates`. The schema uses JSON Schema draft 2020-12, or draft-07 if `$schema` says so. */
 export const zTemplateCreate = z.strictObject({
   id: zNewTemplateId.optional(),
   name: zTemplateName,
@@ -37,20 +36,23 @@ export const zTemplatePage = pageOf(zTemplateView);
 export const zWithDefaults = z.strictObject({
   id: z.string(),
   name: z.string(),
-  /** The template's schema with what the caller saved as `default`s. */
+  /** The template's schema, with the caller's saved values filled in as `default`s. */
   schema: zValue,
-  /** Names of what became a default. */
+  /** The names of the saved values that were filled in. */
   applied: z.array(z.string()),
-  /** Names of secrets: they are saved, and never shown. */
+  /** The names of the saved secrets, whose values are never shown. */
   secrets: z.array(z.string()),
   left_out: z.array(
     z.strictObject({
       name: z.string(),
-      /** No such property; breaks the schema; other defaults contradict every branch it has a place in. */
+      /**
+       * The schema has no such property, the value violates it, or other defaults rule out every branch that has the
+       * property.
+       */
       reason: z.enum(['no_property', 'breaks_schema', 'other_branch']),
     }),
   ),
-  /** Tick of the template's last change. */
+  /** The clock of the template's last change. */
   clock: int(),
 });
 
@@ -68,13 +70,13 @@ export const zNamedValues = z
   .max(LIMITS.pillarsPerTask, tooMany)
   .refine((all) => new Set(all.map(({ name }) => name)).size === all.length, 'a name is listed twice');
 
-/** `PUT /tasks/template/{tpl_id}/defaults`: sets those named, removes those listed, leaves the others. */
+/** `PUT /tasks/template/{tpl_id}/defaults`. Defaults that appear in neither list are left unchanged. */
 export const zDefaultsPut = z.strictObject({
   pillars: zNamedValues,
   remove: zPillarNames.optional(),
 });
 
-/** All of one user's defaults of one template; secrets masked. */
+/** A user's defaults for one template, with secrets masked. */
 export const zDefaultsView = z.strictObject({ items: z.array(zPillarView) });
 
 export const TEMPLATE_OPERATIONS = [
@@ -138,7 +140,7 @@ export const TEMPLATE_OPERATIONS = [
     },
   }),
   operation('DELETE /tasks/templates/:tpl_id', {
-    summary: "Deletes a template without running tasks, and everybody's defaults",
+    summary: "Deletes a template that has no running tasks, along with every user's saved defaults",
     permission: 'pillar:write',
     scope: 'target',
     audited: { resource: 'tasktemplates', subresource: null },
@@ -162,7 +164,7 @@ export const TEMPLATE_OPERATIONS = [
     example: { params: { tpl_id: 'deploy' } },
   }),
   operation('PUT /tasks/template/:tpl_id/defaults', {
-    summary: 'Saves and removes defaults of the caller',
+    summary: "Saves or removes the caller's defaults",
     permission: 'pillar:write',
     scope: 'target',
     audited: { resource: 'tasktemplates', subresource: 'defaults' },

@@ -8,7 +8,7 @@ import { ROLES } from './roles.ts';
 
 export const zRole = z.enum(ROLES, `must be one of ${ROLES.join(', ')}`);
 
-/** Roles that make sense for a part of the estate; what only an admin may do has no target. */
+/** The roles that can be limited to part of the estate. Admin-only actions have no target to limit. */
 export const SCOPED_ROLES = [
   'viewer',
   'editor',
@@ -23,25 +23,25 @@ function scopeList<S extends z.ZodType>(item: S, what: string) {
     .optional();
 }
 
-/** What a role with a scope holds for: what all of these say. */
+/** A scoped role applies only to targets that match all of the given fields. */
 const SCOPE_FIELDS = {
   tgt_types: scopeList(zTgtType, 'tgt_types'),
   collections: scopeList(zCollectionId, 'collections'),
   name_prefixes: scopeList(zPillarName, 'name_prefixes'),
 };
-/** A scope without its role, as crypto-kms keeps it for a token that may reveal. */
+/** A scope without its role, as crypto-kms stores it for a token that can reveal secrets. */
 export const zScope = z.strictObject(SCOPE_FIELDS);
 export type Scope = z.infer<typeof zScope>;
 
 /**
- * A role for a part of the estate: for what all the given fields hold. `collections`: pillars of these collections and
- * of all below them. `name_prefixes`: pillars whose names begin with one of these.
+ * A role limited to the pillars that match all of the given fields. `collections` includes descendants, and
+ * `name_prefixes` matches names that start with any of the prefixes.
  */
 export const zScopedRole = z
   .strictObject({
     role: z.enum(
       SCOPED_ROLES,
-      `must be one of ${SCOPED_ROLES.join(', ')}; an admin has no scope, nor has an auditor`,
+      `must be one of ${SCOPED_ROLES.join(', ')}; admin and auditor roles cannot have a scope`,
     ),
     ...SCOPE_FIELDS,
   })
@@ -60,11 +60,11 @@ export const zSignInIdentity = z.strictObject({
 });
 export type SignInIdentity = z.infer<typeof zSignInIdentity>;
 
-/** These fields name the person or job behind a token. An answer leaves out what it does not have. */
+/** The fields that identify the person or job behind a token. Responses omit those that do not apply. */
 export const BEHIND_TOKEN = {
-  /** Only a sign-in has it. */
+  /** Present only for a sign-in. */
   identity: zSignInIdentity.optional(),
-  /** This signed-in person created the API token, or the first token that led to it. */
+  /** The signed-in person who created this API token, or the first token in the chain that led to it. */
   made_by: zSignInIdentity.optional(),
 };
 
@@ -83,11 +83,13 @@ export function identityNotes(caller: {
   };
 }
 
-/** `POST /tokens`. Without expires_in_s the token lives for `max_token_days`, or else until it is deleted. */
+/**
+ * `POST /tokens`. Without `expires_in_s`, the token lasts for `max_token_days` if that is set, or until it is deleted.
+ */
 export const zTokenCreate = z
   .strictObject({
     sub: zUserSub,
-    /** For the whole estate. */
+    /** The roles that apply to the whole estate. */
     roles: z
       .array(zRole)
       .max(ROLES.length)
@@ -108,23 +110,23 @@ export const zTokenCreate = z
 export const zTokenView = z.strictObject({
   id: z.string(),
   sub: z.string(),
-  /** For the whole estate. */
+  /** The roles that apply to the whole estate. */
   roles: z.array(zRole),
   scoped_roles: z.array(zScopedRole),
   created_at: zTime,
   expires_at: zTime.nullable(),
-  /** Exact to a minute; null: never. */
+  /** Accurate to a minute. Null if the token was never used. */
   last_used_at: zTime.nullable(),
   ...BEHIND_TOKEN,
 });
 
-/** The token itself: shown once, only its hash is kept. */
+/** Includes the token itself, which is shown once. Only its hash is stored. */
 export const zTokenCreated = zTokenView.extend({ token: secretField(z.string()) });
 export const zTokenPage = pageOf(zTokenView);
 
 const zJti = z.string().min(1, 'jti is empty').max(512, 'jti is too long');
 
-/** `POST /revocations`: all tokens that the issuer has given a user so far, or one token. */
+/** `POST /revocations`. Revokes one token, or all the tokens that the issuer has given a user so far. */
 export const zRevocationCreate = z
   .strictObject({
     sub: z.string().min(1, 'sub is empty').max(1024, 'sub is too long').optional(),
@@ -141,14 +143,14 @@ export const zRevocationView = z.strictObject({
   sub: z.string().nullable(),
   jti: z.string().nullable(),
   revoked_at: zTime,
-  /** From then on no token it is about is young enough anyway. */
+  /** After this time, every token that the revocation covers is too old to be accepted anyway. */
   ends_at: zTime,
 });
 export const zRevocationPage = pageOf(zRevocationView);
 
 export const TOKEN_OPERATIONS = [
   operation('POST /tokens', {
-    summary: 'Creates an API token, shown once',
+    summary: 'Creates an API token, which is shown only once',
     permission: 'token:write',
     scope: 'estate',
     idempotency: 'refused',
@@ -157,9 +159,10 @@ export const TOKEN_OPERATIONS = [
     status: 201,
     fields: {
       roles: 'Roles for the whole estate.',
-      sub: 'The user. Where people sign in, it begins with `token/`.',
-      expires_in_s: 'Seconds until it expires. Default and maximum: `max_token_days`. Without that, never.',
-      scoped_roles: 'Roles for a part of the estate.',
+      sub: "The token's user. If sign-in for people is configured, it must begin with `token/`.",
+      expires_in_s:
+        'Seconds until the token expires. Default and maximum: `max_token_days` if set. Otherwise it never expires by default.',
+      scoped_roles: 'Roles for part of the estate.',
     },
     example: {
       body: {
@@ -180,21 +183,22 @@ export const TOKEN_OPERATIONS = [
     answer: zTokenPage,
   }),
   operation('DELETE /tokens/:id', {
-    summary: 'Revokes an API token from the next request on. An admin token needs another valid admin token',
+    summary:
+      'Revokes an API token immediately. An admin token can be revoked only if another valid one exists',
     permission: 'token:write',
     scope: 'estate',
     example: { params: { id: '$token' } },
   }),
   operation('POST /revocations', {
-    summary: 'Revokes tokens of the OpenID Connect issuer: all of a user up to now, or one',
+    summary: "Revokes one token from the OpenID Connect issuer, or all of a user's tokens so far",
     permission: 'token:write',
     scope: 'estate',
     body: zRevocationCreate,
     answer: zRevocationView,
     status: 201,
     fields: {
-      jti: 'Refuse this one token.',
-      sub: 'Refuse all tokens that this user has now, and end their sign-ins. This or `jti` is required.',
+      jti: 'Revoke this one token.',
+      sub: "Revoke all of this user's current tokens and end their sign-ins. Required unless `jti` is given.",
     },
     example: { body: { sub: 'ann' }, keep: { revocation_token: 'id' } },
   }),
