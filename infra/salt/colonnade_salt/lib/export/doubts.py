@@ -80,8 +80,7 @@ def _of_layer(layer, plan, sent, keys):
         yield f"{layer.why}, so you must add new minions to", _collections(layer, plan, keys)
     if unused := plan.unused.get(layer.file):
         text = "these files are exported only for the grains of today's members, so for other grains check"
-        paths = (key for name in sorted(unused) for key in keys.at(layer, name, unused[name]))
-        yield text, [f"{layer.label} ({', '.join(paths)})"]
+        yield text, [f"{layer.label} ({', '.join(keys.of_file(layer, unused))})"]
     for name, paths in plan.left_out.get(layer.file, {}).items():
         text = f"{layer.label} is exported only for the combinations of grains that minions have, so for others check"
         yield text, keys.at(layer, name, paths)
@@ -111,9 +110,8 @@ def _beyond(gaps: Iterable[tuple], paths: Iterable[tuple]) -> list[tuple]:
 
 def _collections(layer, plan, keys):
     def given(pillars):
-        for name, value in pillars.items():
-            is_shared = is_mapping(value) and value and keys.of_file(layer, [name]) != _whole([name])
-            yield from keys.at(layer, name, [(key,) for key in value] if is_shared else [()])
+        shared = {name: value for name, value in pillars.items() if is_mapping(value) and keys.is_shared(name)}
+        return keys.of_file(layer, {name: [(key,) for key in shared.get(name, ())] or [()] for name in pillars})
 
     return [f"{one.id} ({', '.join(given(one.pillars))})" for one in plan.of_file.get(layer.file, ())]
 

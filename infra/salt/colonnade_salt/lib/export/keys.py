@@ -11,6 +11,8 @@ from .values import host_of, is_mapping
 
 # A longer list is harder to read than the name of the mapping.
 _MOST_KEYS = 5
+# A warning about a whole file names its pillars instead of more keys than this.
+_MOST_FOR_FILE = 10
 
 
 class Keys:
@@ -22,8 +24,14 @@ class Keys:
             for name in names_of(layer):
                 self._files.setdefault(name, []).append(layer)
 
-    def of_file(self, layer: Layer, names: Iterable[str] | None = None) -> list[str]:
-        return [key for name in (names_of(layer) if names is None else names) for key in self.at(layer, name, [()])]
+    def of_file(self, layer: Layer, paths: dict[str, Iterable[tuple]] | None = None) -> list[str]:
+        """The keys at these paths by name, or all that the file gives."""
+        paths = {name: [()] for name in names_of(layer)} if paths is None else paths
+        exact = [key for name, some in paths.items() for key in self.at(layer, name, some)]
+        return exact if len(exact) <= _MOST_FOR_FILE else [write_path((write_key(name),)) for name in paths]
+
+    def is_shared(self, name: str) -> bool:
+        return len(self._files.get(name, ())) > 1
 
     def at(self, layer: Layer, name: str, paths: Iterable[tuple]) -> list[str]:
         """The keys that the file gives at or below these paths of a name."""
