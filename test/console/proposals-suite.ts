@@ -223,7 +223,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       const pillar = { ...PROD, collection_id: 'bench', name: 'key', outline };
       const { id } = await ask('POST', '/pillars?propose=true', pillar, { 'colonnade-reason': 'A key' });
       await signIn('lead', `proposals/${id}`);
-      await tab.sees('The effects do not show all of these');
+      await tab.sees('the effects do not show all of them');
       assert.equal(await tab.page.getByLabel('Effects', { exact: true }).count(), 0);
     });
 

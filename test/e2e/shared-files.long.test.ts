@@ -69,8 +69,8 @@ test('a file is replaced only by a complete, newer one, which frees its space', 
   for (let version = 0; version < 8; version++) await share('one');
   const { id: stored } = await open('one');
   const { id } = await begin('one');
-  await assert.rejects(put(id, 0, { data: PIECE.slice(4) }), /does not fit/);
-  await assert.rejects(put(id, 1), /does not fit/);
+  await assert.rejects(put(id, 0, { data: PIECE.slice(4) }), /does not match/);
+  await assert.rejects(put(id, 1), /does not match/);
   await assert.rejects(put(id, 0, { source: 'b' }), /no such upload/);
   await assert.rejects(post(east, `/${id}/finish`, { source: 'a', mac: MAC }), /truncated/);
   await assert.rejects(begin('one', { signed_at_ms: earlier }), /replayed/);

@@ -514,7 +514,7 @@ test("an admin can rerun the hooks for a service's event, even after it has left
     const answer = await admin(`POST /events/${number}/retry-hooks`);
     return answer.status === 404 && answer;
   });
-  assert.match(gone.detail, /expired or made room/u);
+  assert.match(gone.detail, /expired or was removed to make room/u);
   const { nats, secrets, dir } = world.stack;
   const env = {
     HOME: dir,

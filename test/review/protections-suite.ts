@@ -73,7 +73,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       await run('admin', 'protection set prod --root --approver laed', 7),
       /no token is named laed/u,
     );
-    assert.match(await run('admin', PROD), /The token \w+ of lead, created by \S+ is believed/u);
+    assert.match(await run('admin', PROD), /The token \w+ of lead, created by \S+ counts under that name/u);
   });
   after(() => owned.disposeAsync());
 

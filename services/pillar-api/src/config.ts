@@ -26,134 +26,144 @@ import {
 import { DELETION_HOOKS } from './minions/lifecycle.ts';
 import { exchangeSettings } from './subscriptions/settings.ts';
 
-/** @returns the text as Fastify takes it */
+/** @returns the comma-separated list that Fastify expects */
 const proxies: Parse<string> = (text) => listOf(networkAddress, { min: 1 })(text).join(',');
 
-/** Every setting of pillar-api; docs/reference/settings.md shows them. */
+/** All settings of pillar-api. docs/reference/settings.md is generated from them. */
 export const settings = {
-  httpHost: setting('HTTP_HOST', plainText, { default: '127.0.0.1', help: 'Address of the API' }),
-  httpPort: setting('HTTP_PORT', portNumber, { default: '8080', help: 'Port of the API. 0: any free port' }),
+  httpHost: setting('HTTP_HOST', plainText, {
+    default: '127.0.0.1',
+    help: 'Address that the API listens on',
+  }),
+  httpPort: setting('HTTP_PORT', portNumber, {
+    default: '8080',
+    help: 'Port that the API listens on. 0 picks a free port',
+  }),
   ...storeSettings,
   storeRestored: setting('STORE_RESTORED', trueOrFalse, {
     default: 'false',
-    help: 'Set it for one start after you restored an older store, so that nothing uses cached data',
+    help: 'Set this for one start after restoring an older store, so that all cached data is discarded',
   }),
   mongodbImportMaxMib: setting('MONGODB_IMPORT_MAX_MIB', wholeNumber({ min: 1 }), {
     default: '256',
-    help: "Size of the changes of one import on MongoDB, MiB. Set it to 1/32 of MongoDB's cache",
+    help: "Maximum size in MiB of the changes in one import on MongoDB. Set it to 1/32 of MongoDB's cache",
   }),
   ...busSettings('pillar-api'),
   bootstrapTokenFile: optionalSetting('BOOTSTRAP_TOKEN_FILE', filePath, {
-    help: 'File (0600) with the first admin token. A new token in this file and in that of crypto-kms becomes one more admin',
+    help: 'File (0600) with the first admin token. To add another admin, put a new token in this file and in the one that crypto-kms reads',
   }),
   consoleCodeFile: optionalSetting('CONSOLE_CODE_FILE', filePath, {
-    help: 'For `colonnade start`: file (0600) with a code that signs in to the console once, from this host, as the first admin',
+    help: 'For `colonnade start`: file (0600) with a one-time code that signs the first admin in to the console from this host',
   }),
   redisUsersDir: optionalSetting('REDIS_USERS_DIR', filePath, {
-    help: 'For `colonnade start`: folder that gets the Redis user of each new master, as a line of users.acl',
+    help: 'For `colonnade start`: folder where the Redis user of each new master is written, as a line for users.acl',
   }),
   bridgePublicKey: optionalSetting(
     'BRIDGE_PUBLIC_KEY',
-    withRule(plainText, isBridgeKey, 'is no public key; set what "colonnade bridge-key FILE" prints'),
-    { help: "The mergers' public key, which a new master is told as its `bridge_key`" },
+    withRule(
+      plainText,
+      isBridgeKey,
+      'is not a public key; use the value that "colonnade bridge-key FILE" prints',
+    ),
+    { help: "The mergers' public key, which new masters receive as their `bridge_key`" },
   ),
   metricsAnonymous: setting('METRICS_ANONYMOUS', trueOrFalse, {
     default: 'false',
-    help: 'Show /metrics without a token',
+    help: 'Serve /metrics without requiring a token',
   }),
   signInFile: optionalSetting('SIGN_IN_FILE', filePath, {
-    help: 'JSON file that says who may sign in, and how long API tokens live. Give crypto-kms the same file',
+    help: 'JSON file that defines who may sign in and how long API tokens are valid. Give crypto-kms the same file',
   }),
   oidcClientSecretFile: optionalSetting('OIDC_CLIENT_SECRET_FILE', filePath, {
-    help: 'File (0600) with the secret of `client_id` in `SIGN_IN_FILE`. Unset: the client is public',
+    help: 'File (0600) with the secret for `client_id` in `SIGN_IN_FILE`. Leave it unset for a public client',
   }),
   oidcIssuer: optionalSetting('OIDC_ISSUER', urlOf('https:', 'http:'), {
-    help: 'OpenID Connect issuer whose tokens are accepted, as in `iss`',
+    help: 'OpenID Connect issuer whose tokens are accepted, exactly as it appears in `iss`',
   }),
   oidcAudience: optionalSetting('OIDC_AUDIENCE', plainText, {
-    help: '`aud` that OpenID Connect tokens must have',
+    help: 'Audience (`aud`) that OpenID Connect tokens must have',
   }),
   oidcAlgorithms: setting('OIDC_ALGORITHMS', listOf(oneOf(OIDC_ALGORITHMS), { min: 1 }), {
     default: 'RS256,PS256,ES256,EdDSA',
-    help: 'Accepted signatures, separated by commas',
+    help: 'Accepted signature algorithms, separated by commas',
   }),
   oidcSubClaim: setting('OIDC_SUB_CLAIM', plainText, {
     default: 'sub',
-    help: 'Claim with the user. Users must not be able to choose it',
+    help: 'Claim that identifies the user. Users must not be able to choose its value',
   }),
   oidcGroupsClaim: setting('OIDC_GROUPS_CLAIM', plainText, {
     default: 'groups',
-    help: 'Claim with the list of groups. Without a claim of this whole name, dots separate a path',
+    help: "Claim that lists the user's groups. If no claim has this exact name, it is read as a dotted path",
   }),
   oidcRolesFile: optionalSetting('OIDC_ROLES_FILE', filePath, {
-    help: 'JSON file that says what each group may do',
+    help: 'JSON file that maps groups to roles',
   }),
   oidcMaxTokenAgeS: setting('OIDC_MAX_TOKEN_AGE_S', seconds({ min: 60 }), {
     default: '5700',
-    help: 'Maximum age of an OpenID Connect token, whatever its `exp` says, seconds',
+    help: 'Maximum age in seconds of an OpenID Connect token, regardless of its `exp`',
   }),
   requestsPerMinute: setting('REQUESTS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: '30000',
-    help: 'Requests of one token or user in a minute. More get 429',
+    help: 'Requests allowed per minute for each token or user. Further requests get 429',
   }),
   requestsBurst: setting('REQUESTS_BURST', wholeNumber({ min: 1 }), {
     default: '5000',
-    help: 'Requests of one token or user at once, after a pause',
+    help: 'Requests that a token or user can send in one burst after being idle',
   }),
   eventsPerMinute: setting('EVENTS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: '600',
-    help: 'Events that one service may publish in a minute, for each process. More get 429',
+    help: 'Events that a service may publish per minute through each process. Further events get 429',
   }),
   ...exchangeSettings,
   denialsPerMinute: setting('DENIALS_PER_MINUTE', wholeNumber(), {
     default: '60',
-    help: 'Denied requests of one address or user that are recorded in a minute. More get 429',
+    help: 'Denied requests recorded per minute for each address or user. Further denials get 429',
   }),
   requestBudgetMs: setting('REQUEST_BUDGET_MS', milliseconds({ min: 100 }), {
     default: '5000',
-    help: 'Time that a request may wait for other services, milliseconds',
+    help: 'Milliseconds that a request may spend waiting for other services',
   }),
   changesPollMs: setting('CHANGES_POLL_MS', milliseconds({ min: 10 }), {
     default: '500',
-    help: 'How often readers of /changes see what other processes wrote, milliseconds',
+    help: 'Milliseconds between checks for writes by other processes, for clients of /changes',
   }),
   deletionHooks: setting('DELETION_HOOKS', oneOf(DELETION_HOOKS), {
     default: 'required',
-    help: '`required`: ask hook-runner before a minion is deleted. `off`: ask nobody, if there is no hook-runner',
+    help: '`required` consults hook-runner before deleting a minion. Use `off` if there is no hook-runner',
   }),
   relayPollMs: setting('RELAY_POLL_MS', milliseconds({ min: 10 }), {
     default: '250',
-    help: 'How often the outbox is read for events of other processes, milliseconds',
+    help: 'Milliseconds between checks of the outbox for events from other processes',
   }),
   relayLeaseMs: setting('RELAY_LEASE_MS', milliseconds({ min: 1000 }), {
     default: '10000',
-    help: 'Time until another process publishes events after the first one has died, milliseconds',
+    help: 'Milliseconds until another process takes over publishing events when the current one dies',
   }),
   outboxMaxAgeMs: setting('OUTBOX_MAX_AGE_MS', milliseconds(), {
     default: '60000',
-    help: 'The service is not ready while an event waits longer for NATS, milliseconds',
+    help: 'The service reports not ready while an event has waited for NATS longer than this many milliseconds',
   }),
   masterSilenceS: setting('MASTER_SILENCE_S', seconds(), {
     default: '86400',
-    help: '`health` names a master with minions that gets no pillar for so long, seconds. 0: never',
+    help: '`health` reports a master that has minions but has received no pillar for this many seconds. 0 turns the check off',
   }),
   historyKeepVersions: optionalSetting('HISTORY_KEEP_VERSIONS', wholeNumber({ min: 1 }), {
-    help: 'Versions kept for each pillar, with the present one. Unset: all',
+    help: 'Versions to keep for each pillar, including the current one. Leave it unset to keep all',
   }),
   historyKeepDays: optionalSetting('HISTORY_KEEP_DAYS', wholeNumber({ min: 1 }), {
-    help: 'Days for which a replaced version, a deleted pillar or a former membership is kept. Unset: for ever',
+    help: 'Days to keep replaced versions, deleted pillars and former memberships. Leave it unset to keep them forever',
   }),
   historyRunMs: setting('HISTORY_RUN_MS', milliseconds(), {
     default: '3600000',
-    help: 'How often old versions are removed, milliseconds. 0: only on request',
+    help: 'Milliseconds between runs that remove old versions. With 0, they run only on request',
   }),
   rewrapPerSecond: setting('REWRAP_PER_SECOND', wholeNumber({ min: 1 }), {
     default: '1000',
-    help: 'Secrets that a rewrap encrypts again in a second, at most',
+    help: 'Maximum number of secrets that a rewrap re-encrypts per second',
   }),
   rewrapRunMs: setting('REWRAP_RUN_MS', milliseconds(), {
     default: '60000',
-    help: 'How often secrets under older keys are looked for, milliseconds. 0: only on request',
+    help: 'Milliseconds between searches for secrets encrypted with older keys. With 0, they run only on request',
   }),
   minionsPerMaster: setting('MINIONS_PER_MASTER', wholeNumber(), {
     default: String(LIMITS.minionsPerMaster),
@@ -161,18 +171,18 @@ export const settings = {
   }),
   minionsPerMinute: setting('MINIONS_PER_MINUTE', wholeNumber({ min: 1 }), {
     default: String(LIMITS.minionsPerMinute),
-    help: 'New minions of one master in a minute, for each process. More wait for their next request',
+    help: 'New minions registered per minute for each master, per process. The rest wait until their next request',
   }),
   ...auditSettings,
   trustedProxies: optionalSetting('TRUSTED_PROXIES', proxies, {
-    help: 'Addresses and networks of proxies whose `X-Forwarded-For` counts, separated by commas',
+    help: 'Addresses and networks of proxies whose `X-Forwarded-For` is trusted, separated by commas',
   }),
   ...logSettings,
 };
 
 export type PillarApiConfig = ConfigOf<typeof settings>;
 
-/** @throws ColonnadeError `misconfigured` naming every fault */
+/** @throws ColonnadeError `misconfigured`, listing every problem */
 export function readPillarApiConfig(env: Readonly<Record<string, string | undefined>>): PillarApiConfig {
   return readConfig(settings, withStoreUrl(env));
 }

@@ -2,11 +2,13 @@ import type { Logger, Metrics } from '@colonnade/service-kit';
 
 export type DeliveryTelemetry = ReturnType<typeof createDeliveryTelemetry>;
 
-/** The log lines and the metric about the exchange and its subscribers. */
+/** Log lines and metrics for the exchange and its subscribers. */
 export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
-  const faults = metrics.counter('api_delivery_faults_total', 'Faults in delivering events to subscribers', [
-    'kind',
-  ]);
+  const faults = metrics.counter(
+    'api_delivery_faults_total',
+    'Errors while delivering events to subscribers',
+    ['kind'],
+  );
   const warn = (kind: string, fields: object, text: string, count = 1) => {
     faults.inc({ kind }, count);
     logger.warn(fields, text);
@@ -14,13 +16,13 @@ export function createDeliveryTelemetry(logger: Logger, metrics: Metrics) {
   return {
     countFailure: () => faults.inc({ kind: 'exchange' }),
     failed: (err: unknown, subscriber?: string) =>
-      logger.warn({ err, subscriber }, 'events cannot be delivered now; trying again'),
+      logger.warn({ err, subscriber }, 'cannot deliver events; retrying'),
     gap: (subscriber: string, stream: string, missed: number | null) =>
-      warn('gap', { subscriber, stream, missed }, 'events were gone before they reached an inbox'),
+      warn('gap', { subscriber, stream, missed }, 'events were lost before they reached an inbox'),
     deadLettered: (subscriber: string, count: number) =>
       warn('dead_letter', { subscriber, count }, 'events became dead letters', count),
     webhookFailed: (subscriber: string, eventId: string, attempt: number, why: string) =>
-      warn('webhook', { subscriber, eventId, attempt, why }, 'a webhook did not take an event'),
+      warn('webhook', { subscriber, eventId, attempt, why }, 'a webhook did not accept an event'),
     loginRefused: (user: string, why: string) => logger.info({ user, why }, 'login to the exchange refused'),
   };
 }

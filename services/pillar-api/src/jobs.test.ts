@@ -21,7 +21,7 @@ test('the leases keep the names that earlier versions use', () => {
   );
 });
 
-test('listeners hear of a write that arrives during a look at the store, without waiting for the next period', async () => {
+test('listeners are notified of a write that arrives during a poll, without waiting for the next one', async () => {
   let tick = 1;
   let duringLook = () => {};
   const changes = createFeed({

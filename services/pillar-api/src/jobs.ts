@@ -1,4 +1,4 @@
-// Everything that pillar-api does by itself. packages/service-kit/README.md explains the fields.
+// The background jobs of pillar-api. packages/service-kit/README.md explains the fields.
 
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -30,7 +30,7 @@ import type { Subscriptions } from './subscriptions/exchange.ts';
 import type { TaskStates } from './tasks/task-states.ts';
 import type { Events } from './telemetry.ts';
 
-/** The leases of the store. Their names must not change: processes of two versions share them during an upgrade. */
+/** The leases kept in the store. Their names must not change, because two versions share them during an upgrade. */
 export function leasesOf(store: EstateStore, { relayLeaseMs }: Pick<PillarApiConfig, 'relayLeaseMs'>) {
   return {
     relay: { store, name: 'outbox-relay', ttlMs: relayLeaseMs },
@@ -59,9 +59,9 @@ export type JobParts = {
   denials: DenialLimit;
   examine: Examine;
   events: Events;
-  /** Wakes the job `deliverEvents`. */
+  /** Wakes the `deliverEvents` job. */
   wakeDelivery(): void;
-  /** Whether there is nothing left to do. */
+  /** Resolves to true when there is nothing left to do. */
   registerNewAdmin(): Promise<boolean>;
   recordRetired(): Promise<void>;
 };
@@ -70,7 +70,8 @@ export function pillarApiJobs(parts: JobParts) {
   const { config, store, relay, taskStates, changes, retention, rewrap, subscriptions, events } = parts;
   const leases = leasesOf(store, config);
   return {
-    // Woken by each write. The relay keeps `leases.relay` between its rounds, and fences its drops with it.
+    // Woken by each write. The relay holds `leases.relay` between rounds, and uses it as a fence when it drops events
+    // from the outbox.
     relayOutbox: {
       everyMs: config.relayPollMs,
       run: ({ signal }) => relay.publish(signal),
@@ -103,7 +104,7 @@ export function pillarApiJobs(parts: JobParts) {
       run: ({ signal }) => retention.runScheduled(signal),
       logFailure: (error) => events.historyTrimFailed({ error: toColonnadeError(error) }),
     },
-    // Woken when a user asks for a run. The period finds the runs that other processes have left.
+    // Woken when a user requests a run. The timer picks up runs that other processes left unfinished.
     rewrapValues: {
       everyMs: 2000,
       waitsFirst: true,
@@ -112,7 +113,7 @@ export function pillarApiJobs(parts: JobParts) {
       run: (round) => rewrap.run(round),
       logFailure: (error) => events.rewrapFailed({ error: toColonnadeError(error) }),
     },
-    // Woken by each write. A pass runs at the start, after a change of recipes or members, and when a value is due.
+    // Woken by each write. A pass runs at startup, after recipes or memberships change, and when a value is due.
     generateValues: {
       everyMs: 1000,
       when: () => parts.generator.isDue(),
@@ -121,7 +122,7 @@ export function pillarApiJobs(parts: JobParts) {
       backoff: { firstMs: 1000, maxMs: 30_000 },
       logFailure: (error) => events.jobFailed('generateValues', error),
     },
-    // Every process looks for itself. The store refuses the second of two equal repairs.
+    // Every process runs this without a lease, because the store rejects a duplicate repair.
     repairMemberships: {
       everyMs: 5000,
       run: () => parts.memberships.run(),
@@ -132,7 +133,7 @@ export function pillarApiJobs(parts: JobParts) {
       run: () => subscriptions.connect().then(parts.wakeDelivery),
       ...reportDelivery(events.delivery),
     },
-    // One round lasts as long as the lease, and runs the jobs of `deliverEvents` below.
+    // Each round lasts as long as the lease is held, and runs the jobs in `deliverEvents` below.
     deliverEvents: {
       everyMs: 1000,
       when: () => subscriptions.deliveryParts() !== undefined,
@@ -140,24 +141,24 @@ export function pillarApiJobs(parts: JobParts) {
       run: ({ signal }) => deliverEvents(subscriptions.deliveryParts() as DeliveryParts, signal),
       ...reportDelivery(events.delivery),
     },
-    // Runs until the estate has the token.
+    // Runs until the token is registered.
     registerNewAdmin: {
       run: async () => ((await parts.registerNewAdmin()) ? undefined : { pauseMs: 5000 }),
       logFailure: (error) => events.jobFailed('registerNewAdmin', error),
     },
-    // Runs until the audit stream has a record of each bootstrap token that this start has retired.
+    // Runs until every bootstrap token retired at this startup has an audit record.
     recordRetired: {
       run: parts.recordRetired,
       logFailure: (error) => events.jobFailed('recordRetired', error),
     },
-    // Woken by publishers. Every process looks for itself, and removing the same events twice does no harm.
+    // Woken by publishers. Every process runs this without a lease, because removing the same events twice is harmless.
     makeRoom: {
       everyMs: 10_000,
       run: () => parts.room.make(),
       backoff: { firstMs: 100, maxMs: 2000 },
       logFailure: (error) => events.jobFailed('makeRoom', error),
     },
-    // The report logs its own failure, with the number of denials.
+    // No `logFailure`: the report logs its own failure, along with the number of denials.
     recordDenials: { everyMs: 1000, run: () => parts.denials.closeIfOver() },
     measureOutbox: {
       everyMs: 1000,
@@ -169,7 +170,7 @@ export function pillarApiJobs(parts: JobParts) {
       run: () => measureTokenEnds(store, events),
       logFailure: (error) => events.jobFailed('measureTokenEnds', error),
     },
-    // At the start, the other services may still be starting.
+    // Waits before the first run, because the other services may still be starting.
     measureHealth: {
       everyMs: 60_000,
       waitsFirst: true,
@@ -198,7 +199,7 @@ export function pillarApiJobs(parts: JobParts) {
   } satisfies JobTable;
 }
 
-/** The jobs of the process that holds the lease `deliver-events`, with one more for each subscriber. */
+/** Runs the jobs of the process that holds the `deliver-events` lease, plus one job per subscriber. */
 async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise<void> {
   const whileConnected = { everyMs: 1000, when: () => parts.exchange.isConnected() };
   const workers = createWorkers(parts, (subscriber, readEnds) =>
@@ -214,11 +215,11 @@ async function deliverEvents(parts: DeliveryParts, signal: AbortSignal): Promise
     disconnectRevoked: { ...whileConnected, run: () => disconnectRevoked(parts), ...report },
   });
   await untilAborted(signal);
-  // The subscribers' jobs stop first, because another process may have the lease by now.
+  // Stop the subscribers' jobs first, because another process may already hold the lease.
   await workers[Symbol.asyncDispose]();
 }
 
-/** The jobs of one subscriber. They share an inbox, so they fail and start again together. */
+/** Runs the jobs of one subscriber. They share an inbox, so they fail and restart together. */
 function serveSubscriber(delivery: Delivery, signal: AbortSignal): Promise<void> {
   return runTogether(
     {

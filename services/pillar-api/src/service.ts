@@ -69,7 +69,10 @@ function openStore(config: PillarApiConfig, logger: Logger): Promise<EstateStore
   });
 }
 
-/** Starts pillar-api: store, bus, relay, HTTP. Disposing stops taking requests, finishes those under way, drains. */
+/**
+ * Starts pillar-api: the store, bus, relay and HTTP server. Disposing of it stops accepting requests, finishes those in
+ * progress and drains the bus.
+ */
 export async function createPillarApi(
   config: PillarApiConfig,
   logger: Logger,
@@ -155,7 +158,7 @@ export async function createPillarApi(
       generator.notice(mutations);
       jobs.generateValues.wake();
       jobs.relayOutbox.wake();
-      // Each round ends with a synced beat.
+      // Wake this job only for task changes, because each round ends with a heartbeat that is synced to disk.
       if (mutations.some(({ kind }) => kind.startsWith('task.'))) jobs.publishTaskStates.wake();
       jobs.streamChanges.wake();
     },
@@ -255,7 +258,7 @@ export async function createPillarApi(
   serveConsole(app, config);
   serveCookie(app, { estate, kms }, publicUrl);
   stack.defer(() => app.close());
-  // The app waits for open answers, so streams of changes and requests to the exchange must end before it.
+  // Closing the app waits for open responses, so change streams and requests to the exchange must end first.
   stack.use(changes);
   stack.defer(async () => {
     const stopping = [jobs.connectExchange.stop(), jobs.deliverEvents.stop()];
@@ -277,6 +280,7 @@ function addChecks(health: Health, store: EstateStore, bus: Bus, outboxMaxAgeMs:
   health.addCheck('outbox', async () => {
     const [oldest] = await store.readOutbox(1);
     const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
-    if (ageMs > outboxMaxAgeMs) throw new Error(`an event waits for ${Math.round(ageMs / 1000)} s`);
+    if (ageMs > outboxMaxAgeMs)
+      throw new Error(`an event has been waiting for ${Math.round(ageMs / 1000)} s`);
   });
 }

@@ -5,7 +5,7 @@ import { logUnlessOutage } from '@colonnade/service-kit/jobs';
 import { createDeliveryTelemetry } from './delivery-telemetry.ts';
 import { createHealthTelemetry } from './health-telemetry.ts';
 
-/** One function for each thing that happens: the log line and the metric together. Labels stay low in cardinality. */
+/** One function per event, which writes both its log line and its metric. Keep the cardinality of labels low. */
 export type Events = ReturnType<typeof createEvents>;
 
 export function createEvents(logger: Logger, metrics: Metrics) {
@@ -23,12 +23,16 @@ export function createEvents(logger: Logger, metrics: Metrics) {
   );
   const trimmed = metrics.counter('api_history_trimmed_total', 'Old versions removed', []);
   const rewraps = metrics.counter('api_rewrap_values_total', 'Stored values rewrapped', ['outcome']);
-  const rewrapLeft = metrics.gauge('api_rewrap_left', 'Values under older keys, when last counted', []);
-  const ofServices = metrics.counter('api_service_events_total', 'Events of services', ['outcome']);
+  const rewrapLeft = metrics.gauge(
+    'api_rewrap_left',
+    'Values encrypted with older keys, at the last count',
+    [],
+  );
+  const ofServices = metrics.counter('api_service_events_total', 'Events published by services', ['outcome']);
   const inventories = metrics.counter('api_inventories_failed_total', 'Inventories refused', ['outcome']);
   const tokenEnds = metrics.gauge(
     'api_token_expiry_seconds',
-    'When a token that ends within 14 days expires, seconds since 1970',
+    'Unix time at which a token expires, for tokens that expire within 14 days',
     ['token'],
   );
   const relay = createRelayEvents(logger, metrics);
@@ -53,13 +57,16 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       );
     },
     membershipsSettled(changed: number): void {
-      if (changed > 0) logger.info({ changed }, 'repaired memberships by rule');
+      if (changed > 0) logger.info({ changed }, 'repaired rule-based memberships');
     },
     denialSuppressed(e: { kind: 'address' | 'user' }): void {
       suppressed.inc(e);
     },
     suppressedUnrecorded(e: { total: number; error: unknown }): void {
-      logger.error({ total: e.total, err: e.error }, 'no audit record of the denials beyond the limit');
+      logger.error(
+        { total: e.total, err: e.error },
+        'could not write the audit record for suppressed denials',
+      );
     },
     serviceEvent(outcome: 'stored' | 'duplicate' | 'stream_full' | DeadLetterReason): void {
       ofServices.inc({ outcome });
@@ -68,13 +75,13 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       inventories.inc({ outcome });
     },
     changesFailed(error: unknown): void {
-      logger.warn({ err: error }, 'the changes of the store cannot be read');
+      logger.warn({ err: error }, 'cannot read changes from the store');
     },
     taskStatesFailed(error: unknown): void {
       logger.warn({ err: error }, 'the list of active tasks could not be published');
     },
     taskWithoutIdentity(e: { task: string; code: string }): void {
-      logger.info(e, 'a task was made without an identity');
+      logger.info(e, 'a task was created without an identity');
     },
     faulted(e: { requestId: string; error: unknown }): void {
       logger.error({ requestId: e.requestId, err: e.error }, 'request failed');
@@ -91,7 +98,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       rewraps.inc({ outcome: 'failed' }, e.failed);
     },
     rewrapFaulty(e: { pid: string; code: string; kid: string }): void {
-      logger.warn(e, 'a stored value cannot be decrypted, and is not rewrapped');
+      logger.warn(e, 'a stored value cannot be decrypted, so it was not rewrapped');
     },
     rewrapLeft(e: { left: number }): void {
       rewrapLeft.set(e.left);
@@ -100,7 +107,7 @@ export function createEvents(logger: Logger, metrics: Metrics) {
       logger.info({ kid, rewrapped, failed, left }, 'stored values rewrapped');
     },
     rewrapFailed(e: { error: { code: string } }): void {
-      logger.warn({ err: e.error }, 'stored values could not be rewrapped; it is tried again');
+      logger.warn({ err: e.error }, 'stored values could not be rewrapped; retrying');
     },
     keysReopened(e: { error: { code: string } }): void {
       logger.warn(
@@ -136,8 +143,8 @@ function createRelayEvents(logger: Logger, metrics: Metrics) {
     'code',
   ]);
   const leading = metrics.gauge('api_relay_leading', '1 on the process that publishes the outbox', []);
-  const rows = metrics.gauge('api_outbox_rows', 'Events that wait in the outbox, counted up to 1000', []);
-  const age = metrics.gauge('api_outbox_oldest_age_seconds', 'Age of the oldest event that waits', []);
+  const rows = metrics.gauge('api_outbox_rows', 'Events waiting in the outbox, counted up to 1000', []);
+  const age = metrics.gauge('api_outbox_oldest_age_seconds', 'Age of the oldest event in the outbox', []);
   return {
     relayed(e: { duplicate: boolean }): void {
       published.inc({ duplicate: String(e.duplicate) });

@@ -147,7 +147,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     assert.equal(put.status, 201);
     const answer = await underWay;
     assertProblem(answer, 409, 'conflict');
-    assert.match(String(plain(answer).detail), /tokens are revoked.*POST \/masters/u);
+    assert.match(String(plain(answer).detail), /tokens were revoked.*POST \/masters/u);
   });
 
   test('requests under way at SIGTERM are answered', async () => {

@@ -11,7 +11,7 @@ import { endProposal, type Proposal, putProposal } from './proposal.ts';
 
 type Caller = { principal: Principal; actor: Actor; call: Call };
 
-/** A proposal's next state, and the change that stores it. `finish` follows the commit. */
+/** A proposal's next state and the change that stores it. Call `finish` after the commit. */
 export type Transition = { proposal: Proposal; change: Change; finish?(): Promise<void> };
 
 export function isMet({ approvals, approvedBy }: Need): boolean {
@@ -19,7 +19,7 @@ export function isMet({ approvals, approvedBy }: Need): boolean {
 }
 
 /**
- * The change that writes a proposal as it was planned, and ends it in the same transaction.
+ * Builds the change that applies a proposal as planned and marks it as applied in the same transaction.
  * @throws ColonnadeError `conflict` if approvals are missing
  */
 export async function prepareApply(
@@ -80,7 +80,10 @@ function lacksApprovals(
   );
 }
 
-/** The CAs that a proposal rotates. That happens in crypto-kms, which needs an admin's own grant. */
+/**
+ * Returns the CA rotations in a proposal, after checking that the caller may run them. They run in crypto-kms, which
+ * needs a grant from an admin.
+ */
 async function requireRotations(parts: RotationParts, { mutations }: Content, { principal, call }: Caller) {
   const rotations = mutations.filter((one) => one.kind === 'authority.rotate');
   for (const { id, step } of rotations) {
@@ -88,7 +91,7 @@ async function requireRotations(parts: RotationParts, { mutations }: Content, { 
     if ((await requireRotatable(parts, id, call)) !== step)
       throw new ColonnadeError(
         'conflict',
-        'the CA has taken another step since; close the proposal, and propose again',
+        'the CA rotation has advanced since the proposal was made; close the proposal and propose again',
         { reason: 'outdated' },
       );
   }

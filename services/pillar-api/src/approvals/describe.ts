@@ -20,10 +20,13 @@ type Store = Pick<
   | 'getSchema'
 >;
 
-/** `isSecret`: its secrets may get other values. */
+/** `isSecret` is true if the change may give the record's secrets new values. */
 type Described = Compared & { isSecret?: boolean };
 
-/** What some mutations change in the records as they are now. Values are file forms, so they hold no secret. */
+/**
+ * Describes how the mutations would change the current records. Values are shown in their file form, so they contain no
+ * secrets.
+ */
 export async function describeChanges(store: Store, mutations: readonly Mutation[]): Promise<ChangeRow[]> {
   const rows: ChangeRow[] = [];
   for (const mutation of mutations) {
@@ -44,7 +47,7 @@ async function compare(store: Store, mutation: Mutation): Promise<Described[]> {
   return [{ kind: 'schema', scope, name, before, after }];
 }
 
-/** A new value of a secret has the same form as the old one, and must still show. */
+/** A changed secret has the same file form as before, so add a row to make the change visible. */
 function rowsOf({ isSecret = false, ...compared }: Described): ChangeRow[] {
   const rows = changeRows(compared);
   const { kind, scope, name } = compared;
@@ -74,7 +77,7 @@ async function comparePillar(store: Store, mutation: Mutation): Promise<Describe
   return [...(before ? [at(before, before)] : []), ...(after ? [at(after, undefined, after)] : [])];
 }
 
-/** A secret field keeps its id until it gets another value. */
+/** Secret fields are compared by ID, because the ID changes whenever the value does. */
 function hasOtherSecrets(was: PillarDraft, is: PillarDraft): boolean {
   const secretsOf = ({ value, isSecret }: PillarDraft) =>
     readOutline(value)
@@ -104,7 +107,7 @@ async function compareRecord(store: Store, mutation: Mutation): Promise<Describe
 
 type Sides = readonly [before: Value | undefined, after: Value | undefined];
 
-/** Undefined: it changes nothing that a reviewer needs to see. */
+/** Returns undefined if the mutation changes nothing that a reviewer needs to see. */
 async function readSides(
   store: Store,
   mutation: Mutation,
@@ -148,14 +151,14 @@ async function readSides(
     case 'scope.requireUnchanged':
       return undefined;
     default:
-      // Only an import in an emergency brings templates, tasks and services. Its record names them.
+      // Templates, tasks and services get here only through an emergency import, whose record just lists their names.
       return [null, null];
   }
 }
 
 const PROTECTION_FIELDS = ['collection', 'approvers', 'approvals', 'via', 'trusted', 'onCall', 'tokens'];
 
-/** The fields that a record has of these, under their names in the API. */
+/** Picks the named fields from a record and converts their names to the API's snake case. */
 function pick(record: object, names: readonly string[]): Value {
   const given = names.flatMap((name) => {
     const field = (record as Record<string, unknown>)[name];

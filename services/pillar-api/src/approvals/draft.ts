@@ -16,7 +16,7 @@ import { endProposal, newProposalId, type Proposal, putProposal, readProposal } 
 
 type Draft = Offered & { author: Person; protections: readonly ProtectionRecord[] };
 
-/** The records that a proposal names after it has lost its values. */
+/** The maximum number of changes that a proposal still lists after its values are dropped. */
 const CHANGES_NAMED = 100;
 
 export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: ProposalState): Proposal {
@@ -43,8 +43,8 @@ export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: P
 }
 
 /**
- * Stores a write as a proposal. An apply that runs again finds its open one.
- * @throws ColonnadeError `too_large` | `unprocessable` | `conflict` | of the store
+ * Stores a write as a proposal. A repeated `apply` gets its existing open proposal back.
+ * @throws ColonnadeError `too_large` | `unprocessable` | `conflict` | any store error
  */
 export async function propose(
   { store, write }: Pick<Estate, 'store' | 'write'>,
@@ -74,11 +74,14 @@ export async function propose(
   return { ...proposal, tick: clock.tick };
 }
 
-/** An approver must see all that is written. @throws ColonnadeError `too_large` | `unprocessable` */
+/**
+ * Refuses a proposal that an approver could not review in full.
+ * @throws ColonnadeError `too_large` | `unprocessable`
+ */
 export function checkReadable({ content, more }: Offered, text: string, rows: readonly ChangeRow[]): void {
   if (content.mutations.some(({ kind }) => /^(?:task|template|service)\./u.test(kind))) {
     const why =
-      'a proposal holds no tasks, templates or services. Nothing was written: import these separately';
+      'a proposal cannot contain tasks, templates or services. Nothing was written: import them separately';
     throw new ColonnadeError('unprocessable', why, { field: 'propose' });
   }
   const replaced = rows.reduce((sum, { before = null }) => sum + canonicalBytes(before).length, 0);
@@ -87,11 +90,14 @@ export function checkReadable({ content, more }: Offered, text: string, rows: re
   const most = `${LIMITS.proposalChanges} records, ${LIMITS.proposalRows} fields and ${LIMITS.proposalBytes / 2 ** 20} MiB`;
   throw new ColonnadeError(
     'too_large',
-    `a proposal changes at most ${most}. Nothing was written: split the change`,
+    `a proposal can change at most ${most}. Nothing was written: split the change`,
   );
 }
 
-/** An approval is for the pillars as they are now, also where the write would have taken any version. */
+/**
+ * Pins each pillar to its current version. An approval covers only that version, even if the original write was
+ * unconditional.
+ */
 async function withTicks(store: Estate['store'], mutations: readonly Mutation[]): Promise<Mutation[]> {
   const filled: Mutation[] = [];
   for (const one of mutations) {
@@ -108,7 +114,10 @@ async function readOpen(store: Pick<EstateStore, 'listProposals'>): Promise<Prop
   );
 }
 
-/** Closes the proposals that have expired, which drops their values. @throws ColonnadeError of the store */
+/**
+ * Closes expired proposals, which drops their values.
+ * @throws ColonnadeError if the store fails
+ */
 export async function closeExpired({
   store,
   write,

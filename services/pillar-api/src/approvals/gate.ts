@@ -18,11 +18,14 @@ import { putProposal, viewProposal } from './proposal.ts';
 
 type Asked = NonNullable<Attempt<unknown>['actor']['request']>;
 
-/** Decides what becomes of a user's write: it is made, held, proposed, or made in an emergency. */
+/** Decides whether a user's write is committed, held, turned into a proposal or committed as an emergency. */
 export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
   const { store } = estate;
 
-  /** @throws Waiting */
+  /**
+   * Stores the write as a proposal.
+   * @throws Waiting always, with the new proposal
+   */
   async function wait(
     attempt: Attempt<unknown>,
     author: Person,
@@ -52,7 +55,10 @@ export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
     return await attempt.commit({ passes: held.map(passOf) }, record);
   }
 
-  /** The caller may be trusted, or be the CI of a repository whose review counts. */
+  /**
+   * A held write can still go through if the protection trusts the caller, or if the caller is the CI job of a
+   * repository whose reviews it accepts.
+   */
   async function writeHeld<R>(attempt: Attempt<R>, asked: Asked, first: HeldError): Promise<R> {
     const { principal } = asked;
     const person = await personOf(store, principal);
@@ -68,7 +74,7 @@ export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
     if (repository !== undefined) return await wait(attempt, person, held);
     const how = asked.isReviewable
       ? 'Propose it with --propose and --reason (?propose=true)'
-      : 'Only users that a protection trusts may do this; "colonnade protection list" names them';
+      : 'Only users trusted by the protection can do this; "colonnade protection list" shows them';
     throw new ColonnadeError('conflict', `${outcome.message}. Nothing was written. ${how}`, {
       field: 'protection',
       cause: outcome,
@@ -93,9 +99,9 @@ export function passOf({ id, tick }: ProtectionRecord): Pass {
 }
 
 /**
- * The protections that hold a write. The store tries it and undoes it.
- * @param caller for the audit record of a write
- * @throws what the write would throw
+ * Finds the protections that would hold a write, by running it in the store and rolling it back.
+ * @param caller used for the write's audit record
+ * @throws whatever the write itself would throw
  */
 async function findHeld(
   store: Pick<EstateStore, 'listProtections'>,

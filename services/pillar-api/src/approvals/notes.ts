@@ -7,11 +7,11 @@ import type { Estate } from '../estate/estate.ts';
 import { sourcesIn } from '../generated/slots.ts';
 import { holderOf, nameUnder } from './people.ts';
 
-// What a reviewer must know beside changes and effects.
+// Warnings that a reviewer needs in addition to the changes and their effects.
 
 type Parts = { estate: Estate; signInSettings: SignInSettings | undefined };
 
-const GENERATED = 'Minions may get new generated values. The effects do not show all of these.';
+const GENERATED = 'Minions may get new generated values, and the effects do not show all of them.';
 const OF_TASKS = 'The effects do not show the pillars of tasks and templates.';
 
 export async function notesOnProposal(parts: Parts, mutations: readonly Mutation[]): Promise<string[]> {
@@ -19,7 +19,7 @@ export async function notesOnProposal(parts: Parts, mutations: readonly Mutation
   const notes = new Set<string>();
   for (const one of mutations) {
     if (one.kind === 'authority.rotate')
-      notes.add('All certificates of this CA are issued anew. The effects do not show that.');
+      notes.add('All certificates from this CA will be reissued. The effects do not show this.');
     if (one.kind === 'protection.put') {
       const { createdTick = Number.POSITIVE_INFINITY } = (await store.getProtection(one.record.id)) ?? {};
       for (const note of await notesOnProtection(parts, { ...one.record, createdTick })) notes.add(note);
@@ -34,12 +34,12 @@ export async function notesOnProposal(parts: Parts, mutations: readonly Mutation
   return [...notes];
 }
 
-/** With their state, which a rotation changes. */
+/** Each recipe includes its state, so a rotated value counts as a new recipe. */
 function recipesOf(pillar: PillarDraft | undefined): Set<string> {
   return new Set(pillar && sourcesIn(pillar as PillarRecord).map(({ marker }) => canonicalText(marker)));
 }
 
-/** Says which tokens can act under the names of a protection, since an admin may have made them beforehand. */
+/** Lists the tokens that can act under a protection's names, because an admin may have created them in advance. */
 export async function notesOnProtection(
   { estate, signInSettings }: Parts,
   protection: Omit<ProtectionRecord, 'tick'>,
@@ -53,16 +53,21 @@ export async function notesOnProtection(
     const holder = holderOf(token);
     const counted = nameUnder(protection, holder);
     const made = holder.tokens[1] === undefined ? '' : `, created by ${holder.tokens[1].sub},`;
-    const how = counted === token.sub ? 'is believed' : `counts as ${counted}, until the protection lists it`;
+    const how =
+      counted === token.sub ? 'counts under that name' : `counts as ${counted} until the protection lists it`;
     return `The token ${token.id} of ${token.sub}${made} ${how}.`;
   });
   for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))
-    notes.push(`No token is named ${name}. A later one counts as its maker, until the protection lists it.`);
+    notes.push(
+      `No token is named ${name}. One that is created later counts as its creator until the protection lists it.`,
+    );
   if (hasSignIn && tokens.some(({ sub }) => sub === BOOTSTRAP_SUB))
     notes.push(
-      'An admin who holds the bootstrap token can propose with it, and approve in person. Retire it.',
+      'An admin who holds the bootstrap token can propose with it and then approve under their own name. Retire the token.',
     );
   if (approvals === approvers.length)
-    notes.push('It needs every approver, so a proposal of an approver or of CI can never be applied.');
+    notes.push(
+      'The protection needs every approver, so a proposal made by an approver or by CI can never be applied.',
+    );
   return notes;
 }

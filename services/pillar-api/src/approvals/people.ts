@@ -4,10 +4,13 @@ import type { Principal } from '../auth/authenticate.ts';
 
 // Finds the person behind a caller. An admin can create a token under any name, and must not invent a second person.
 
-/** An API token with the tick of its creation. An issuer vouches for a sign-in, so that has the tick 0. */
+/** An API token and the tick at which it was created. A sign-in has tick 0, because its issuer vouches for it. */
 type Link = { id: string; sub: string; tick: number };
 
-/** A caller: its own token first, then those that led to it. `identity` has signed in, or has made the first of them. */
+/**
+ * A caller's own token, followed by the chain of tokens that created it. `identity` is the user who signed in or who
+ * created the caller's token.
+ */
 export type Person = { tokens: readonly [Link, ...Link[]]; identity?: SignInIdentity | undefined };
 
 type Store = Pick<EstateStore, 'getToken' | 'listProtections'>;
@@ -23,7 +26,10 @@ export function holderOf({ id, sub, tick, identity, madeBy, makers = '[]' }: Api
   return { tokens: [own, ...JSON.parse(makers)], identity: identity ?? madeBy };
 }
 
-/** The field `makers` of a token that this caller creates. It ends with a token that is older than every protection. */
+/**
+ * Returns the `makers` field for a token that this caller creates. The chain stops at the first token that is older
+ * than every protection.
+ */
 export async function makersOf(store: Store, principal: Principal): Promise<string> {
   const { tokens } = await personOf(store, principal);
   const oldest = Math.min(...(await store.listProtections()).map(({ createdTick }) => createdTick));
@@ -31,12 +37,15 @@ export async function makersOf(store: Store, principal: Principal): Promise<stri
   return JSON.stringify(last < 0 ? tokens : tokens.slice(0, last + 1));
 }
 
-/** A token that is younger than the protection counts as its maker, until the protection lists it. */
+/**
+ * Returns the name that a protection knows a person by. A token that is newer than the protection counts as its creator
+ * until the protection lists it.
+ */
 export function nameUnder(protection: Believer, { tokens }: Person): string {
   return (findBelieved(protection, tokens) ?? tokens.at(-1) ?? tokens[0]).sub;
 }
 
-/** A token that was created while the protection was gone may not record its makers that far back. */
+/** A token created while the protection did not exist may not record its creators far enough back. */
 export function isTraceable(protection: Believer, { tokens }: Person): boolean {
   return tokens.length === 1 || findBelieved(protection, tokens) !== undefined;
 }
@@ -55,7 +64,7 @@ export function isApprover(protection: ProtectionRecord, person: Person): boolea
   return protection.approvers.includes(nameUnder(protection, person));
 }
 
-/** The name of the caller's own token. */
+/** Returns the name on the caller's own token. */
 export function nameOf({ tokens: [own] }: Person): string {
   return own.sub;
 }

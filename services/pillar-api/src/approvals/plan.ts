@@ -8,23 +8,26 @@ import { digestOf } from '../git/report.ts';
 import { isApprover, isSamePerson, nameOf, nameUnder, type Person } from './people.ts';
 import type { Proposal } from './proposal.ts';
 
-/** A protection that holds a proposal, with the people whose approvals count. */
+/** A protection that holds a proposal, and the people whose approvals count toward it. */
 export type Need = { protection: ProtectionRecord; approvals: number; approvedBy: string[] };
 
-/** What an open proposal would do at one clock. */
+/** The result of previewing an open proposal at a given clock. */
 export type Planned = {
   clock: Clock;
   content: Content;
   change: Change;
-  /** Undefined: it is stale. */
+  /** Undefined if the proposal is stale. */
   outcome: Outcome | undefined;
   digest: string;
   needs: Need[];
-  /** Why it cannot be applied. `precondition_failed`: it is stale, because its records have changed. */
+  /**
+   * The reason that the proposal cannot be applied. `precondition_failed` means that it is stale because its records
+   * have changed.
+   */
   problem: ColonnadeError | undefined;
 };
 
-/** @throws ColonnadeError `conflict` unless it is open; `unavailable` */
+/** @throws ColonnadeError `conflict` if the proposal is not open | `unavailable` */
 export async function planProposal({ estate }: { estate: Estate }, proposal: Proposal): Promise<Planned> {
   const { store } = estate;
   const { clock } = await readChanges(store, undefined);
@@ -42,11 +45,12 @@ export async function planProposal({ estate }: { estate: Estate }, proposal: Pro
   };
   const outcome = await orRefusal(estate.preview(change));
   if (outcome instanceof ColonnadeError) {
-    // Another caller may have applied this very proposal.
+    // The preview may have failed because another caller just applied this proposal.
     if ((await store.getProposed(proposal.id)) === undefined) throw notOpen(proposal);
-    // The store's words for staged changes speak of an import.
-    const what = content.staged === undefined ? outcome.message : 'one of its records is another now';
-    const why = `the estate has changed since the proposal was made (${what}); close it, and propose again`;
+    // The store's error for staged changes mentions an import, which would be confusing here.
+    const what =
+      content.staged === undefined ? outcome.message : 'one of the records that it touches was modified';
+    const why = `the estate has changed since the proposal was made (${what}); close it and propose again`;
     const problem = new ColonnadeError('precondition_failed', why, { reason: 'outdated' });
     return {
       clock,
@@ -65,7 +69,7 @@ export async function planProposal({ estate }: { estate: Estate }, proposal: Pro
   return { clock, content, change, outcome, digest, problem, needs };
 }
 
-/** Proposals from before 0.4.0 do not name their door. */
+/** Proposals made before 0.4.0 have no `door` field. */
 function guessDoor({ mutations, staged, isForced }: Content): Door {
   if (staged !== undefined) return isForced ? 'import' : 'git';
   const has = (kind: string) => mutations.some((one) => one.kind.startsWith(kind));
@@ -74,7 +78,7 @@ function guessDoor({ mutations, staged, isForced }: Content): Door {
   return has('pillar.') || has('schema.') ? 'pillar' : 'membership';
 }
 
-/** Protected minions may have begun to use a CA since its rotation was proposed. */
+/** Looks up the scopes again, because protected minions may have started using a CA since its rotation was proposed. */
 async function withAuthorityScopes(store: Estate['store'], content: Content): Promise<Content> {
   const mutations = content.mutations.map(async (one) =>
     one.kind === 'authority.rotate' ? { ...one, scopes: await findScopesOfAuthority(store, one.id) } : one,
@@ -86,11 +90,11 @@ export function notOpen({ state }: Proposal): ColonnadeError {
   if (state === 'overridden')
     return new ColonnadeError(
       'conflict',
-      'this was written in an emergency; "proposal acknowledge" ends its alert',
+      'this is an emergency change and is already written; use "proposal acknowledge" to clear its alert',
     );
   return new ColonnadeError(
     'conflict',
-    state === 'open' ? 'the proposal has just ended, or expired' : `the proposal is ${state}`,
+    state === 'open' ? 'the proposal has just ended or expired' : `the proposal is ${state}`,
   );
 }
 
@@ -101,7 +105,7 @@ function orRefusal<T>(work: Promise<T>): Promise<T | ColonnadeError> {
   });
 }
 
-/** The real author of a proposal from CI is unknown, and may be one of its approvers. */
+/** A proposal from CI needs one extra approval, because its real author is unknown and may be one of the approvers. */
 export function needOf(protection: ProtectionRecord, { author, approvals }: Proposal, digest: string): Need {
   const people: Person[] = [];
   for (const { person } of approvals.filter((one) => one.digest === digest))
@@ -113,7 +117,7 @@ export function needOf(protection: ProtectionRecord, { author, approvals }: Prop
   };
 }
 
-/** Whether a person is an approver, and none of some others. */
+/** Whether the person is an approver and is not the same person as any of `others`. */
 export function mayApprove(protection: ProtectionRecord, others: readonly Person[], person: Person): boolean {
   return isApprover(protection, person) && !others.some((other) => isSamePerson(protection, other, person));
 }

@@ -8,15 +8,18 @@ import { nameOf, type Person } from './people.ts';
 
 export type Approval = { person: Person; digest: string; atMs: number };
 
-/** What the store keeps as the text `about`. It holds no value. */
+/** The JSON that the store keeps in the `about` field. It contains no pillar values. */
 type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit'> & {
   author: Person;
   createdAtMs: number;
   expiresAtMs: number;
-  /** Those that it hit, as they were. An emergency may change them, and must not choose who acknowledges it. */
+  /**
+   * The protections that held the change, as they were at the time. An emergency change may edit them, and must not be
+   * able to choose who acknowledges it.
+   */
   protections: readonly ProtectionRecord[];
   changesMore: number;
-  /** For an apply: names the plan and the repository that it met. */
+  /** For `apply`: identifies the plan and the state of the repository that it was made against. */
   planned?: string | undefined;
   approvals: readonly Approval[];
   ended?: { by: string; atMs: number; reason?: string | undefined };
@@ -24,7 +27,7 @@ type About = Pick<ProposalView, 'reason' | 'changes' | 'repository' | 'commit'> 
 
 export type Proposal = Omit<ProposalRecord, 'about'> & About;
 
-/** The time comes first, so that later proposals have greater ids. */
+/** IDs start with the time, so they sort in order of creation. */
 export function newProposalId(nowMs: number): string {
   return nowMs.toString(36).padStart(9, '0') + randomBytes(2).toString('hex').slice(1);
 }
@@ -38,8 +41,8 @@ export function isWaiting({ state, ended }: Proposal): boolean {
 }
 
 /**
- * What stores a proposal, and tells of it.
- * @param proposal with the tick that it was read at, or 0 if it is new
+ * Builds the mutation that stores a proposal and the event that announces it.
+ * @param proposal its `tick` is the one at which it was read, or 0 if it is new
  */
 export function putProposal(
   { id, state, pids, tick, ...about }: Proposal,

@@ -46,7 +46,7 @@ function reviewerOf(person: Person, signInSettings?: SignInSettings) {
   return { principal, person, signInSettings };
 }
 
-test('with sign-in, only a signed-in person approves, and a token counts as its maker under any name', () => {
+test('with sign-in, only a signed-in person can approve, and a token counts as its creator whatever its name', () => {
   const refusal = (approver: Person, author: Person) =>
     refuseApproval(reviewerOf(approver, WITH_PEOPLE), proposalOf(author), [PROD])?.message;
   assert.equal(refusal(signedIn('lead'), signedIn('deputy')), undefined);
@@ -66,16 +66,16 @@ test('an approver with two tokens counts once', () => {
   assert.deepEqual(needOf(PROD, proposalOf(oldToken('author'), { approvals }), 'd').approvedBy, ['lead']);
 });
 
-test('a token whose makers are all younger than the protection acknowledges nothing', () => {
+test('a token cannot acknowledge an emergency if all its creators are newer than the protection', () => {
   const maker = { id: 'maker', sub: 'lead', tick: 20 };
   const reviewer = reviewerOf({ tokens: [{ id: 'made', sub: 'lead', tick: 21 }, maker] });
   const refusal = refuseAcknowledgement(reviewer, proposalOf(oldToken('night')), []);
-  assert.match(refusal?.message ?? '', /its makers are younger than the protection/u);
+  assert.match(refusal?.message ?? '', /the tokens that created it are newer than the protection/u);
   const withoutMaker = reviewerOf({ tokens: [maker] });
   assert.equal(refuseAcknowledgement(withoutMaker, proposalOf(oldToken('night')), []), undefined);
 });
 
-test('a later approver acknowledges an emergency, but no token that its author has made since', () => {
+test('an approver added later can acknowledge an emergency, but a token that the author created since cannot', () => {
   const author = oldToken('night');
   const now = [{ ...PROD, approvers: ['successor'], tokens: ['new'] }];
   const refusal = (person: Person) => refuseAcknowledgement(reviewerOf(person), proposalOf(author), now);
@@ -83,7 +83,7 @@ test('a later approver acknowledges an emergency, but no token that its author h
   assert.ok(refusal({ tokens: [{ id: 'new', sub: 'successor', tick: 20 }, ...author.tokens] }));
 });
 
-test('only the proposals that have expired are closed', async () => {
+test('closes only the proposals that have expired', async () => {
   const rows = Object.entries({ old: 1, fresh: Number.MAX_SAFE_INTEGER }).map(
     ([id, expiresAtMs]): ProposalRecord => {
       const about = JSON.stringify({ ...proposalOf(oldToken('author')), reason: 'Why', expiresAtMs });
@@ -101,7 +101,7 @@ test('only the proposals that have expired are closed', async () => {
   assert.deepEqual(written, [['old', 'closed', 7]]);
 });
 
-test('an approver reads the whole estate, and only an admin acknowledges what no protection held', () => {
+test('an approver must be able to read the whole estate, and only an admin can acknowledge a change that no protection held', () => {
   const lead = reviewerOf(oldToken('lead'));
   const scoped = {
     ...lead,
@@ -114,7 +114,7 @@ test('an approver reads the whole estate, and only an admin acknowledges what no
   );
 });
 
-test('a proposal holds only what an approver can read', () => {
+test('refuses a proposal that an approver could not review in full', () => {
   const row = { op: 'update', kind: 'pillar', scope: 'base', path: 'a' } as ChangeRow;
   const outcome = ({ kind = 'pillar.create', more = 0, bytes = 0, rows = [row] }) => {
     const content = { mutations: [{ kind } as Mutation], events: [], isForced: false };
@@ -137,7 +137,7 @@ test('a proposal holds only what an approver can read', () => {
   assert.deepEqual(refused.map(outcome), [...Array(4).fill('too_large'), 'unprocessable']);
 });
 
-test('an apply stands only if no shared scope has changed since its plan', async () => {
+test('a proposal is applied only if no shared scope has changed since it was planned', async () => {
   const estate = {
     store: { listMasters: async () => [{ envs: ['live'] }], listCollections: async () => [{ id: 'web' }] },
   };
@@ -156,7 +156,7 @@ test('an apply stands only if no shared scope has changed since its plan', async
   );
 });
 
-test('a pass ends when its protection changes', async () => {
+test('a pass becomes invalid when its protection changes', async () => {
   await using dir = await tempDir('passes');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const write = async (mutation: Mutation, tick = 0) => {
@@ -170,7 +170,7 @@ test('a pass ends when its protection changes', async () => {
   await assert.rejects(write({ kind: 'protection.delete', id: PROD.id, expect: second }, first), HeldError);
 });
 
-test('a protection of all minions holds whatever reaches one, and any holds a task for a future minion', async () => {
+test('a protection of all minions holds any change that reaches a minion, and every protection holds a task for a future minion', async () => {
   const fleet = {
     listMasters: () => [],
     pickMinions: (keys: readonly string[]) => new Map(keys.map((key) => [key, undefined])),

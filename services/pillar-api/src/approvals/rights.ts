@@ -5,7 +5,7 @@ import { isApprover, isSamePerson, isTraceable, nameOf, nameUnder, type Person }
 import { mayApprove } from './plan.ts';
 import type { Proposal } from './proposal.ts';
 
-// The rights to a proposal. Each function gives the refusal, or undefined.
+// Permission checks for proposals. Each `refuse` function returns an error, or undefined if the action is allowed.
 
 export type Reviewer = { principal: Principal; person: Person; signInSettings: SignInSettings | undefined };
 type Refusal = ColonnadeError | undefined;
@@ -18,7 +18,7 @@ export function isAuthor({ sub }: Principal, { author }: Proposal): boolean {
   return nameOf(author) === sub;
 }
 
-/** The caller must be a second person for one of these protections. */
+/** The caller must be an approver other than the author for at least one of the protections. */
 export function refuseApproval(
   { principal, person, signInSettings }: Reviewer,
   { author }: Proposal,
@@ -33,7 +33,7 @@ export function refuseApproval(
   if (protections.some((one) => mayApprove(one, [author], person))) return undefined;
   const name = nameUnder(first, person);
   const younger =
-    name === principal.sub ? '' : ` Your token is younger than the protection, so it counts as ${name}.`;
+    name === principal.sub ? '' : ` Your token is newer than the protection, so it counts as ${name}.`;
   if (protections.some((one) => isSamePerson(one, author, person)))
     return forbid(`you are its author, and a second person must do this.${younger}`);
   const approvers = new Set(protections.flatMap((one) => one.approvers));
@@ -58,8 +58,9 @@ export function refuseClose(
 }
 
 /**
- * Later approvers count too, since the former ones may have left. The protection as it was then decides
- * who counts as a second person. An emergency that no protection held has no approvers, so any admin will do.
+ * Approvers added since the emergency count too, because the original ones may have left. The protection as it was at
+ * the time decides who counts as a second person. An emergency that no protection held has no approvers, so any admin
+ * can acknowledge it.
  */
 export function refuseAcknowledgement(
   reviewer: Reviewer,
@@ -71,7 +72,9 @@ export function refuseAcknowledgement(
     return { ...former, approvers: [...former.approvers, ...later] };
   });
   if (!protections.every((one) => isTraceable(one, reviewer.person)))
-    return forbid('your token and its makers are younger than the protection; use an older one, or sign in');
+    return forbid(
+      'your token and the tokens that created it are newer than the protection; use an older token or sign in',
+    );
   if (protections.length > 0) return refuseApproval(reviewer, proposal, protections);
   return isAdmin(reviewer) ? undefined : forbid('only an admin can do this');
 }

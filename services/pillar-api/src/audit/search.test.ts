@@ -4,7 +4,7 @@ import type { Bus } from '@colonnade/bus';
 import { auditSearch, ColonnadeError, parseAuditCursor, startCall } from '@colonnade/contracts';
 import { searchAudit } from './search.ts';
 
-test('a search that changes logs continues by position, not by the offset in the other log', async () => {
+test("a search that switches logs continues by position, not by the other log's offset", async () => {
   const asked: unknown[] = [];
   const request = async (endpoint: unknown, { after }: { after: string }) => {
     const { place, position } = parseAuditCursor(after);

@@ -24,9 +24,9 @@ const OTHER = { first: 'copy', copy: 'first' } as const;
 const EMPTY: Page = { items: [], unverified: 0 };
 
 /**
- * One page of the audit log, from whichever of a cluster's two logs answers. When one log ends, the search continues in
- * the other, because the log of a replaced host lacks the earlier records.
- * @throws ColonnadeError as the endpoint `auditSearch`, or `unavailable`
+ * Returns one page of the audit log from whichever of a cluster's two logs responds. When one log ends, the search
+ * continues in the other, because the log on a replaced host lacks the earlier records.
+ * @throws ColonnadeError any error of the `auditSearch` endpoint, or `unavailable`
  */
 export async function searchAudit(bus: Asker, { after, ...search }: Search, call: Call): Promise<Page> {
   const asked = parseAuditCursor(after);
@@ -38,7 +38,7 @@ export async function searchAudit(bus: Asker, { after, ...search }: Search, call
   const rest = { position: answer.position, log: OTHER[cursor.log], isLastLog: true };
   const room = { ...search, limit: search.limit - page.items.length };
   const more = await beginOtherLog(bus, room, rest, restartCall(patienceMs(call), call)).catch(
-    // The request for the next page tries again, with a budget of its own.
+    // The request for the next page will retry with a fresh time budget.
     (): Page => ({ ...EMPTY, next: formatAuditCursor(rest) }),
   );
   const [oldest] = [page.oldest, more.oldest].filter((time) => time !== undefined).sort();
@@ -56,7 +56,7 @@ function pageOf({ answer: { position, next, ...page }, cursor }: Answered): Page
     : { ...page, next: formatAuditCursor({ ...cursor, place: next, position }) };
 }
 
-/** Asks the cursor's log, and also the other one once the first fails or stays silent. The first answer wins. */
+/** Queries the cursor's log, and also the other log if that one fails or is slow. The first response wins. */
 async function askEitherLog(bus: Asker, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
   const preferred = askLog(bus, search, cursor, call);
   const isTiedToLog = cursor.isLastLog || (cursor.place !== undefined && cursor.position === undefined);
@@ -64,13 +64,13 @@ async function askEitherLog(bus: Asker, search: Search, cursor: AuditCursor, cal
   const { promise: isTime, resolve: askOther } = Promise.withResolvers<void>();
   const timer = setTimeout(askOther, patienceMs(call));
   preferred.catch(() => askOther());
-  // On identical hosts, the files of both logs can have the same id, so a place must not reach the other log.
+  // On identical hosts, files in both logs can have the same ID, so never send one log's `place` to the other.
   const inOther = { ...cursor, place: undefined, log: OTHER[cursor.log] };
   const other = isTime.then(() => askLog(bus, search, inOther, call));
   try {
     return await Promise.any([preferred, other]);
   } catch {
-    // Both have failed. A single host has no copy, so the first error is the one that explains why.
+    // Both failed. A single host has no second log, so the preferred log's error is the useful one.
     return await preferred;
   } finally {
     clearTimeout(timer);
@@ -78,8 +78,8 @@ async function askEitherLog(bus: Asker, search: Search, cursor: AuditCursor, cal
 }
 
 /**
- * The first page from the other log, which is empty if its audit-sink is not running. NATS takes some seconds to notice
- * a silent host, and loses the requests for it meanwhile, so those are sent again.
+ * Returns the first page from the other log, or an empty page if its audit-sink is not running. NATS takes a few
+ * seconds to notice an unresponsive host and drops requests to it until then, so retry on timeouts.
  */
 async function beginOtherLog(bus: Asker, search: Search, cursor: AuditCursor, call: Call): Promise<Page> {
   for (;;) {
@@ -89,7 +89,7 @@ async function beginOtherLog(bus: Asker, search: Search, cursor: AuditCursor, ca
     } catch (thrown) {
       if (!(thrown instanceof ColonnadeError)) throw thrown;
       const isAbsent = isNoResponders(thrown.cause) || isNotPermitted(thrown.cause);
-      // An audit-sink of an earlier release cannot continue at a position.
+      // An audit-sink from an earlier release cannot resume from a position.
       if (isAbsent || thrown.code === 'bad_request') return EMPTY;
       if (!isTimeout(thrown.cause)) throw thrown;
     }
@@ -101,7 +101,7 @@ async function askLog(bus: Asker, search: Search, cursor: AuditCursor, call: Cal
   const ask = (after: string, more?: { with_position: true }) =>
     bus.request(endpoint, { ...search, ...(after && { after }), ...more }, call);
   const answer = await ask(formatAuditCursor(cursor), { with_position: true }).catch((thrown: unknown) => {
-    // An audit-sink of an earlier release rejects `with_position`, and understands only places.
+    // An audit-sink from an earlier release rejects `with_position` and understands only `place`.
     const isEarlier = thrown instanceof ColonnadeError && thrown.code === 'bad_request';
     if (!isEarlier || (cursor.place === undefined && cursor.position !== undefined)) throw thrown;
     return ask(cursor.place ?? '');

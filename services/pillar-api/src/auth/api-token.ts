@@ -4,12 +4,11 @@ import type { ApiTokenRecord } from '@colonnade/estate-store';
 
 export type TokenDraft = Omit<ApiTokenRecord, 'tick'>;
 
-/** Hex SHA-256 of an API token, the form it is kept in. */
+/** Returns the hex SHA-256 of an API token, which is the form in which tokens are stored. */
 export function hashToken(token: string): string {
   return hash('sha256', token);
 }
 
-/** A new token with this id, and its record. */
 export function newToken(
   id: string,
   fields: Omit<TokenDraft, 'id' | 'hash' | 'lastUsedAtMs'>,
@@ -18,7 +17,7 @@ export function newToken(
   return { token, record: { ...fields, id, hash: hashToken(token), lastUsedAtMs: undefined } };
 }
 
-/** The key with which crypto-kms checks the grants of a token. */
+/** Returns the key that crypto-kms uses to verify this token's grants. */
 export function grantKeyHex(token: string): string {
   const key = deriveGrantKey(token);
   const hex = key.toString('hex');
@@ -30,19 +29,19 @@ export function isLive({ expiresAtMs }: TokenDraft, nowMs: number): boolean {
   return expiresAtMs === undefined || expiresAtMs > nowMs;
 }
 
-/** Whether a token came from an issuer's token, or from a trade of another token. */
+/** Whether the token was obtained in exchange for an issuer's token or another API token. */
 export function isSignIn({ identity, parentId }: TokenDraft): boolean {
   return identity !== undefined || parentId !== undefined;
 }
 
-/** A sign-in does not count: it ends within a day, and needs the issuer. */
+/** Sign-ins do not count, because they expire within a day and depend on the issuer. */
 export function isLiveAdmin(token: TokenDraft, nowMs: number): boolean {
   return token.roles.includes('admin') && !isSignIn(token) && isLive(token, nowMs);
 }
 
 /**
- * The record of a token that has ended at its time of creation, not now. Another request may have read its clock a
- * moment earlier, or on a host whose clock is behind, and would find the token still valid.
+ * Expires a token by backdating its expiry to its creation time. The current time would not be safe: another request
+ * may have read the time a moment earlier, or on a host whose clock is behind, and would still accept the token.
  */
 export function ended({ tick: _, ...token }: ApiTokenRecord): TokenDraft {
   return {

@@ -4,7 +4,7 @@ import { GRANT_LIFETIME_S, kmsDeleteReader } from '@colonnade/contracts';
 import { decodeJwt, SignJWT } from 'jose';
 import { granter } from './authenticate.ts';
 
-test('a grant has its exact lifetime, also when a second ends while it is signed', async (t) => {
+test('a grant has the exact lifetime even if the clock ticks over to the next second during signing', async (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_999 });
   const { setExpirationTime } = SignJWT.prototype;
   t.mock.method(SignJWT.prototype, 'setExpirationTime', function (this: SignJWT, when: number | string) {

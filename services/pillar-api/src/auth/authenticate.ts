@@ -27,46 +27,53 @@ import { RIGHTS_OF, tokenOf, type WorkloadCredential, type Workloads } from './w
 
 type AuthStore = Pick<EstateStore, 'getToken' | 'getBranch' | 'listCollections'>;
 
-/** What authentication needs. */
 export type Authenticator = {
   store: AuthStore;
-  /** Undefined: API tokens only. */
+  /** Undefined if only API tokens are accepted. */
   oidc: Oidc | undefined;
   workloads: Workloads;
   noteUse: ReturnType<typeof createTokenUse>;
-  /** `retire_bootstrap_token`. A pillar-api with earlier settings may still register such a token. */
+  /**
+   * The `retire_bootstrap_token` setting. It is checked on use, because a pillar-api with older settings may still
+   * register a bootstrap token.
+   */
   isBootstrapRetired: boolean;
 };
 
-/** The caller of a request. Its token stays in the closure of `granted` for as long as the request lives. */
+/** The caller of a request. Its token is kept in the closure of `granted` for the duration of the request. */
 export type Principal = {
   sub: string;
-  /** The id of an API token; for a traded sign-in, that of its API token. A bearer token of OIDC_ISSUER has none. */
+  /**
+   * The API token's ID. For a traded sign-in, this is the ID of the original API token. Bearer tokens from OIDC_ISSUER
+   * have none.
+   */
   tokenId: string | undefined;
-  /** This person or job signed in at an issuer. Compare issuer and subject, never names. */
+  /** The person or CI job that signed in at an issuer. Compare identities by issuer and subject, never by name. */
   identity?: SignInIdentity | undefined;
-  /** This signed-in person created the caller's API token, and counts as the author of what the token does. */
+  /**
+   * The signed-in person who created the caller's API token, and who counts as the author of whatever the token does.
+   */
   madeBy?: SignInIdentity | undefined;
-  /** The record of the caller's sign-in, be it from an issuer or traded. */
+  /** The caller's sign-in record, whether it came from an issuer or was traded for an API token. */
   signIn?: ApiTokenRecord | undefined;
   /**
-   * Callers with the same key share one rate. Each API token has its own, and all tokens of one OpenID Connect user
-   * share one.
+   * Callers with the same key share a rate limit. Each API token has its own key, while all tokens of an OpenID Connect
+   * user share one.
    */
   rateKey: string;
   /** All roles, scoped or not. Audit records show them as the user's groups. */
   roles: readonly Role[];
-  /** For the whole estate. */
+  /** The roles that apply to the whole estate. */
   wholeRoles: readonly Role[];
   /** The permissions of all the caller's roles, including scoped ones. `requireOn` checks the scope. */
   permissions: ReadonlySet<Permission>;
   access: Access;
   granted: WithGrant;
-  /** Set for a workload that came with its identity, or to get its first one. */
+  /** Set if the caller is a workload that presents its identity or is requesting its first one. */
   workload: WorkloadCredential | undefined;
   /**
-   * Authenticates the caller again, for work that lasts longer than a request.
-   * @throws ColonnadeError as `authenticate`
+   * Authenticates the caller again, for work that outlasts a request.
+   * @throws ColonnadeError the same errors as `authenticate`
    */
   renew: () => Promise<Principal>;
 };
@@ -75,11 +82,11 @@ export type Principal = {
 const NO_HASH = Buffer.alloc(32);
 
 /**
- * Authenticates a request. It reads the store every time, so a deleted or revoked token is refused from the next
- * request on.
- * @param headers Authorization, or X-Colonnade-Token
- * @throws ColonnadeError `unauthorized` (for an API token, the same for every reason) | `unavailable` (the issuer's
- * keys)
+ * Authenticates a request. It reads the store every time, so deleting or revoking a token takes effect on the next
+ * request.
+ * @param headers must include Authorization or X-Colonnade-Token
+ * @throws ColonnadeError `unauthorized` (with the same message for every bad API token) | `unavailable` if the issuer's
+ * keys cannot be fetched
  */
 export async function authenticate(
   authenticator: Authenticator,
@@ -103,7 +110,7 @@ export async function authenticate(
 
 /**
  * Authenticates a request by the token in the console's cookie.
- * @throws ColonnadeError `unauthorized`, also for any token but that of a sign-in
+ * @throws ColonnadeError `unauthorized`, including for a valid token that is not a sign-in
  */
 export async function authenticateCookie(
   authenticator: Authenticator,
@@ -111,7 +118,8 @@ export async function authenticateCookie(
   nowMs: number,
 ): Promise<Principal> {
   const principal = await ofApiToken(authenticator, token, nowMs);
-  if (principal.signIn === undefined) throw new ColonnadeError('unauthorized', 'the cookie holds no sign-in');
+  if (principal.signIn === undefined)
+    throw new ColonnadeError('unauthorized', 'the cookie does not contain a sign-in token');
   return { ...principal, renew: () => authenticateCookie(authenticator, token, Date.now()) };
 }
 
@@ -124,7 +132,7 @@ async function ofApiToken(
   const id = apiTokenId(token);
   const record = id === undefined ? undefined : await store.getToken(id);
   if (!matches(record, token) || record === undefined || !isLive(record, nowMs)) throw refuse();
-  // A traded sign-in acts as its API token, and dies with it.
+  // A traded sign-in acts as the API token that it came from, and expires with it.
   const holder = record.parentId === undefined ? record : await store.getToken(record.parentId);
   if (holder === undefined || !isLive(holder, nowMs)) throw refuse();
   if (isBootstrapRetired && holder.sub === BOOTSTRAP_SUB) throw refuse();
@@ -140,7 +148,7 @@ async function ofApiToken(
     rateKey: identity === undefined ? `token:${holder.id}` : `user:${sub}`,
     workload: undefined,
     ...rights,
-    // A job without a role may still ask who it is, and sign out.
+    // Even a CI job without a role can look up its identity and sign out.
     permissions: identity === undefined ? rights.permissions : new Set([...rights.permissions, 'self:read']),
     granted: granter({ token, tokenId: record.id, sub }),
   };
@@ -171,7 +179,7 @@ async function ofIssuer(
   };
 }
 
-/** A workload has no role. It may only act on its own data, and its identity makes no grants. */
+/** A workload has no roles. It can act only on its own data, and its identity cannot sign grants. */
 function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Principal, 'renew'> {
   const isFirst = workload.kind === 'enrolment';
   const sub = isFirst ? 'enrolment' : workload.identity.sub;
@@ -186,14 +194,14 @@ function ofWorkload(store: AuthStore, workload: WorkloadCredential): Omit<Princi
     wholeRoles: [],
     access: { whole: permissions, scoped: [], checks: { count: 0 }, tree: store },
     granted: async () => {
-      throw new ColonnadeError('forbidden', 'this needs an API token, not the identity of a workload', {
+      throw new ColonnadeError('forbidden', 'this needs an API token, not a workload identity', {
         reason: 'needs_api_token',
       });
     },
   };
 }
 
-/** What these roles allow, for one request. */
+/** Computes the permissions of these roles. The result is for one request only. */
 export function rightsOf(
   held: { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] },
   tree: Access['tree'],
@@ -213,21 +221,21 @@ function matches(record: ApiTokenRecord | undefined, token: string): boolean {
   return kept.length === given.length && timingSafeEqual(kept, given);
 }
 
-/** A request to crypto-kms with a grant for exactly it. */
+/** Adds a grant to a crypto-kms request. The grant is valid only for that exact request. */
 export type WithGrant = <Req extends z.ZodType>(
   endpoint: GrantedEndpoint<Req>,
   message: Ungranted<Req>,
 ) => Promise<Ungranted<Req> & { grant: string }>;
 
 /**
- * Makes the single-use grants for crypto-kms, signed with a key derived from the user's token. Each proves that this
- * user asks for this one thing now.
+ * Creates single-use grants for crypto-kms, signed with a key derived from the user's token. Each grant proves that
+ * this user is making this specific request right now.
  */
 export function granter(holder: { token: string; tokenId: string; sub: string }): WithGrant {
   return async (endpoint, message) => {
     const { token, tokenId, sub } = holder;
     const key = deriveGrantKey(token);
-    // One reading of the clock: with two, the grant could live a second too long.
+    // Read the clock only once, or the grant could live a second too long.
     const nowS = Math.floor(Date.now() / 1000);
     try {
       const grant = await new SignJWT({ act: endpoint.grant, res: grantResource(endpoint, message) })

@@ -2,22 +2,23 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { FastifyRequest } from 'fastify';
 
-/** The console sends its own origin in this header. Another site cannot send it, since pillar-api allows no CORS. */
+/**
+ * The console sends its own origin in this header. Other sites cannot send it, because pillar-api does not allow CORS.
+ */
 const CONSOLE_HEADER = 'colonnade-console';
 
 type Request = Pick<FastifyRequest, 'headers' | 'host' | 'method'>;
 
 export type ConsoleCookie = {
-  /** The token in the cookie, if there is one. */
   token: string | undefined;
-  /** The value of Set-Cookie that keeps a token for so many seconds. With 0 it removes the cookie. */
+  /** Returns the Set-Cookie value that stores a token for `lifeS` seconds. A lifetime of 0 removes the cookie. */
   write(token: string, lifeS: number): string;
 };
 
 /**
- * The cookie of a request from the console.
- * @param publicUrl `url` of SIGN_IN_FILE, for a proxy that changes the Host header
- * @returns undefined without the console's header: the cookie then counts for nothing
+ * Reads the cookie from a request made by the console.
+ * @param publicUrl the `url` in SIGN_IN_FILE, needed behind a proxy that rewrites the Host header
+ * @returns undefined if the console's header is missing, in which case the cookie is ignored
  * @throws ColonnadeError `unauthorized` if the request comes from another origin
  */
 export function consoleCookieOf(request: Request, publicUrl: string | undefined): ConsoleCookie | undefined {
@@ -26,10 +27,11 @@ export function consoleCookieOf(request: Request, publicUrl: string | undefined)
   const page = URL.parse(String(claimed));
   if (page === null || !comesFrom(page, request, publicUrl)) {
     const why = "the console's cookie works only from the API's own origin";
-    throw new ColonnadeError('unauthorized', `${why}: a proxy must pass the Host header on`);
+    throw new ColonnadeError('unauthorized', `${why}: a proxy must forward the Host header`);
   }
   const isSecure = page.protocol === 'https:';
-  // Browsers share cookies between the ports of a host. With `__Host-`, no other host of the domain can set ours.
+  // Browsers share cookies across a host's ports, so the name includes the port. The `__Host-` prefix stops other hosts
+  // in the domain from setting the cookie.
   const name = `${isSecure ? '__Host-' : ''}colonnade${page.port}`;
   const attributes = `Path=/; HttpOnly; SameSite=Strict${isSecure ? '; Secure' : ''}`;
   const pairs = request.headers.cookie?.split(/;\s*/u) ?? [];
@@ -41,7 +43,7 @@ export function consoleCookieOf(request: Request, publicUrl: string | undefined)
 
 function comesFrom(page: URL, { headers, host, method }: Request, publicUrl: string | undefined): boolean {
   const isOwn = page.host === host || (publicUrl !== undefined && page.origin === new URL(publicUrl).origin);
-  // Browsers leave Origin out only where a page reads from its own origin.
+  // Browsers omit Origin only on same-origin GET and HEAD requests.
   const origin = headers.origin ?? (method === 'GET' || method === 'HEAD' ? page.origin : undefined);
   return isOwn && origin === page.origin;
 }

@@ -16,15 +16,18 @@ export type OidcOptions = {
   subClaim: string;
   groupsClaim: string;
   groupRoles: readonly GroupRole[];
-  /** A token older than this is refused, whatever its `exp`; so long may a revoked one work. */
+  /**
+   * Tokens older than this are refused regardless of `exp`. This also limits how long a token revoked at the issuer
+   * keeps working.
+   */
   maxAgeS: number;
 };
 
-/** The user of a token of the issuer. */
+/** The user that an issuer's token identifies. */
 export type OidcIdentity = Held & { sub: string; jti: string | undefined; issuedAtMs: number };
 
 export type Oidc = {
-  /** @throws ColonnadeError `unauthorized` | `unavailable` (the issuer's keys cannot be had) */
+  /** @throws ColonnadeError `unauthorized` | `unavailable` if the issuer's keys cannot be fetched */
   verify(token: string, nowMs: number): Promise<OidcIdentity>;
 };
 
@@ -35,12 +38,15 @@ const WORDS: IssuerWords = {
     'Use app roles (OIDC_GROUPS_CLAIM=roles), or let the issuer send only groups assigned to the application',
 };
 
-/** A JSON Web Token by its form; whether it is one, `verify` says. */
+/** Checks only the shape of the token. `verify` decides whether it is valid. */
 export function looksLikeJwt(token: string): boolean {
   return /^[\w-]+\.[\w-]+\.[\w-]*$/u.test(token);
 }
 
-/** Bearer tokens of one OpenID Connect issuer. @throws ColonnadeError `misconfigured` */
+/**
+ * Creates a verifier for the bearer tokens of one OpenID Connect issuer.
+ * @throws ColonnadeError `misconfigured`
+ */
 function createOidc(options: OidcOptions): Oidc {
   if (!isSafeUrl(options.issuer)) {
     throw new ColonnadeError('misconfigured', 'OIDC_ISSUER: must be https, or http on localhost');
@@ -76,12 +82,15 @@ type OidcSettings = {
   oidcMaxTokenAgeS: number;
 };
 
-/** The issuer of the settings, when there is one. @throws ColonnadeError `misconfigured` */
+/**
+ * Returns a verifier for the configured issuer, or undefined if there is none.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readOidc(config: OidcSettings): Oidc | undefined {
   const { oidcIssuer: issuer, oidcAudience: audience, oidcRolesFile: rolesFile } = config;
   if (issuer === undefined && audience === undefined && rolesFile === undefined) return undefined;
   if (issuer === undefined || audience === undefined || rolesFile === undefined) {
-    const why = 'OIDC_ISSUER, OIDC_AUDIENCE and OIDC_ROLES_FILE are set together or not at all';
+    const why = 'OIDC_ISSUER, OIDC_AUDIENCE and OIDC_ROLES_FILE must be set together or not at all';
     throw new ColonnadeError('misconfigured', why);
   }
   return createOidc({

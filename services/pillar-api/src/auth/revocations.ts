@@ -3,15 +3,16 @@ import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import type { OidcIdentity } from './oidc.ts';
 
 /**
- * A JWT is valid until it expires, so revocations are kept here. One covers all tokens that a user got so far, or one
- * token by its `jti`. It is stored as an API token without a hash, which no caller can present. So it is read and
- * copied like API tokens, and holds in every process from the next request on.
+ * A JWT stays valid until it expires, so revocations have to be stored. A revocation covers either all tokens issued to
+ * a user so far or one token identified by its `jti`. It is stored as an API token without a hash, which no caller can
+ * present. That way it is read and replicated like any API token, and takes effect in every process on the next
+ * request.
  */
 const PREFIX = 'revoked.';
 
 export type Revoked = { sub: string } | { jti: string };
 
-/** The record of a revocation. It may be removed when all tokens that it covers are too old anyway. */
+/** Builds a revocation record. It expires once every token that it covers is too old to be accepted anyway. */
 export function revocationRecord(
   what: Revoked,
   nowMs: number,
@@ -38,13 +39,13 @@ export function kindOf({ id }: Pick<ApiTokenRecord, 'id'>): 'sub' | 'jti' {
   return id.startsWith(`${PREFIX}sub.`) ? 'sub' : 'jti';
 }
 
-/** A token that was issued after the revocation is accepted: the issuer has vouched for its user again. */
+/** A token issued after the revocation is accepted, because the issuer has vouched for the user again. */
 export async function isRevoked(
   store: Pick<EstateStore, 'getToken'>,
   { sub, jti, issuedAtMs }: OidcIdentity,
 ): Promise<boolean> {
   const ofUser = await store.getToken(revocationId('sub', sub));
-  // `iat` has whole seconds, so a token from the very second of the revocation counts as revoked.
+  // `iat` is in whole seconds, so a token issued in the same second as the revocation counts as revoked.
   if (ofUser !== undefined && issuedAtMs <= ofUser.createdAtMs) return true;
   return jti !== undefined && (await store.getToken(revocationId('jti', jti))) !== undefined;
 }

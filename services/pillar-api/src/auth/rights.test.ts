@@ -12,7 +12,7 @@ import { fc } from '../../../../test/support/property.ts';
 import { rightsOf } from './authenticate.ts';
 import { requireOn, selectOn } from './rights.ts';
 
-/** a ← b ← c, and z beside them. */
+/** The chain a ← b ← c, plus an unrelated z. */
 const TREE: readonly CollectionRecord[] = [
   ['a', undefined],
   ['b', 'a'],
@@ -41,7 +41,7 @@ const pillar = (tgtType: ScopeTarget['tgtType'], tgtId: string, name: string): S
   name,
 });
 
-test('a collection in a scope stands for all below it, and for nothing above or beside', () => {
+test('a scope that names a collection covers its descendants, but not its ancestors or siblings', () => {
   const scope = { role: 'viewer', collections: ['b'] } as const satisfies ScopedRole;
   const at = (id: string, branch: readonly string[]) =>
     isInScope({ ...scope, collections: ['b'] }, 'estate:read', pillar('collection', id, 'x'), branch);
@@ -57,7 +57,7 @@ test('a collection in a scope stands for all below it, and for nothing above or 
   }
 });
 
-test('what has no name is read, and not written, by who has prefixes of names', () => {
+test('a role with name prefixes can read but not write targets that have no name', () => {
   const scope: ScopedRole = { role: 'editor', name_prefixes: ['app_', 'web'] };
   const ask = (permission: 'estate:read' | 'minion:write', target: ScopeTarget) =>
     isInScope(scope, permission, target, []);
@@ -82,7 +82,7 @@ const zAnyRole = fc.record(
   { requiredKeys: ['role'] },
 );
 
-test('asking for one target and filtering a list agree, and more roles never take anything away', async () => {
+test('checking one target agrees with filtering a list, and adding a role never removes access', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(zAnyRole, { maxLength: 3 }), zAnyTarget, async (roles, target) => {
       for (const permission of ['estate:read', 'pillar:write', 'secret:reveal', 'token:write'] as const) {
@@ -107,7 +107,7 @@ test('asking for one target and filtering a list agree, and more roles never tak
   );
 });
 
-test('a role for the whole estate asks nothing of the tree', async () => {
+test('a role for the whole estate never reads the collection tree', async () => {
   const broken = {
     getBranch: () => Promise.reject(new ColonnadeError('unavailable', 'away')),
     listCollections: () => Promise.reject(new ColonnadeError('unavailable', 'away')),

@@ -10,7 +10,7 @@ import {
 } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 
-/** The names of the roles that have a permission, for a message. */
+/** Lists the roles that have a permission, for use in error messages. */
 function rolesWith(wanted: Permission): string {
   const roles = Object.entries(ROLE_PERMISSIONS).filter(([, all]) => all.includes(wanted));
   return roles.map(([role]) => role).join(', ');
@@ -30,15 +30,17 @@ export function requirePermission(held: ReadonlySet<Permission>, wanted: Permiss
 
 /**
  * Scoped roles. Access is denied by default: a target is in a scope only if it matches all of the scope's fields.
- * Things without a target (masters, tokens, a minion's whole pillar) are in no scope.
+ * Resources without a target (masters, tokens, a minion's merged pillar) are never in a scope.
  */
 
-/** A request's rights, and how often its handler has checked them. See `requireChecked` in http/route.ts. */
+/**
+ * A request's permissions, and a count of the checks that its handler has made. See `requireChecked` in http/route.ts.
+ */
 export type Access = {
-  /** For the whole estate. */
+  /** The permissions that apply to the whole estate. */
   whole: ReadonlySet<Permission>;
   scoped: readonly ScopedRole[];
-  /** Scope checks made in this request. */
+  /** The number of scope checks made during this request. */
   checks: { count: number };
   tree: Tree;
 };
@@ -46,8 +48,8 @@ export type Access = {
 type Tree = Pick<EstateStore, 'getBranch' | 'listCollections'>;
 
 /**
- * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls it for what it shows or
- * changes. Lists use `selectOn`, which keeps what the caller may see.
+ * Checks that the caller has a permission on a target. Every route with `scope: 'target'` calls this for the record
+ * that it shows or changes. Lists use `selectOn` instead, which filters out what the caller may not see.
  * @throws ColonnadeError `forbidden`
  */
 export async function requireOn(
@@ -70,7 +72,8 @@ export async function requireOn(
 }
 
 /**
- * Whether the caller has a permission on a pillar's name wherever it stands. Without a name: on all names.
+ * Whether the caller has a permission on a pillar name for every target. If `name` is omitted, the permission must
+ * cover all names.
  */
 export function holdsEverywhere(
   { access }: { access: Access },
@@ -86,7 +89,10 @@ export function holdsEverywhere(
   );
 }
 
-/** For lists: says of each target whether the caller may do this to it, by the tree of collections as it is now. */
+/**
+ * Returns a list filter that accepts the targets on which the caller has the permission, based on the current
+ * collection tree.
+ */
 export async function selectOn(
   { access }: { access: Access },
   permission: Permission,
@@ -112,7 +118,7 @@ function needsBranch(roles: readonly ScopedRole[], { tgtType }: ScopeTarget): bo
   return tgtType === 'collection' && roles.some(({ collections }) => collections !== undefined);
 }
 
-/** A collection that is not there yet is in the scope that names it. */
+/** A collection that does not exist yet is still covered by a scope that names it. */
 function idsOf({ tgtType, tgtId }: ScopeTarget, branch: readonly { id: string }[]): readonly string[] {
   if (tgtType !== 'collection') return [];
   return branch.length === 0 ? [tgtId] : branch.map(({ id }) => id);
@@ -130,7 +136,10 @@ async function readTree(store: Tree): Promise<(id: string) => readonly string[]>
   };
 }
 
-/** Names that control Salt itself take a right of their own. @throws ColonnadeError `forbidden` */
+/**
+ * Pillar names that control Salt itself need a separate permission.
+ * @throws ColonnadeError `forbidden`
+ */
 export function requireNamePermission(
   { permissions }: { permissions: ReadonlySet<Permission> },
   name: string,

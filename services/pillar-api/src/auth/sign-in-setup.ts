@@ -4,14 +4,17 @@ import { readPrivateText } from '@colonnade/service-kit';
 import { createRelyingParty, type RelyingParty } from './relying-party.ts';
 
 export type SignInSetup = {
-  /** Undefined without SIGN_IN_FILE. */
+  /** Undefined if SIGN_IN_FILE is not set. */
   signInSettings: SignInSettings | undefined;
   checkSignIn: SignInCheck;
-  /** Undefined unless people sign in. */
+  /** Undefined unless sign-in is configured for people. */
   relyingParty: RelyingParty | undefined;
 };
 
-/** Reads the files of the settings. It asks no issuer. @throws ColonnadeError `misconfigured` */
+/**
+ * Reads the sign-in settings from their files without contacting any issuer.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function readSignInSetup(config: {
   signInFile: string | undefined;
   oidcClientSecretFile: string | undefined;

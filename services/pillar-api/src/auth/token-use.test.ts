@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createTokenUse } from './token-use.ts';
 
-test('a use is noted at most once a minute, also by another process, and a store that is away bothers nobody', async () => {
+test('records the use of a token at most once a minute, even across processes, and ignores store failures', async () => {
   const noted: [string, number][] = [];
   let isAway = false;
   const use = createTokenUse({

@@ -1,11 +1,11 @@
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 
-/** Between two notes of the same token's use: reads must not become writes. */
+/** The minimum interval between recording two uses of a token, so that not every read causes a write. */
 const EVERY_MS = 60_000;
-/** The most tokens that are remembered. Beyond that they are forgotten. */
+/** The maximum number of tokens to track. The map is cleared when it reaches this size. */
 const REMEMBERED = 10_000;
 
-/** Notes the uses of API tokens in the background, each at most once a minute. A note that fails is dropped. */
+/** Records the last use of each API token in the background, at most once a minute. Failed writes are dropped. */
 export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
   const triedAtMs = new Map<string, number>();
   return (token: Pick<ApiTokenRecord, 'id' | 'lastUsedAtMs'>, nowMs: number): void => {
@@ -13,7 +13,7 @@ export function createTokenUse(store: Pick<EstateStore, 'noteTokenUse'>) {
     if (nowMs - lastMs < EVERY_MS) return;
     if (triedAtMs.size >= REMEMBERED) triedAtMs.clear();
     triedAtMs.set(token.id, nowMs);
-    // Readiness and the request itself report a store that is away.
+    // Ignore the error: the readiness check and the request itself already report an unreachable store.
     store.noteTokenUse(token.id, nowMs).catch(() => {});
   };
 }

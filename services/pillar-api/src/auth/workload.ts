@@ -16,17 +16,20 @@ import {
 
 type StateStore = Pick<EstateStore, 'getTask' | 'getMaster' | 'listMasters' | 'getMinion' | 'getService'>;
 
-/** A workload's identity, or the one-time token or host key with which a workload gets one. */
+/** A workload's identity, or the one-time token or host key that it uses to get one. */
 export type WorkloadCredential =
   | { kind: 'identity'; identity: WorkloadIdentity; token: string }
   | { kind: 'enrolment'; token: string };
 
 export type Workloads = {
-  /** Undefined when the token is of another kind. @throws ColonnadeError `unauthorized`, `kms_unavailable` */
+  /**
+   * Returns undefined if the token is not a workload credential.
+   * @throws ColonnadeError `unauthorized`, `kms_unavailable`
+   */
   authenticate(token: string, nowMs: number): Promise<WorkloadCredential | undefined>;
 };
 
-/** What each kind of workload may do. None of it reaches another's pillars. */
+/** The permissions of each kind of workload. None of them gives access to another workload's pillars. */
 export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly Permission[]>> = {
   task: ['identity:self', 'identity:pillars'],
   minion: ['identity:self', 'identity:pillars'],
@@ -35,7 +38,7 @@ export const RIGHTS_OF: Readonly<Record<Workload['kind'] | 'enrolment', readonly
   enrolment: ['identity:enrol'],
 };
 
-/** Groups of workloads in records. */
+/** Returns the group that audit records show for a workload. */
 export function groupOf(credential: WorkloadCredential): string {
   return credential.kind === 'enrolment'
     ? 'colonnade:enrolments'
@@ -43,8 +46,8 @@ export function groupOf(credential: WorkloadCredential): string {
 }
 
 /**
- * Checks identities by their signature and by the estate: a task that is unknown or has ended is refused however good its
- * token is, and so is a host whose enrolment was taken back.
+ * Checks identities against both their signature and the estate. Even with a valid token, a task is refused if it is
+ * unknown or has ended, and a host is refused if its enrolment was revoked.
  */
 export function createWorkloads(store: StateStore, keys: KeySet): Workloads {
   const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
@@ -72,7 +75,7 @@ async function isAlive(
     case 'task': {
       const task = await store.getTask(workload.task);
       if (task?.templateId !== workload.template || !isLiveTask(task, nowMs)) return false;
-      // A token that a master delivered ends with that master's enrolment.
+      // A token that a master delivered is valid only as long as that master's enrolment.
       return sid === undefined || (await store.listMasters()).some(({ tokenIds }) => tokenIds.includes(sid));
     }
     case 'minion':
@@ -93,8 +96,8 @@ async function isEnrolled(store: StateStore, id: string, sid: string | undefined
 }
 
 /**
- * The credential of a request: `Authorization: Bearer`, or `X-Colonnade-Token` where a proxy uses that header itself.
- * Two different credentials are refused.
+ * Reads a request's credential from `Authorization: Bearer`, or from `X-Colonnade-Token` for proxies that use
+ * Authorization themselves. A request with two different credentials is refused.
  * @throws ColonnadeError `unauthorized`
  */
 export function tokenOf(headers: {
@@ -109,5 +112,8 @@ export function tokenOf(headers: {
   if (own === undefined) return bearer ?? '';
   const given = typeof own === 'string' && /^[!-~]+$/u.test(own) ? own : '';
   if (bearer === undefined || bearer === given) return given;
-  throw new ColonnadeError('unauthorized', 'Authorization and X-Colonnade-Token differ: send one');
+  throw new ColonnadeError(
+    'unauthorized',
+    'Authorization and X-Colonnade-Token differ: send only one of them',
+  );
 }

@@ -8,17 +8,23 @@ import { type SignInParts, tradeToken } from '../identity/sign-ins.ts';
 
 const PATH = '/console/cookie';
 
-/** The routes with which the console keeps its sign-in. Its script cannot read or change the cookie itself. */
+/**
+ * Registers the routes that manage the console's sign-in cookie, which the console's script cannot read or change
+ * itself.
+ */
 export function serveCookie(app: FastifyInstance, parts: SignInParts, publicUrl: string | undefined): void {
   const cookieOf = (request: FastifyRequest): ConsoleCookie => {
     const cookie = consoleCookieOf(request, publicUrl);
     if (cookie !== undefined) return cookie;
-    throw new ColonnadeError('bad_request', 'this path is for the console, which sends Colonnade-Console');
+    throw new ColonnadeError(
+      'bad_request',
+      'this path is only for the console and requires the Colonnade-Console header',
+    );
   };
   const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
   const signedIn = { config: { permission: 'self:read', scope: 'none', audit: { floor: true } } } as const;
 
-  // Asking /whoami instead would record a denial for everybody who opens the console.
+  // If the console called /whoami instead, every visit by a signed-out user would be recorded as a denial.
   app.get(PATH, open, async (request) => ({ present: cookieOf(request).token !== undefined }));
   app.post(PATH, signedIn, async (request, reply) => {
     const cookie = cookieOf(request);

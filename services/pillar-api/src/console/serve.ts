@@ -14,7 +14,10 @@ const HEADERS = {
   vary: 'accept-encoding',
 };
 
-/** Serves the console to everybody: its files say nothing of the estate. The first request loads them. */
+/**
+ * Serves the console without authentication, because its files reveal nothing about the estate. They are loaded on the
+ * first request.
+ */
 export function serveConsole(app: FastifyInstance, signInFiles: SignInFiles): void {
   const open = { config: { permission: 'anonymous', scope: 'none' } } as const;
   const build = shareRun(prepareFiles);

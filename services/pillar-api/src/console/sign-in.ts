@@ -11,9 +11,9 @@ const LOOPBACK: ReadonlySet<unknown> = new Set(['127.0.0.1', '::1', '::ffff:127.
 const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip'];
 
 /**
- * Trades the code in the link of `npm start` for the first admin token, and deletes the code's file.
- * It is synchronous, so two requests cannot both use the code.
- * @throws ColonnadeError `unauthorized`: a wrong, used or old code, or a request from another host
+ * Exchanges the code in the link printed by `npm start` for the first admin token, and deletes the code's file. The
+ * function is synchronous, so two requests cannot both use the code.
+ * @throws ColonnadeError `unauthorized` if the code is wrong, used or expired, or the request comes from another host
  */
 export function redeemCode(
   { consoleCodeFile: file, bootstrapTokenFile }: SignInFiles,
@@ -21,7 +21,7 @@ export function redeemCode(
 ): string {
   const isLocal = LOOPBACK.has(socket.remoteAddress) && !PROXY_HEADERS.some((name) => name in headers);
   if (!isLocal || !file || !bootstrapTokenFile || !holdsCode(file, headers.authorization ?? ''))
-    throw new ColonnadeError('unauthorized', 'the code works once, for an hour, and only from this host');
+    throw new ColonnadeError('unauthorized', 'the code works only once, within an hour, and from this host');
   unlinkSync(file);
   return readPrivateText(bootstrapTokenFile, 'BOOTSTRAP_TOKEN_FILE');
 }

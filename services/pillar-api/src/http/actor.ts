@@ -3,7 +3,10 @@ import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/change.ts';
 import { presentReason } from '../estate/reasons.ts';
 
-/** The caller as the author of the changes that its request makes. @throws ColonnadeError `unprocessable` */
+/**
+ * Describes the caller as the author of the request's changes.
+ * @throws ColonnadeError `unprocessable`
+ */
 export function readActor(operation: Operation, query: unknown, principal: Principal, call: Call): Actor {
   const isReviewable = operation.reviewable === true;
   const way = isReviewable ? readWay(query) : 'write';
@@ -15,7 +18,7 @@ export function readActor(operation: Operation, query: unknown, principal: Princ
   };
 }
 
-/** An operation without this field refuses the request before it writes. */
+/** Safe to call for any operation: one that has no `force` field rejects the request before writing anything. */
 export function asksForce({ query }: { query: unknown }): boolean {
   return (query as { force?: unknown } | null | undefined)?.force === 'true';
 }
@@ -25,8 +28,8 @@ function readWay(query: unknown): Actor['way'] {
   const [way, other] = (['propose', 'emergency'] as const).filter((field) => fields[field] === 'true');
   if (way === undefined) return 'write';
   const refuse = (why: string) => new ColonnadeError('unprocessable', `${way}: ${why}`, { field: way });
-  if (other !== undefined) throw refuse(`does not go with ${other}`);
+  if (other !== undefined) throw refuse(`cannot be combined with ${other}`);
   if (presentReason() === undefined)
-    throw refuse('needs a reason, in --reason or the header Colonnade-Reason');
+    throw refuse('needs a reason: use --reason or the Colonnade-Reason header');
   return way;
 }

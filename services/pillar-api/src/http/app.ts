@@ -49,21 +49,21 @@ import { traceRequests } from './trace.ts';
 declare module 'fastify' {
   interface FastifyRequest {
     principal: Principal | undefined;
-    /** Why there is no principal. */
+    /** The reason that authentication failed. */
     denial: ColonnadeError | undefined;
     call: Call;
     startedMs: number;
-    /** The code of the problem it was answered with. */
+    /** The error code of the response, if the request failed. */
     problemCode: ErrorCode | undefined;
     /** The bytes of a body that could not be parsed. */
     unparsed: Buffer | undefined;
   }
   interface FastifyContextConfig {
-    /** Without a permission, every caller is denied. */
+    /** If no permission is set, every caller is denied. */
     permission?: Permission | 'anonymous';
-    /** Without a scope, the caller needs the permission for the whole estate. */
+    /** If no scope is set, the caller needs the permission for the whole estate. */
     scope?: OperationScope;
-    /** Media types of a body that is read as it arrives. */
+    /** The media types accepted for a streamed body. */
     accepts?: readonly string[] | undefined;
     rates?: RateLimiter | undefined;
     sizeHint?: string | undefined;
@@ -73,22 +73,22 @@ declare module 'fastify' {
 
 export type AppOptions = {
   authenticator: Authenticator;
-  /** `url` of SIGN_IN_FILE. */
+  /** The `url` in SIGN_IN_FILE. */
   publicUrl: string | undefined;
   routes: readonly (Route | OpenRoute)[];
-  /** Liveness, readiness, metrics. */
+  /** The liveness, readiness and metrics routes. */
   opsRoutes: readonly OpsRoute[];
   metricsAnonymous: boolean;
   rates: RateLimiter;
   denials: DenialLimit;
   audit: AuditPlugin;
-  /** Proxies whose X-Forwarded-For counts. */
+  /** Proxies whose X-Forwarded-For header is trusted. */
   trustedProxies: string | undefined;
   events: Events;
   requestBudgetMs: number;
 };
 
-/** The HTTP side: one parser, one error handler, one place where access is decided. */
+/** Creates the HTTP server. Parsing, error handling and access control each happen in one place. */
 export function createApp(options: AppOptions): FastifyInstance {
   const unrouted = createUnrouted();
   const app: FastifyInstance = fastify({
@@ -98,7 +98,7 @@ export function createApp(options: AppOptions): FastifyInstance {
     exposeHeadRoutes: true,
     return503OnClosing: false,
     forceCloseConnections: 'idle',
-    // A streamed body may take any time, and only its silence is limited: see limitArrival.
+    // A streamed body may take any amount of time as long as data keeps arriving. See limitArrival.
     requestTimeout: 0,
     trustProxy: options.trustedProxies ?? false,
     routerOptions: { maxParamLength: 1024 },
@@ -132,8 +132,8 @@ export function createApp(options: AppOptions): FastifyInstance {
 }
 
 /**
- * The hooks run in this order: authenticate, begin the audit record, authorize. The record ends before the answer
- * leaves.
+ * The hooks run in this order: authenticate, start the audit record, authorize. The record is completed before the
+ * response is sent.
  */
 function addHooks(app: FastifyInstance, options: AppOptions): void {
   app.decorateRequest('principal', undefined);
@@ -147,7 +147,7 @@ function addHooks(app: FastifyInstance, options: AppOptions): void {
   );
   limitArrival(app);
   app.addHook('onRequest', (request) => identify(options, request));
-  // This runs before the record begins. Requests over the rate leave no record, or they could fill the audit stream.
+  // Rate-limit before the audit record starts. Otherwise, requests over the limit could fill the audit stream.
   app.addHook('onRequest', async (request, reply) => countRequest(options, request, reply));
   options.audit.register(app);
   app.addHook('onRequest', async (request) => {
@@ -218,7 +218,7 @@ async function identify(options: AppOptions, request: FastifyRequest): Promise<v
   }
 }
 
-/** A token in a header comes before the console's cookie. */
+/** A token in a header takes precedence over the console's cookie. */
 function authenticateRequest(
   { authenticator, publicUrl }: AppOptions,
   request: FastifyRequest,
@@ -241,7 +241,7 @@ function authorise(request: FastifyRequest): void {
   if (request.principal.workload?.kind === 'enrolment' && permission !== 'identity:enrol')
     throw new ColonnadeError(
       'unauthorized',
-      'a one-time token is valid only for POST /identity/enrol, and a key only for POST /identity/token',
+      'a one-time token is valid only for POST /identity/enrol, and a host key only for POST /identity/token',
     );
   if (request.is404) return;
   if (permission === undefined) throw new ColonnadeError('forbidden', 'nobody may use this route');
@@ -268,7 +268,7 @@ function registerRoute(
   });
 }
 
-/** Answers a request whose write has become a proposal. @throws anything else */
+/** Responds with 202 if the write became a proposal, and rethrows any other error. */
 function answerWaiting(reply: FastifyReply, thrown: unknown): string {
   if (!(thrown instanceof Waiting)) throw thrown;
   const body = thrown.proposal;
@@ -285,7 +285,10 @@ function registerOpenRoute(app: FastifyInstance, { operation, audit, rates, runO
   });
 }
 
-/** The caller of a request, and the call that names it to other services. @throws ColonnadeError `unauthorized` */
+/**
+ * Returns the request's caller and a call context that identifies the caller to other services.
+ * @throws ColonnadeError `unauthorized`
+ */
 export function callerOf(request: FastifyRequest): { principal: Principal; call: Call } {
   const { principal } = request;
   if (principal === undefined) throw new ColonnadeError('unauthorized', 'no API token');
@@ -319,7 +322,7 @@ function isForeignMethod(error: unknown, { is404 }: FastifyRequest): boolean {
   return is404 && fromHttpError(error).code === 'unsupported_media_type';
 }
 
-/** @returns the body of the answer */
+/** @returns the response body */
 function answerError(
   { denials, events }: AppOptions,
   thrown: unknown,

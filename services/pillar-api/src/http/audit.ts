@@ -28,21 +28,24 @@ import type { ParsedBody } from './body.ts';
 import type { Suppressed } from './denials.ts';
 import { PROBLEMS, writeProblem } from './problem.ts';
 
-/** Sources that the record of suppressed denials names, the loudest first. */
+/** The number of sources listed in the summary record of suppressed denials, busiest first. */
 const SOURCES_NAMED = 10;
 const ANONYMOUS = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
-/** The pillarenv of the pillar that a request names by its pid, as it was before the request. */
+/** For requests that address a pillar by pid: the pillar's pillarenv before the request ran. */
 const pillarenvs = new WeakMap<FastifyRequest, string>();
 const notes = new WeakMap<FastifyRequest, Record<string, string>>();
 
-/** Begins a request's own annotations with its reason. Its handler may add more. @throws ColonnadeError `bad_request` */
+/**
+ * Initializes a request's audit annotations with its reason. The handler may add more.
+ * @throws ColonnadeError `bad_request`
+ */
 export function notesOf(request: FastifyRequest): Record<string, string> {
   const own = readReason(request.headers['colonnade-reason']);
   notes.set(request, own);
   return own;
 }
 
-/** Records every request as the audit policy says. This file has the parts that are special to pillar-api. */
+/** Records every request according to the audit policy. This file adds the parts that are specific to pillar-api. */
 export function createAudit(parts: {
   auditor: AuditRecorder;
   watch: AuditWatch;
@@ -59,7 +62,7 @@ export function createAudit(parts: {
     bodyOf: (request) => (request.body as ParsedBody | undefined)?.tree,
     locate: (request, { objectRef }) => locatePillar(store, request, objectRef),
     outcomeOf: describeOutcome,
-    // A full stream stops all changes, so denials must not fill it. One record sums them up.
+    // A full audit stream blocks all changes, so denials must not fill it. A single record summarizes them instead.
     isUnrecorded: ({ problemCode }) => problemCode === 'rate_limited',
     writeError: (reply, error, request) => writeProblem(reply, error, request.id),
   });
@@ -69,7 +72,10 @@ function groupsOf({ workload, roles }: Principal): readonly string[] {
   return workload === undefined ? roles : [groupOf(workload)];
 }
 
-/** The one record of a minute's denials that got none of their own. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Writes one record that summarizes a minute's suppressed denials.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function recordSuppressed(auditor: Auditor, service: string, what: Suppressed): Promise<void> {
   const loudest = [...what.sources].sort(([, a], [, b]) => b - a).slice(0, SOURCES_NAMED);
   const span = auditor.begin({ verb: 'suppress', requestURI: '*', user: { username: service, groups: [] } });
@@ -84,7 +90,7 @@ export async function recordSuppressed(auditor: Auditor, service: string, what: 
   });
 }
 
-/** The URL names a pillar by its pid or not at all; policies name it by its target and name. */
+/** Audit policies match a pillar by target and name, but the URL has only its pid, if that. */
 async function locatePillar(
   store: Pick<EstateStore, 'getPillar'>,
   request: FastifyRequest,
@@ -95,14 +101,17 @@ async function locatePillar(
   if (ref?.resource === 'events') return eventRefOfBody(body, serviceOf(request));
   if (ref?.resource !== 'pillars') return undefined;
   if (ref.uid === undefined) return pillarRefOfBody(body, ref.subresource);
-  // The handler asks the store too, and reports its failure to the client.
+  // Ignore store errors here: the handler makes the same query and reports them to the client.
   const pillar = await store.getPillar(ref.uid).catch(() => undefined);
   if (pillar === undefined) return undefined;
   pillarenvs.set(request, pillar.pillarenv);
   return pillarRef(pillar, ref.subresource);
 }
 
-/** The environment of a minion's pillar that the request has created. Only a success shows that its body was checked. */
+/**
+ * Returns the environment of the minion pillar that the request created. The body is known to be valid only if the
+ * request succeeded.
+ */
 function createdEnv({ routeOptions, body }: FastifyRequest, reply: FastifyReply): string | undefined {
   if (routeOptions.url !== '/pillars' || reply.statusCode >= 400) return undefined;
   const asked = (body as ParsedBody).tree as PillarCreate;
@@ -135,7 +144,7 @@ function describeOutcome(request: FastifyRequest, reply: FastifyReply) {
   };
 }
 
-/** An operation without dry runs refuses the field, so only a success counts. */
+/** Only successful requests count, because an operation that does not support dry runs rejects the field. */
 function isDryRun({ query, body }: FastifyRequest, reply: FastifyReply): boolean {
   const flagOf = (fields: unknown) => (fields as { dry_run?: unknown } | null | undefined)?.dry_run;
   const isAsked = flagOf(query) === 'true' || flagOf((body as ParsedBody | undefined)?.tree) === true;

@@ -3,10 +3,10 @@ import { ColonnadeError, decodeTree, type ErrorCode, LIMITS } from '@colonnade/c
 import { parseValue, type Value, ValueError, type ValueErrorCode } from '@colonnade/value';
 import type { z } from 'zod';
 
-/** A parsed body and the SHA-256 of its bytes, hex. */
+/** A parsed body and the hex SHA-256 of its bytes. */
 export type ParsedBody = { tree: Value; sha256: string };
 
-/** Not JSON at all: 400. JSON that holds what cannot be kept: 422. */
+/** Malformed JSON gets 400. Valid JSON with a value that cannot be stored gets 422. */
 const CODES: Readonly<Record<ValueErrorCode, ErrorCode>> = {
   syntax: 'bad_request',
   duplicate_key: 'bad_request',
@@ -19,9 +19,9 @@ const CODES: Readonly<Record<ValueErrorCode, ErrorCode>> = {
 };
 
 /**
- * Parses the bytes of a request body strictly; integers, floats and text stay what they are.
- * @returns undefined for no bytes: whether a body is needed is the route's business
- * @throws ColonnadeError `bad_request`, `too_large`, `value_invalid`, with the place of the fault in its cause
+ * Parses a request body strictly, keeping integers, floats and strings distinct.
+ * @returns undefined for an empty body, because the route decides whether it needs one
+ * @throws ColonnadeError `bad_request`, `too_large` or `value_invalid`, with the error's position in its cause
  */
 export function parseBody(bytes: Buffer): ParsedBody | undefined {
   if (bytes.length === 0) return undefined;
@@ -33,14 +33,17 @@ export function parseBody(bytes: Buffer): ParsedBody | undefined {
   }
 }
 
-/** @throws ColonnadeError for a ValueError, anything else as it is */
+/** Converts a ValueError to a ColonnadeError, and returns any other error unchanged. */
 export function fromValueError(thrown: unknown, what: string, field?: string): unknown {
   if (!(thrown instanceof ValueError)) return thrown;
   const options = field === undefined ? { cause: thrown } : { cause: thrown, field };
   return new ColonnadeError(CODES[thrown.code], `${what}: ${thrown.message}`, options);
 }
 
-/** Decodes what was parsed. @throws ColonnadeError `unprocessable` naming the faulty fields */
+/**
+ * Decodes parsed input against a schema.
+ * @throws ColonnadeError `unprocessable`, naming the invalid fields
+ */
 export function decodeInput<S extends z.ZodType>(schema: S, tree: unknown): z.output<S> {
   try {
     return decodeTree(schema, tree);
@@ -51,7 +54,7 @@ export function decodeInput<S extends z.ZodType>(schema: S, tree: unknown): z.ou
   }
 }
 
-/** True for `application/json`, with no charset or with UTF-8, and no content coding. */
+/** Whether a JSON body is uncompressed and its charset is UTF-8 or unspecified. */
 export function isJsonBody(contentType: string | undefined, contentEncoding: string | undefined): boolean {
   const charset = /;\s*charset\s*=\s*"?([^";\s]+)/iu.exec(contentType ?? '')?.[1];
   if (charset !== undefined && !/^utf-?8$/iu.test(charset)) return false;

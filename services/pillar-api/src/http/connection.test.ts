@@ -7,12 +7,12 @@ import { fastify } from 'fastify';
 import { limitArrival } from './connection.ts';
 import { acceptStreams } from './streamed-route.ts';
 
-/** Longer than a busy machine holds up this process, which is the client too. */
+/** Longer than any stall that a busy machine causes in this process, which is both the server and the client. */
 const SILENCE_MS = 2500;
 const TYPE = 'application/x-ndjson';
 const BYTES = 4 * 2 ** 20;
 
-/** Posts to a route that is busy for several silences before it counts the bytes of the body. */
+/** Posts to a route that waits for several idle timeouts before it counts the bytes in the body. */
 async function post(t: TestContext, body: Readable): Promise<Response> {
   const app = fastify({ forceCloseConnections: true });
   t.after(() => app.close());
@@ -33,7 +33,7 @@ describe('a streamed body', () => {
     assert.deepEqual([answer.status, await answer.text()], [200, String(BYTES)]);
   });
 
-  it('is refused when its client falls silent, also after it waited for the handler', async (t) => {
+  it('is refused when the client stops sending, even after waiting for the handler', async (t) => {
     const body = new PassThrough();
     body.write(Buffer.alloc(BYTES));
     assert.equal((await post(t, body)).status, 408);

@@ -6,20 +6,21 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { fromHttpError } from './problem.ts';
 
 /**
- * Requests that Node would answer or drop by itself: those that no route can match, and those that never arrive whole.
+ * Handles requests that Node would otherwise answer or drop by itself: those that no route can match, and those that
+ * never arrive in full.
  */
 
-/** A path that no route has. */
+/** A path that matches no route. */
 const NOWHERE = '/nowhere';
 
 /**
- * Requests that Node or the router would answer without running the hooks. They are sent to a path that no route has,
- * so that they are authenticated, rate-limited and recorded like any other.
+ * Requests that Node or the router would answer without running the hooks. They are rerouted to a path that matches no
+ * route, so that they are authenticated, rate-limited and audited like any other.
  */
 export type Unrouted = {
-  /** What Fastify calls for a path that it cannot decode, or an id that is too long. */
+  /** Fastify calls this when it cannot decode a path or an ID is too long. */
   take(app: FastifyInstance, error: unknown, raw: IncomingMessage, response: ServerResponse): void;
-  /** Why there is no route for this one; undefined: it is an ordinary request. */
+  /** Returns the reason that a request was rerouted, or undefined for an ordinary request. */
   reasonOf(request: FastifyRequest): ColonnadeError | undefined;
 };
 
@@ -28,7 +29,7 @@ export function createUnrouted(): Unrouted {
   return {
     take(app, error, raw, response) {
       reasons.set(raw, fromHttpError(error));
-      // Where Fastify itself keeps it, see `request.originalUrl`.
+      // Save the original URL where Fastify's `request.originalUrl` looks for it.
       Object.assign(raw, { originalUrl: raw.url, url: NOWHERE });
       app.routing(raw, response);
     },
@@ -45,7 +46,7 @@ export function adoptUnrouted(app: FastifyInstance, unrouted: Unrouted): void {
     const response = new ServerResponse(raw);
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
-    // Node no longer handles this connection's errors and end.
+    // Node no longer handles errors on this connection, and will not close it.
     socket.on('error', () => socket.destroy());
     response.on('finish', () => socket.destroySoon());
     unrouted.take(app, new ColonnadeError('method_not_allowed', 'pillar-api is not a proxy'), raw, response);
@@ -58,15 +59,15 @@ export function adoptUnrouted(app: FastifyInstance, unrouted: Unrouted): void {
  */
 export function requireHost({ raw, headers }: FastifyRequest): void {
   if (raw.httpVersion !== '1.1' || headers.host !== undefined) return;
-  throw new ColonnadeError('bad_request', 'the request has no Host', { field: 'Host' });
+  throw new ColonnadeError('bad_request', 'the request has no Host header', { field: 'Host' });
 }
 
-/** From the head of a request to the end of its body, milliseconds. */
+/** The time allowed between a request's headers and the end of its body. */
 const BODY_MS = 30_000;
-/** How long a streamed body may send no byte. */
+/** How long a streamed body may be idle. */
 const SILENCE_MS = 60_000;
 
-/** A client that sends its body slowly, or never, must not keep a connection for ever. */
+/** Stops a client that sends its body slowly, or never, from holding a connection forever. */
 export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_MS): void {
   const timers = new WeakMap<FastifyRequest, NodeJS.Timeout>();
   app.addHook('onRequest', async (request) => {
@@ -76,13 +77,13 @@ export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_M
       return;
     }
     request.raw.setTimeout(silenceMs, () => {
-      // A paused body waits for its handler, not for the client.
+      // A paused body is waiting for the handler, so the client is not to blame.
       if (request.raw.isPaused()) request.raw.setTimeout(silenceMs);
       else giveUp(request);
     });
-    // The silence counts from the end of such a pause.
+    // Restart the idle timer when the body resumes.
     request.raw.on('resume', () => request.raw.complete || request.raw.setTimeout(silenceMs));
-    // The handler's own time is not limited here.
+    // Do not limit the time that the handler itself takes.
     request.raw.once('end', () => request.raw.setTimeout(0));
   });
   app.addHook('preValidation', async (request) => clearTimeout(timers.get(request)));
@@ -90,12 +91,15 @@ export function limitArrival(app: FastifyInstance, silenceMs: number = SILENCE_M
 
 function giveUp({ raw }: FastifyRequest): void {
   if (raw.complete) return;
-  // The same answer as Node's own limit gives.
+  // Send the same response as Node's own request timeout.
   answerBrokenRequest(Object.assign(new Error(), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), raw.socket);
   raw.destroy();
 }
 
-/** What is not even HTTP: answered by hand in the same shape, and the connection is closed. */
+/**
+ * Responds to malformed or incomplete HTTP by writing a problem document directly to the socket, then closes the
+ * connection.
+ */
 export function answerBrokenRequest(error: Error & { code?: string }, socket: Socket): void {
   if (error.code === 'ECONNRESET' || !socket.writable) return void socket.destroy();
   const [line, detail] =

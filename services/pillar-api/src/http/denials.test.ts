@@ -11,7 +11,7 @@ function setUp(perMinute: number) {
   return { clock, reports, limit, tries };
 }
 
-test('each source has its share of every minute, and is told how long the rest of it is', async () => {
+test('each source has its own quota per minute and is told how long to wait', async () => {
   const { clock, limit, tries } = setUp(2);
   assert.deepEqual(tries('a', 3), [undefined, undefined, 60]);
   clock.nowMs += 40_500;
@@ -23,7 +23,7 @@ test('each source has its share of every minute, and is told how long the rest o
   await limit[Symbol.asyncDispose]();
 });
 
-test('what was suppressed is told once a minute, and at the end', async () => {
+test('suppressed denials are reported once a minute and at shutdown', async () => {
   const { clock, reports, limit, tries } = setUp(2);
   tries('a', 5);
   tries('b', 2);
@@ -44,7 +44,7 @@ test('what was suppressed is told once a minute, and at the end', async () => {
   assert.deepEqual(reports, [first, { total: 1, sources: new Map([['a', 1]]) }]);
 });
 
-test('a minute is reported when it is over, also if no further denial comes', async () => {
+test('a minute is reported when it ends, even if no further denial arrives', async () => {
   const { clock, reports, limit, tries } = setUp(1);
   tries('a', 2);
   clock.nowMs += 59_999;
@@ -56,7 +56,7 @@ test('a minute is reported when it is over, also if no further denial comes', as
   assert.deepEqual(reports, [{ total: 1, sources: new Map([['a', 1]]) }]);
 });
 
-test('no number of sources makes it grow for ever', async () => {
+test('memory stays bounded however many sources there are', async () => {
   const { limit } = setUp(1);
   for (let i = 0; i < 10_000; i += 1) assert.equal(limit.count(`address ${i}`), undefined);
   assert.deepEqual([limit.count('one more'), limit.count('and another')], [undefined, 60]);

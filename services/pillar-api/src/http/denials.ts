@@ -4,22 +4,28 @@ import type { Events } from '../telemetry.ts';
 import { PROBLEMS } from './problem.ts';
 
 /**
- * Every denied request leaves a record in the stream AUDIT, and a full stream stops all changes. Without a limit,
- * anybody who reaches the port, or has a read-only token, could stop the estate. Denials are counted for each source:
- * an anonymous caller's address, or a token's user. Allowed requests are never limited here.
+ * Every denied request leaves a record in the AUDIT stream, and a full stream blocks all changes. Without a limit,
+ * anyone who can reach the port or has a read-only token could freeze the estate. Denials are counted per source, which
+ * is an anonymous caller's address or a token's user. Allowed requests are never limited here.
  */
 export type DenialLimit = AsyncDisposable & {
-  /** Counts one denial more. @returns undefined, or the seconds to wait when the source has had its share of this minute */
+  /**
+   * Counts a denial.
+   * @returns the seconds to wait if the source has used up this minute's quota, otherwise undefined
+   */
   count(source: string): number | undefined;
-  /** Reports the last minute if it is over. A job calls it, because no further denial may come. */
+  /**
+   * Reports the current minute if it has ended. A job calls this, because there may be no further denial to trigger the
+   * report.
+   */
   closeIfOver(): Promise<void>;
 };
 
-/** What was denied without a record in one minute. */
+/** The denials in one minute that got no audit record of their own. */
 export type Suppressed = { total: number; sources: ReadonlyMap<string, number> };
 
 const WINDOW_MS = 60_000;
-/** Sources remembered; beyond that they share one count. */
+/** The maximum number of sources to track. Any further sources share one counter. */
 const MAX_SOURCES = 10_000;
 const OTHERS = 'others';
 
@@ -61,8 +67,8 @@ export function createDenialLimit(options: {
 }
 
 /**
- * Counts each denial against its caller. Beyond the limit, the error becomes `rate_limited`, which gets no record of
- * its own (see audit.ts). One record a minute says how many there were.
+ * Counts each denial against its caller. Over the limit, the error becomes `rate_limited`, which is not audited
+ * individually (see audit.ts). Instead, one record per minute gives the total.
  */
 export function limitDenials(
   denials: DenialLimit,

@@ -6,13 +6,13 @@ import { checkIfMatch, etagOf, readConditions } from './etag.ts';
 const code = (wanted: string) => (thrown: unknown) =>
   thrown instanceof ColonnadeError && thrown.code === wanted;
 
-test('an ETag tells apart record, life of the estate and tick, whatever the id holds', () => {
+test('an ETag distinguishes record, estate incarnation and tick, whatever characters the ID contains', () => {
   const tags = [etagOf('a', '11111111-x', 1), etagOf('a', '22222222-x', 1), etagOf('a', '11111111-x', 2)];
   assert.equal(new Set(tags).size, 3);
   assert.equal(etagOf('ж "1", x', '11111111-x', 7), '"%D0%B6%20%221%22%2C%20x.11111111.7"');
 });
 
-test('If-Match takes lists and *, and compares strongly', () => {
+test('If-Match accepts lists and *, and uses strong comparison', () => {
   const tag = etagOf('a', '11111111', 1);
   for (const header of [tag, '*', `"other", ${tag}`, ` ${tag} `, `W/"x",${tag}`]) {
     checkIfMatch(readConditions(header, undefined), tag);
@@ -23,7 +23,7 @@ test('If-Match takes lists and *, and compares strongly', () => {
   assert.throws(() => checkIfMatch(readConditions(undefined, undefined), tag), code('precondition_required'));
 });
 
-test('headers that cannot be read are refused', () => {
+test('malformed headers are refused', () => {
   for (const header of ['', 'x', '"x', '"x" "y"', '"x",', 'w/"x"', '*, "x"', '"\u0001"']) {
     assert.throws(() => readConditions(header, undefined), code('bad_request'), header);
   }

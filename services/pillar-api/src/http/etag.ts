@@ -1,11 +1,11 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
-/** What If-Match and If-None-Match say. */
+/** The parsed If-Match and If-None-Match headers. */
 export type Conditions = { ifMatch: '*' | readonly string[] | undefined; ifNoneMatch: '*' | undefined };
 
 /**
- * The ETag of a record: its id, the estate's incarnation, and the tick of its last change. A record that is created
- * again has another pid or a later tick, and a restored estate has another incarnation. So no ETag comes twice.
+ * Builds a record's ETag from its ID, the estate's incarnation and the tick of its last change. ETags never repeat,
+ * because a recreated record has a new pid or a later tick, and a restored estate has a new incarnation.
  */
 export function etagOf(id: string, incarnation: string, tick: number): string {
   return `"${encodeURIComponent(id)}.${incarnation.slice(0, 8)}.${tick}"`;
@@ -13,7 +13,7 @@ export function etagOf(id: string, incarnation: string, tick: number): string {
 
 const TAG_LIST = /^(?:W\/)?"[\x21\x23-\x7e]*"(?:\s*,\s*(?:W\/)?"[\x21\x23-\x7e]*")*$/u;
 
-/** Reads the two headers. @throws ColonnadeError `bad_request` */
+/** @throws ColonnadeError `bad_request` */
 export function readConditions(ifMatch: string | undefined, ifNoneMatch: string | undefined): Conditions {
   if (ifNoneMatch !== undefined && ifNoneMatch.trim() !== '*') {
     throw new ColonnadeError('bad_request', 'only If-None-Match: * is supported', { field: 'If-None-Match' });
@@ -32,10 +32,10 @@ function readTags(text: string): '*' | readonly string[] {
   return text.split(/\s*,\s*/u);
 }
 
-/** @throws ColonnadeError `precondition_required` without If-Match */
+/** @throws ColonnadeError `precondition_required` if If-Match is missing */
 export function requireIfMatch(conditions: Conditions): void {
   if (conditions.ifMatch !== undefined) return;
-  const how = 'send If-Match with the ETag you have read, so that you overwrite only what you have seen';
+  const how = "send If-Match with the ETag that you read, so that you do not overwrite someone else's change";
   throw new ColonnadeError('precondition_required', how, { field: 'If-Match' });
 }
 
@@ -49,8 +49,9 @@ export function checkIfMatch(conditions: Conditions, etag: string): void {
 }
 
 /**
- * The conditions of a PUT that creates a record or changes it, so that nobody overwrites what they have not read.
- * @param etag undefined: the record does not exist
+ * Checks the preconditions of a PUT that creates or updates a record, so that nobody overwrites a version they have not
+ * read.
+ * @param etag undefined if the record does not exist
  * @throws ColonnadeError `precondition_required` or `precondition_failed`
  */
 export function checkPut(

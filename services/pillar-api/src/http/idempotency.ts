@@ -7,14 +7,14 @@ import type { Input } from './route.ts';
 
 type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'bodySha256' | 'idempotencyKey' | 'call'>;
 
-/** A write, and what is kept so that its answer can be given again; never a pillar's value. */
+/** A write's result, and the data stored to replay its response. That data never includes a pillar's value. */
 type Written = { result: WriteResult; kept: Value };
-/** Makes the idempotency row for the write's transaction; undefined when the request has no key. */
+/** Builds the idempotency row for the write's transaction, or returns undefined if the request has no key. */
 type Keep = (kept: Value) => AnswerDraft | undefined;
 
 /**
- * Carries a request out at most once per principal, route and Idempotency-Key. The row is written in the write's own
- * transaction, so there is no moment in which only one of the two exists.
+ * Runs a request at most once per principal, route and Idempotency-Key. The idempotency row is written in the same
+ * transaction as the change, so neither can exist without the other.
  */
 export type Idempotency = {
   once<A extends object>(
@@ -40,7 +40,7 @@ export function createIdempotency(
       if (inFlight.has(scope)) {
         throw new ColonnadeError(
           'in_flight',
-          'a request with this Idempotency-Key is being handled: try again later',
+          'a request with this Idempotency-Key is still in progress: try again later',
         );
       }
       inFlight.add(scope);
@@ -71,17 +71,17 @@ async function carryOut<A extends object>(
   }
   const expiresAtMs = Date.now() + LIMITS.idempotencyKeepMs;
   const { result, kept } = await write((response) => ({ ...key, response, expiresAtMs }));
-  // Another process was faster: its answer counts.
+  // Another process got there first, so replay its response.
   if (result.replayed) return { ...(await answer(result.response, result.tick)), replayed: true };
   return { ...(await answer(kept, result.clock.tick)), replayed: false };
 }
 
 function mismatch(): ColonnadeError {
-  const why = 'this Idempotency-Key was used for a request with another body';
+  const why = 'this Idempotency-Key was already used for a request with a different body';
   return new ColonnadeError('idempotency_mismatch', why, { field: 'Idempotency-Key' });
 }
 
-/** The hash has a fixed length, and text cannot be shifted from one part into the next. */
+/** Hashing gives the key a fixed length, and JSON keeps the boundaries between the parts unambiguous. */
 function scopeOf(sub: string, route: string, key: string): string {
   return createHash('sha256')
     .update(JSON.stringify([sub, route, key]))

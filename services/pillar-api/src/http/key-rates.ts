@@ -4,15 +4,15 @@ import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 const ownRateKey = (key: string) => `key:${hash('sha256', key)}`;
 
 /**
- * The rate that a host's key or a one-time token counts against. Only crypto-kms can check them, so they share the rate
- * of their address until it has accepted them. Wrong keys then use up no rate of a known host.
+ * Returns the rate-limit key for a host key or one-time token. Only crypto-kms can verify these, so they count against
+ * their address until it has accepted them. That way, invalid keys cannot use up a known host's quota.
  */
 export function rateKeyOfHost(rates: RateLimiter, key: string, address: string): string {
   const own = ownRateKey(key);
   return rates.has(own) ? own : `address:${address}`;
 }
 
-/** Gives a key that crypto-kms has accepted a rate of its own. */
+/** Gives a key its own rate limit once crypto-kms has accepted it. */
 export function noteAcceptedKey(rates: RateLimiter, key: string): void {
   rates.take(ownRateKey(key), 0);
 }

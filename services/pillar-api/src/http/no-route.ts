@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
 
-/** The error for a request that no route takes. Sets `Allow` if the path has other methods. */
+/** Returns the error for a request that matches no route, and sets `Allow` if the path supports other methods. */
 export function tellNoRoute(
   app: FastifyInstance,
   reason: ColonnadeError | undefined,
@@ -14,7 +14,7 @@ export function tellNoRoute(
   if (reason?.code === 'method_not_allowed') reply.header('allow', METHODS.join(', '));
   if (reason !== undefined) return reason;
   const url = pathOf(request);
-  // To the router, /pillars/list is also a /pillars/:pid.
+  // Check exact paths first, because the router also matches /pillars/list as /pillars/:pid.
   const own = METHODS.filter((method) => NAMES.has(`${method} ${url}`));
   const allowed: string[] =
     own.length > 0 ? own : METHODS.filter((method) => app.findRoute({ url, method }) !== null);
@@ -22,10 +22,13 @@ export function tellNoRoute(
     return new ColonnadeError('not_found', 'there is no such path; /docs lists all paths');
   if (allowed[0] === 'GET') allowed.splice(1, 0, 'HEAD');
   reply.header('allow', allowed.join(', '));
-  return new ColonnadeError('method_not_allowed', `this path takes ${allowed.join(', ')}`);
+  return new ColonnadeError('method_not_allowed', `this path accepts only ${allowed.join(', ')}`);
 }
 
-/** `GET /masters/` is not the list: a script whose id is empty must fail. @throws ColonnadeError `not_found` that names the list */
+/**
+ * `GET /masters/` must not return the list, so that a script with an empty ID fails.
+ * @throws ColonnadeError `not_found`, pointing to the list route
+ */
 export function refuseEmptyId(request: FastifyRequest): void {
   const path = pathOf(request);
   if (request.method !== 'GET' || !path.endsWith('/')) return;

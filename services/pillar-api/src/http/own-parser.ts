@@ -1,7 +1,10 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { Route } from './route.ts';
 
-/** Registers a route. One with a parser of its own gets a scope of its own, so that all others take JSON only. */
+/**
+ * Registers a route. A route with its own parser gets a separate Fastify scope, so that all other routes accept only
+ * JSON.
+ */
 export function withParser(
   app: FastifyInstance,
   parse: Route['parse'],

@@ -4,13 +4,13 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { fc } from '../../../../test/support/property.ts';
 import { cutPage, pageOptions, readCursor, writeCursor } from './pages.ts';
 
-test('a cursor comes back as it was given out', () => {
+test('a cursor survives a round trip', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'grapheme' }), (key) => readCursor(writeCursor(key) ?? undefined) === key),
   );
 });
 
-test('what is no cursor is refused', () => {
+test('an invalid cursor is refused', () => {
   const cursor = writeCursor('m1/web-1') ?? '';
   for (const bad of [
     'x',
@@ -27,7 +27,7 @@ test('what is no cursor is refused', () => {
   }
 });
 
-test('the pages of a list that changes show every row that stays once', () => {
+test('paging through a changing list returns each remaining row exactly once', () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(fc.string(), { minLength: 1 }),

@@ -5,22 +5,20 @@ const DEFAULT_PAGE_ROWS = 100;
 
 const PREFIX = 'c1:';
 
-/** An opaque cursor; clients hand it back and read nothing into it. */
+/** Encodes an opaque cursor, which clients pass back without interpreting it. */
 export function writeCursor(after: string | undefined): string | null {
   return after === undefined ? null : Buffer.from(PREFIX + after).toString('base64url');
 }
 
-/** @throws ColonnadeError `unprocessable` for what is no cursor of ours */
+/** @throws ColonnadeError `unprocessable` if this API did not issue the cursor */
 export function readCursor(cursor: string | undefined): string | undefined {
   if (cursor === undefined) return undefined;
   const text = Buffer.from(cursor, 'base64url').toString('utf8');
   if (text.startsWith(PREFIX) && writeCursor(text.slice(PREFIX.length)) === cursor)
     return text.slice(PREFIX.length);
-  throw new ColonnadeError(
-    'unprocessable',
-    'cursor: not one that this API gave out; start from the first page',
-    { field: 'cursor' },
-  );
+  throw new ColonnadeError('unprocessable', 'cursor: was not issued by this API; start from the first page', {
+    field: 'cursor',
+  });
 }
 
 export function pageOptions(asked: { limit?: string | number | undefined; cursor?: string | undefined }): {
@@ -30,7 +28,7 @@ export function pageOptions(asked: { limit?: string | number | undefined; cursor
   return { after: readCursor(asked.cursor), limit: Number(asked.limit ?? DEFAULT_PAGE_ROWS) };
 }
 
-/** Cuts a page out of a list that is read whole; rows are sorted by their key, code unit by code unit. */
+/** Takes one page from a list that is already in memory. Rows are sorted by key, in code unit order. */
 export function cutPage<T>(
   all: readonly T[],
   page: { after: string | undefined; limit: number },
@@ -44,18 +42,18 @@ export function cutPage<T>(
   return { rows, next: sorted.length > rows.length && last !== undefined ? keyOf(last) : undefined };
 }
 
-/** Rows read from the store at once: with values of the largest size a chunk still has a size one can hold. */
+/** The number of rows per store read, small enough to fit in memory even if every value has the maximum size. */
 const CHUNK_ROWS = 50;
-/** Bytes of values in one answer. Values are up to 256 KiB, so 500 of them would be 128 MiB. */
+/** Caps the size of the values in one response. A value can be 256 KiB, so 500 of them would take 128 MiB. */
 const PAGE_BYTES = 4 * 1024 * 1024;
-/** Chunks looked at for one answer, when most rows are left out. */
+/** Caps the chunks scanned for one response, in case most rows are filtered out. */
 const CHUNKS = 100;
 
 export type Filled<T, K> = { rows: readonly T[]; next: K | undefined };
 
 /**
- * Fills one page chunk by chunk, until it has its rows or its bytes, or enough chunks were read. So a page may be short
- * and still have a next one.
+ * Fills a page chunk by chunk until it reaches the row, byte or chunk limit. A short page may therefore still have a
+ * next page.
  */
 export async function fillPage<T, K>(
   page: { after: K | undefined; limit: number },

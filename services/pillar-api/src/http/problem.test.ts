@@ -4,16 +4,16 @@ import { ColonnadeError, ERROR_CODES } from '@colonnade/contracts';
 import { parseBody } from './body.ts';
 import { fromHttpError, PROBLEMS, toProblem } from './problem.ts';
 
-test('every code has its status, and what may be retried is no fault of the client', () => {
+test('every code has a status, and retryable errors use 409, 429 or 503', () => {
   for (const code of ERROR_CODES) {
     const { status, title } = PROBLEMS[code];
     assert.ok(status >= 400 && status <= 504 && title !== '', code);
-    // Clients obey `Retry-After` for no other status.
+    // Clients honor `Retry-After` only for these statuses.
     if (new ColonnadeError(code, '').retryable) assert.ok([409, 429, 503].includes(status), code);
   }
 });
 
-test('what is not ours is an internal fault without its words; what a client library says is bad_request', () => {
+test("an unknown error becomes internal with its message hidden, and a library's 4xx error becomes bad_request", () => {
   const internal = toProblem(fromHttpError(new Error('SECRET')), 'id');
   assert.equal(internal.status, 500);
   assert.doesNotMatch(JSON.stringify(internal), /SECRET/u);
@@ -23,7 +23,7 @@ test('what is not ours is an internal fault without its words; what a client lib
   for (const thrown of [undefined, null, 'text', 7]) assert.equal(fromHttpError(thrown).code, 'internal');
 });
 
-test('the place of a fault in the text is told', () => {
+test('reports the position of an error in the body', () => {
   assert.throws(
     () => parseBody(Buffer.from('{"a":1,\n"a":2}')),
     (thrown) => {

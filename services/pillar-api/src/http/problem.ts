@@ -14,7 +14,7 @@ import type { FastifyReply } from 'fastify';
 
 type Row = { status: number; title: string };
 
-/** The one table from error code to HTTP status. */
+/** The only mapping from error codes to HTTP statuses. */
 export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
   bad_request: { status: 400, title: 'Bad request' },
   unauthorized: { status: 401, title: 'Not authenticated' },
@@ -53,7 +53,9 @@ export const PROBLEMS: Readonly<Record<ErrorCode, Row>> = {
 
 const RETRY_AFTER_S = '1';
 
-/** The problem document of an error (RFC 9457). Nothing of a cause is shown, except the place of a fault in a text. */
+/**
+ * Builds the problem document (RFC 9457) for an error. The cause is hidden, except for the position of a parse error.
+ */
 export function toProblem(error: ColonnadeError, requestId: string): Problem {
   const { status, title } = PROBLEMS[error.code];
   return {
@@ -72,7 +74,7 @@ export function toProblem(error: ColonnadeError, requestId: string): Problem {
   };
 }
 
-/** Details may repeat a clipped name, which can end in half a surrogate pair. */
+/** Details may include a truncated name, which can end in half a surrogate pair. */
 function wellFormed(details: object): Problem['details'] {
   const repair = (value: unknown) => (typeof value === 'string' ? value.toWellFormed() : value);
   return Object.fromEntries(Object.entries(details).map(([name, value]) => [name, repair(value)]));
@@ -86,7 +88,7 @@ function positionOf(cause: unknown): Problem['position'] {
     : { offset, line, column };
 }
 
-/** Turns a reply into a problem answer and returns its body; headers of a success are taken back. */
+/** Turns a reply into a problem response, removes any headers meant for a success, and returns the body. */
 export function writeProblem(reply: FastifyReply, error: ColonnadeError, requestId: string): string {
   for (const header of ['etag', 'location', 'content-length']) reply.removeHeader(header);
   reply.code(PROBLEMS[error.code].status).header('content-type', PROBLEM_MEDIA_TYPE);
@@ -95,12 +97,12 @@ export function writeProblem(reply: FastifyReply, error: ColonnadeError, request
   return encodeText(zProblem, toProblem(error, requestId));
 }
 
-/** Fastify's own errors, by their code, in our words. Its messages may repeat input; ours do not. */
+/** Replaces Fastify's errors with our own, because its messages may echo the client's input. */
 const FASTIFY: Readonly<Record<string, (sizeHint?: string) => ColonnadeError>> = {
   FST_ERR_CTP_INVALID_MEDIA_TYPE: () =>
     new ColonnadeError('unsupported_media_type', 'the body must be application/json in UTF-8'),
   FST_ERR_CTP_INVALID_CONTENT_LENGTH: () =>
-    new ColonnadeError('bad_request', 'the body does not have the length its Content-Length says'),
+    new ColonnadeError('bad_request', 'the length of the body does not match Content-Length'),
   FST_ERR_CTP_BODY_TOO_LARGE: (hint) =>
     new ColonnadeError(
       'too_large',
@@ -108,11 +110,14 @@ const FASTIFY: Readonly<Record<string, (sizeHint?: string) => ColonnadeError>> =
     ),
   FST_ERR_CTP_EMPTY_JSON_BODY: () => new ColonnadeError('bad_request', 'the body is empty'),
   FST_ERR_BAD_URL: () =>
-    new ColonnadeError('bad_request', 'the path is not well formed: a bad percent-encoding'),
+    new ColonnadeError('bad_request', 'the path is not well formed: invalid percent-encoding'),
   FST_ERR_MAX_PARAM_LENGTH: () => new ColonnadeError('not_found', 'an id in the path is too long to exist'),
 };
 
-/** Turns anything a handler or Fastify throws into our error. @param sizeHint as in `Route` */
+/**
+ * Converts anything that a handler or Fastify throws into a ColonnadeError.
+ * @param sizeHint see `Route`
+ */
 export function fromHttpError(thrown: unknown, sizeHint?: string): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   const { code, statusCode } = (thrown ?? {}) as { code?: unknown; statusCode?: unknown };

@@ -3,8 +3,8 @@ import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { FastifyReply } from 'fastify';
 
 /**
- * Counts a request, and says in RateLimit headers (draft-ietf-httpapi-ratelimit-headers, as most clients read them)
- * how many more there are.
+ * Counts a request and reports the remaining quota in RateLimit headers, using the form of
+ * draft-ietf-httpapi-ratelimit-headers that most clients understand.
  * @throws ColonnadeError `rate_limited`
  */
 export function limitRate(rates: RateLimiter, key: string, reply: FastifyReply, count = 1): void {

@@ -10,17 +10,22 @@ import type { Answer, Input } from './route.ts';
 
 /** A kind of record that the API lists, shows, changes and deletes. */
 type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
-  /** `service`, for "there is no such service". */
+  /** The noun for error messages, such as `service` in "there is no such service". */
   what: string;
   find: (params: P) => Promise<R | undefined>;
   view: (record: R, incarnation: string) => V;
-  /** The target that scoped roles are checked against. Without it, the permission must hold for the whole estate. */
+  /**
+   * The target that scoped roles are checked against. If omitted, the caller needs the permission for the whole estate.
+   */
   target?: (record: R) => ScopeTarget;
-  /** Further rights that a change needs. @throws ColonnadeError `forbidden` */
+  /**
+   * Checks any extra permissions that a change needs.
+   * @throws ColonnadeError `forbidden`
+   */
   checkChange?: (principal: Principal, record: R) => void;
   /**
-   * For records that may be large: the cursor after a record, and the part of it that counts towards the size of a
-   * page.
+   * For records that may be large: returns the cursor after a record, and the part of the record that counts toward the
+   * page size.
    */
   large?: { cursorOf: (record: R) => string; shown: (record: R) => Value };
 };
@@ -30,7 +35,7 @@ type Asked<P> = Pick<
   'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
 >;
 type Changing<P> = Asked<P> & Pick<Change, 'actor'>;
-/** A change without its actor, who comes from the request. */
+/** A change without its actor, which comes from the request. */
 export type Draft = Omit<Change, 'actor'>;
 type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'permission'>;
 type PageAsked = Parameters<typeof pageOptions>[0];
@@ -39,7 +44,7 @@ type Read<R> = (
   isVisible: (record: R) => boolean,
 ) => Promise<Filled<R, string>>;
 
-/** What handlers of every kind of record do alike: rights, ETags, pages. */
+/** Shared permission checks, ETag handling and paging for the handlers of every kind of record. */
 export function recordsOf<P, R extends { tick: number }, V extends { etag: string }>(
   estate: Estate,
   { what, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
@@ -52,9 +57,12 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     if (target !== undefined) await requireOn(principal, permission, target(record));
     return record;
   };
-  /** The one that If-Match names. @throws ColonnadeError as `find` | `precondition_required` | `precondition_failed` */
+  /**
+   * Finds the record and checks it against If-Match.
+   * @throws ColonnadeError the errors of `find` | `precondition_required` | `precondition_failed`
+   */
   const findToChange = async (input: Asked<P>): Promise<R> => {
-    // Without the field, the OpenAPI document and the commands would not know of the header.
+    // Without `ifMatch`, the OpenAPI document and the CLI would not know that the header is required.
     if (!input.needsIfMatch) throw new ColonnadeError('internal', 'the operation must declare `ifMatch`');
     requireIfMatch(input.conditions);
     const record = await find(input);
@@ -62,7 +70,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     checkIfMatch(input.conditions, view(record, await estate.incarnation()).etag);
     return record;
   };
-  /** A page of those that the caller may see. */
+  /** Returns a page of the records that the caller may see. */
   const page = async (
     { principal, permission }: Caller,
     asked: PageAsked,
@@ -87,7 +95,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
       return { body: view(await find(input), await estate.incarnation()) };
     },
     list: (readPage: Read<R>) => (input: Caller & { query: PageAsked }) => page(input, input.query, readPage),
-    /** @param to gives the changed record, and what to write */
+    /** @param to returns the updated record and the change to write */
     change:
       <I extends Changing<P>>(to: (before: R, input: I) => Promise<Draft & { record: Omit<R, 'tick'> }>) =>
       async (input: I): Promise<Answer<V>> => {

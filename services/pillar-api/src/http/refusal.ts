@@ -6,21 +6,27 @@ import type { Principal } from '../auth/authenticate.ts';
 import type { ParsedBody } from './body.ts';
 import { fromHttpError } from './problem.ts';
 
-/** A request that was refused, before its handler or by it. */
+/** A request that was refused, either by its handler or before reaching it. */
 export type Refusal = {
   principal: Principal;
   error: ColonnadeError;
-  /** As text; empty where none was read, since it was too large or of a foreign type. What is no UTF-8 comes as U+FFFD. */
+  /**
+   * The body as text, with invalid UTF-8 replaced by U+FFFD. Empty if the body was not read because of its size or
+   * media type.
+   */
   body: string;
 };
 
-/** What a route does about a refusal before it is answered. @returns undefined: nothing */
+/**
+ * Lets a route react to a refusal before the response is sent.
+ * @returns the action to run, or undefined if there is none
+ */
 export type OnRefused = (refusal: Refusal) => (() => Promise<void>) | undefined;
 
 /**
- * Runs a route's reaction to a refusal. The request is recorded first, as it is before a handler.
- * @returns undefined if the route has nothing to do; else the error to answer with: the refusal, or the reaction's
- * failure
+ * Runs a route's reaction to a refusal. The request is audited first, just as it would be before a handler runs.
+ * @returns undefined if the route has nothing to do. Otherwise, the error to respond with, which is the refusal unless
+ * the reaction itself fails
  */
 export function tellRefusal(
   audit: Pick<AuditPlugin, 'begin'>,

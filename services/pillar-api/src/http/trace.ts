@@ -1,7 +1,10 @@
 import { startEntrySpan } from '@colonnade/service-kit/spans';
 import type { FastifyInstance } from 'fastify';
 
-/** Gives each request a span, but for those to `quietPaths`: probes would fill the collector. Call it before other hooks are added. */
+/**
+ * Creates a span for each request except those to `quietPaths`, because probes would flood the collector. Call this
+ * before adding other hooks.
+ */
 export function traceRequests(app: FastifyInstance, quietPaths: readonly string[]): void {
   app.addHook('onRequest', (request, reply, next) => {
     const { method, headers } = request;

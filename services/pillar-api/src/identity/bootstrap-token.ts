@@ -1,4 +1,4 @@
-// The admin token of BOOTSTRAP_TOKEN_FILE.
+// Registers the admin token in BOOTSTRAP_TOKEN_FILE.
 import type { Auditor } from '@colonnade/audit';
 import { apiTokenId, BOOTSTRAP_SUB, ColonnadeError, startCall } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
@@ -10,7 +10,7 @@ import { isRetired } from './retired-token.ts';
 
 type Parts = {
   store: Pick<EstateStore, 'getToken' | 'listTokens' | 'write'>;
-  /** BOOTSTRAP_TOKEN_FILE */
+  /** The path in BOOTSTRAP_TOKEN_FILE. */
   file: string | undefined;
   events: Pick<Events, 'bootstrapped'>;
 };
@@ -18,8 +18,8 @@ type Parts = {
 const ASK_MS = 5000;
 
 /**
- * Registers the token when no admin token is valid: at first start, and when the last one has expired.
- * After a retirement, only `registerNewAdmin` registers one.
+ * Registers the token if there is no valid admin token, which happens on the first start and after the last one
+ * expires. Once a bootstrap token has been retired, only `registerNewAdmin` can register another.
  * @throws ColonnadeError `misconfigured`
  */
 export async function registerFirstAdmin(parts: Parts): Promise<void> {
@@ -30,10 +30,11 @@ export async function registerFirstAdmin(parts: Parts): Promise<void> {
 }
 
 /**
- * Registers a new token beside the other admins, as after a restore without the old one. crypto-kms must have read it
- * from its own file too. crypto-kms remembers a deletion, so a token that an admin deleted stays deleted.
- * @returns false while crypto-kms does not know the token: it may restart later than this process
- * @throws ColonnadeError if crypto-kms, the store or the audit stream does not answer
+ * Registers a new token alongside the existing admins, for example after a restore when the old token is lost.
+ * crypto-kms must have read the token from its own file too. Because crypto-kms remembers deletions, a token that an
+ * admin deleted stays deleted.
+ * @returns false if crypto-kms does not know the token yet, since it may restart later than this process
+ * @throws ColonnadeError if crypto-kms, the store or the audit stream does not respond
  */
 export async function registerNewAdmin(
   parts: Parts & { kms: Pick<Kms, 'hasBootstrap'>; auditor: Auditor },
@@ -47,7 +48,7 @@ export async function registerNewAdmin(
     user: { username: BOOTSTRAP_SUB, groups: ['pillar-api'] },
     objectRef: { resource: 'tokens', name: read.id, subresource: 'bootstrap' },
   });
-  // The record comes first, so that no admin is made without one.
+  // Write the audit record first, so that no admin is ever created without one.
   await span.complete({ code: 201 });
   await register(parts, read);
   return true;
@@ -59,11 +60,11 @@ function readToken(file: string): { id: string; token: string } {
   if (id !== undefined) return { id, token };
   throw new ColonnadeError(
     'misconfigured',
-    `${file} holds no API token of the form col_<id>_<43 characters>`,
+    `${file} does not contain an API token of the form col_<id>_<43 characters>`,
   );
 }
 
-/** An installation that has an admin runs without the file. */
+/** Ignores a missing or invalid file, because an installation that already has an admin does not need it. */
 function findToken(file: string): ReturnType<typeof readToken> | undefined {
   try {
     return readToken(file);
@@ -92,7 +93,7 @@ async function register(
     await store.write({ mutations, events: [], by: BOOTSTRAP_SUB, atMs: nowMs });
     events.bootstrapped({ tokenId: id });
   } catch (thrown) {
-    // Another process on the same store was faster.
+    // Another process on the same store got there first.
     if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) throw thrown;
   }
 }

@@ -3,8 +3,8 @@ import type { KeySet } from '@colonnade/identity';
 import type { OpsAnswer, OpsRoute } from '@colonnade/service-kit';
 
 /**
- * OpenID Connect Discovery 1.0 and RFC 7517. These routes need no token: they serve verifiers that know only the
- * issuer.
+ * OpenID Connect Discovery 1.0 and RFC 7517. These routes need no token, because they serve verifiers that know only
+ * the issuer's URL.
  */
 export function discoveryRoutes(keys: KeySet): readonly OpsRoute[] {
   return [

@@ -4,11 +4,11 @@ import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Kms } from '../kms/kms.ts';
 
-/** A year: a master's token is renewed by an admin. */
+/** A full year, because renewing a master's token takes an admin. */
 const DEFAULT_LIFETIME_S = 365 * 86_400;
 const CLEANUP_BUDGET_MS = 2000;
 
-/** Has crypto-kms make a token for a master, with the admin's grant. */
+/** Asks crypto-kms to issue a token for a master, using the admin's grant. */
 export async function issueToken(
   kms: Kms,
   principal: Principal,
@@ -21,7 +21,7 @@ export async function issueToken(
   return { jti: issued.jti, token: issued.token, expires_at: viewTime(issued.expires_at_ms) };
 }
 
-/** Waits for the write that makes a new token valid. If the write fails, it tries to revoke the token. */
+/** Waits for the write that makes a new token valid, and tries to revoke the token if that write fails. */
 export async function revokeQuietly<T>(
   kms: Kms,
   principal: Principal,
@@ -32,15 +32,15 @@ export async function revokeQuietly<T>(
   try {
     return await written;
   } catch (thrown) {
-    // A failure does no harm: the token was never shown, and no record lists it.
+    // A failed revocation is harmless: the token was never shown, and no record lists it.
     await kms.revokeIdentity(principal, jti, restartCall(CLEANUP_BUDGET_MS, call)).catch(() => {});
     throw thrown;
   }
 }
 
 /**
- * The error for a deletion that met another change after its first step, at the KMS. The tokens that it revoked stay
- * revoked.
+ * Builds the error for a deletion that hit a concurrent change after it had already revoked tokens in crypto-kms. Those
+ * tokens stay revoked.
  */
 export function asHalfDeleted(thrown: unknown, what: string, how: string): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;

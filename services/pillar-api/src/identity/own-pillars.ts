@@ -22,9 +22,9 @@ import { toWire } from '../kms/kms-check.ts';
 type Scope = ReturnType<typeof ownScopes>[number];
 
 /**
- * Reads a workload's pillars with their secrets opened, all from one moment, or fails. crypto-kms opens them under the
- * workload's own token, and checks signature, state and scope itself.
- * @throws ColonnadeError `unauthorized` (the task ended meanwhile) | `too_large` | errors of crypto-kms
+ * Reads a consistent snapshot of a workload's pillars and decrypts their secrets, or fails as a whole. crypto-kms
+ * decrypts them with the workload's own token, and checks the signature, state and scope itself.
+ * @throws ColonnadeError `unauthorized` if the task has ended in the meantime | `too_large` | any crypto-kms error
  */
 export async function readOwnPillars(
   deps: { estate: Pick<Estate, 'store'>; kms: Pick<Kms, 'openForWorkload'> },
@@ -38,7 +38,7 @@ export async function readOwnPillars(
     scopes: pillarenvs,
     ...(workload.kind === 'task' ? { tasks: [workload.task] } : {}),
   });
-  // A pillarenv can hold records of another target of the same name, from before ids were bounded.
+  // Records from before IDs were restricted may share a pillarenv with a different target, so filter by target too.
   const all = scopes.flatMap(({ tgtType, tgtId, pillarenv }) =>
     (snapshot.scopes.get(pillarenv) ?? []).filter((one) => one.tgtType === tgtType && one.tgtId === tgtId),
   );
@@ -57,7 +57,7 @@ export async function readOwnPillars(
   return { items, ...(leftOut.length === 0 ? {} : { left_out: leftOut }), clock: snapshot.clock.tick };
 }
 
-/** A workload has no merge, so it gets no pillar that is hidden or draws on others. */
+/** Pillars are not merged for a workload, so it gets none that are hidden or refer to other pillars. */
 function standsAlone({ value }: PillarRecord): boolean {
   const outline = readOutline(value);
   return outline === undefined || (!outline.hidden && outline.refersTo.size === 0);
@@ -66,7 +66,7 @@ function standsAlone({ value }: PillarRecord): boolean {
 function checkSize(rows: readonly PillarRecord[]): void {
   const bytes = rows.reduce((sum, { value }) => sum + canonicalBytes(value).length, 0);
   if (bytes <= LIMITS.ownPillarsBytes) return;
-  throw new ColonnadeError('too_large', `the pillars are over ${LIMITS.ownPillarsBytes} bytes together`);
+  throw new ColonnadeError('too_large', `the pillars add up to more than ${LIMITS.ownPillarsBytes} bytes`);
 }
 
 function openedOf(opened: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): Value {
@@ -78,7 +78,7 @@ function openedOf(opened: ReadonlyMap<PillarRecord, Value>, row: PillarRecord): 
     return value;
   }
   const value = opened.get(row);
-  // This cannot happen: every secret was opened, or an error was thrown.
+  // Unreachable: either every secret was decrypted or an error was thrown.
   if (value === undefined) throw new ColonnadeError('internal', 'a secret could not be decrypted');
   return value;
 }
@@ -98,7 +98,7 @@ async function openAll(
     const answer = await kms.openForWorkload({ token, items }, call);
     for (const [at, row] of batch.entries()) {
       const item = answer.items[at];
-      if (item === undefined) throw new ColonnadeError('internal', 'crypto-kms answered with too few items');
+      if (item === undefined) throw new ColonnadeError('internal', 'crypto-kms returned too few items');
       if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
       opened.set(row, restoreOrder(item.result, row.value));
     }
@@ -106,7 +106,10 @@ async function openAll(
   return opened;
 }
 
-/** As many as one request may hold, by count and by bytes: answers are smaller than what is sealed. */
+/**
+ * Splits rows into batches that fit one request, by count and by size. Responses fit too, because plaintext is smaller
+ * than ciphertext.
+ */
 function batchesOf(rows: readonly PillarRecord[]): PillarRecord[][] {
   const batches: PillarRecord[][] = [];
   let bytes = Number.POSITIVE_INFINITY;

@@ -4,8 +4,8 @@ import { masterAclRules, masterRedisUser } from '@colonnade/contracts';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /**
- * The Redis user of a master. Its password is shown once, and kept nowhere.
- * @param dir gets its line for users.acl, which has only a hash of the password
+ * Creates a master's Redis user. The password is shown once and never stored.
+ * @param dir the folder that receives the user's line for users.acl, which contains only a hash of the password
  */
 export async function createRedisUser(master: string, dir: string | undefined) {
   const [user, password] = [masterRedisUser(master), randomBytes(32).toString('base64url')];

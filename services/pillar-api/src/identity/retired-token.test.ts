@@ -8,7 +8,7 @@ import { type Authenticator, authenticate } from '../auth/authenticate.ts';
 import { registerFirstAdmin } from './bootstrap-token.ts';
 import { retireBootstrapTokens } from './retired-token.ts';
 
-test('a token that an admin deleted before the retirement stays deleted, also without any admin', async () => {
+test('a token that an admin deleted before the retirement stays deleted, even when no admin is left', async () => {
   await using dir = await tempDir('retired');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.db') });
   const file = path.join(dir.path, 'token');

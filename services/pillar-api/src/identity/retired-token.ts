@@ -1,24 +1,27 @@
-// What `retire_bootstrap_token` does to the store. A retired token keeps its id, so that no start registers it again,
-// whatever its settings or its release.
+// Applies `retire_bootstrap_token` to the store. A retired token's record keeps its ID, so that no process registers
+// the token again at startup, whatever its settings or release.
 import type { Auditor } from '@colonnade/audit';
 import { BOOTSTRAP_SUB, ColonnadeError } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
 import { isSignIn } from '../auth/api-token.ts';
 import { isRevocation } from '../auth/revocations.ts';
 
-/** Marks the retirement in a store without a bootstrap token: an admin may have deleted it. No token can have this id. */
+/**
+ * Records the retirement in a store that has no bootstrap token, for example because an admin deleted it. No real token
+ * can have this ID.
+ */
 const MARK = 'retired.bootstrap';
 
 const isOfBootstrap = (token: ApiTokenRecord) =>
   token.sub === BOOTSTRAP_SUB && !isSignIn(token) && !isRevocation(token);
 
-/** Whether a record is what is left of a bootstrap token. */
+/** Whether the record belongs to a retired bootstrap token. */
 export const isRetired = (token: ApiTokenRecord): boolean => isOfBootstrap(token) && token.hash === '';
 
 /**
- * Takes hash and roles from every bootstrap token, also from those that a restore has brought back.
- * @returns their ids
- * @throws ColonnadeError of the store
+ * Removes the hash and roles from every bootstrap token, including any that a restore brought back.
+ * @returns the IDs of the newly retired tokens
+ * @throws ColonnadeError if the store fails
  */
 export async function retireBootstrapTokens(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
@@ -37,7 +40,7 @@ export async function retireBootstrapTokens(
   };
   if (tokens.length === 0)
     await put(MARK, 'absent').catch((thrown: unknown) => {
-      // Another process on the same store was faster.
+      // Another process on the same store got there first.
       if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) throw thrown;
     });
   const ids = tokens.filter((token) => !isRetired(token)).map(({ id }) => id);
@@ -45,7 +48,7 @@ export async function retireBootstrapTokens(
   return ids;
 }
 
-/** The records follow the change, because a token must not outlive its retirement while the audit stream is away. */
+/** The audit records are written after the change, so that an audit outage cannot keep a retired token working. */
 export async function recordRetired(auditor: Auditor, ids: readonly string[]): Promise<void> {
   for (const name of ids) {
     const span = auditor.begin({

@@ -1,4 +1,4 @@
-// Sign-ins are short-lived API tokens. crypto-kms hears of each one before the store does.
+// Sign-ins are short-lived API tokens. Each is registered with crypto-kms before it is stored.
 import { randomBytes } from 'node:crypto';
 import { type Call, ColonnadeError, LIMITS } from '@colonnade/contracts';
 import type { ApiTokenRecord, EstateStore } from '@colonnade/estate-store';
@@ -11,15 +11,15 @@ import type { Kms } from '../kms/kms.ts';
 export type SignInParts = { estate: Estate; kms: Kms };
 type Begun = { token: string; record: TokenDraft };
 
-/** The most expired sign-ins that one write removes. */
+/** The maximum number of expired sign-ins that one write removes. */
 const SWEPT = 200;
 
 const randomId = () => randomBytes(16).toString('hex');
 
 /**
- * Signs in with an issuer's token. Name and roles come from this process's own check, never from crypto-kms.
- * @param rule the name of a CI rule; null for a person's ID token
- * @throws ColonnadeError of the check, or of crypto-kms
+ * Signs in with an issuer's token. The name and roles come from this process's own check, never from crypto-kms.
+ * @param rule the name of a CI rule, or null for a person's ID token
+ * @throws ColonnadeError if the check or crypto-kms fails
  */
 export async function signIn(
   { estate, kms, checkSignIn }: SignInParts & { checkSignIn: SignInCheck },
@@ -35,9 +35,9 @@ export async function signIn(
 }
 
 /**
- * Trades the caller's API token for a short sign-in. Its record has no roles: each request takes them from the API
- * token, so the sign-in dies with it, and an older pillar-api allows it nothing.
- * @throws ColonnadeError `conflict` (the caller has no API token), `rate_limited`, or of crypto-kms
+ * Trades the caller's API token for a short-lived sign-in. The sign-in has no roles of its own and takes them from the
+ * API token on each request, so it expires with that token and an older pillar-api grants it nothing.
+ * @throws ColonnadeError `conflict` if the caller has no API token | `rate_limited` | any crypto-kms error
  */
 export async function tradeToken(
   { estate, kms }: SignInParts,
@@ -49,7 +49,7 @@ export async function tradeToken(
   const parent = live.find(({ id }) => id === principal.tokenId);
   if (parent === undefined)
     throw new ColonnadeError('conflict', 'only an API token can be traded for a sign-in');
-  // crypto-kms counts too, but it never hears of a viewer.
+  // crypto-kms enforces this limit too, but it is never told about a viewer's sign-ins.
   if (live.filter(({ parentId }) => parentId === parent.id).length >= LIMITS.signInsPerName)
     throw new ColonnadeError(
       'rate_limited',
@@ -86,9 +86,9 @@ async function keep(estate: Estate, begun: Begun): Promise<Begun> {
 }
 
 /**
- * Ends sign-ins in the store first, so that they are refused even while crypto-kms is away. The records stay until the
- * next sweep, so the call can be repeated.
- * @throws ColonnadeError of the store, or of crypto-kms
+ * Ends sign-ins in the store first, so that they are refused even while crypto-kms is down. The records stay until the
+ * next sweep, so the call can be retried.
+ * @throws ColonnadeError if the store or crypto-kms fails
  */
 export async function endSignIns(
   { estate, kms }: SignInParts,
@@ -101,7 +101,7 @@ export async function endSignIns(
     (one) => ({ kind: 'token.put', expect: undefined, record: ended(one) }) as const,
   );
   await estate.write({ by: principal.sub, mutations, events: [] });
-  // A bearer token of OIDC_ISSUER makes no grants.
+  // A bearer token from OIDC_ISSUER cannot sign grants.
   if (principal.tokenId === undefined) return;
   const others = signIns.filter(({ id }) => id !== principal.signIn?.id);
   await Promise.all(others.map(({ id }) => kms.deleteReader(principal, id, call)));
@@ -112,7 +112,10 @@ export async function endSignIns(
     await kms.deleteReader(principal, own.id, call);
 }
 
-/** Removes the records of sign-ins that have ended. @throws ColonnadeError of the store */
+/**
+ * Removes the records of expired sign-ins.
+ * @throws ColonnadeError if the store fails
+ */
 export async function sweepSignIns(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
 ): Promise<'more' | undefined> {

@@ -11,25 +11,25 @@ import {
 import { canonicalBytes, type Value } from '@colonnade/value';
 import type { z } from 'zod';
 
-/** A batch stays below the limit with what stands around its items. */
+/** Leaves room for the envelope around a batch's items. */
 const CHUNK_BYTES = LIMITS.kmsBatchBytes - 256 * 1024;
 
-/** A sealed value, and where it is to open. */
+/** An encrypted value and the context in which it must decrypt. */
 export type Sealed = { context: PillarContext; value: Value };
 
 type Check = {
   check(message: z.output<typeof kmsCheck.request>, call: Call): Promise<z.output<typeof kmsCheck.response>>;
 };
 
-/** The context of a pillar as the key service takes it. */
+/** Converts a pillar's context to the form that crypto-kms expects. */
 export function toWire(context: PillarContext): OpenContext {
   const { tgtType, tgtId, pillarenv, name } = context;
   return { tgt_type: tgtType, tgt_id: tgtId, pillarenv, name };
 }
 
 /**
- * Which of these values do not open in their places: another key, or not what was sealed.
- * @returns their places in the list
+ * Finds the values that cannot be decrypted in their context, because the key differs or they were altered.
+ * @returns their indexes in `values`
  * @throws ColonnadeError `kms_unavailable` | `key_not_configured`
  */
 export async function findUnopenable(
@@ -57,9 +57,9 @@ export async function findUnopenable(
 }
 
 /**
- * Checks that sealed values open at their places before they are stored. Otherwise a broken value would show only when
- * it is needed.
- * @throws ColonnadeError `kms_unavailable`: store nothing; another try may reach a sound process
+ * Checks that encrypted values can be decrypted before they are stored. Otherwise, a broken value would go unnoticed
+ * until it was needed.
+ * @throws ColonnadeError `kms_unavailable`, in which case nothing may be stored; a retry may reach a healthy process
  */
 export async function requireOpening(kms: Check, sealed: readonly Sealed[], call: Call): Promise<void> {
   const bad = await findUnopenable(kms, sealed, call);
@@ -73,10 +73,10 @@ export async function requireOpening(kms: Check, sealed: readonly Sealed[], call
 /** @throws ColonnadeError `internal` */
 export function checkCount(answered: readonly unknown[], asked: readonly unknown[]): void {
   if (answered.length === asked.length) return;
-  throw new ColonnadeError('internal', 'crypto-kms answered with the wrong number of items');
+  throw new ColonnadeError('internal', 'crypto-kms returned the wrong number of items');
 }
 
-/** In parts that one message holds. */
+/** Splits items into chunks that each fit in one message. */
 export function* chunksOf<T extends { value: Value }>(items: readonly T[]): Generator<T[]> {
   let chunk: T[] = [];
   let bytes = 0;

@@ -54,15 +54,15 @@ import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
 import { checkCount, requireOpening, toWire } from './kms-check.ts';
 
-/** A caller with an API token of its own. */
+/** A caller that can sign grants with its own API token. */
 type Granter = Pick<Principal, 'granted'>;
 
-/** A sealed value that is to stand somewhere else. */
+/** An encrypted value that is moving to another context. */
 export type Relocation = { from: PillarContext; to: PillarContext; value: Value };
 export type PlacedChange = Omit<FieldsChange, 'context'> & { context: PillarContext };
 type Resealed = { ok: true; result: Value } | { ok: false; error: { code: ErrorCode; message: string } };
 
-/** crypto-kms as pillar-api uses it. No answer within the call's time is `kms_unavailable`. */
+/** pillar-api's client for crypto-kms. A call that times out fails with `kms_unavailable`. */
 export type Kms = ReturnType<typeof createKms>;
 
 export function createKms(bus: Pick<Bus, 'request'>) {
@@ -77,7 +77,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       throw asKmsError(thrown);
     }
   }
-  // crypto-kms answers only with a grant of the user, and some users cannot make one.
+  // For endpoints that need a grant from the user. Throws if the user cannot sign one.
   async function askFor<Req extends z.ZodType, Res extends z.ZodType>(
     by: Granter,
     endpoint: GrantedEndpoint<Req, Res>,
@@ -89,14 +89,17 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   const check = (message: z.output<typeof kmsCheck.request>, call: Call) => ask(kmsCheck, message, call);
   return {
     /**
-     * @returns the value to store, checked to open
-     * @throws ColonnadeError when it cannot be sealed, or does not open
+     * @returns the encrypted value, verified to be decryptable
+     * @throws ColonnadeError if the value cannot be encrypted or decrypted again
      */
     async seal(context: PillarContext, value: Value, call: Call): Promise<Value> {
       const [sealed] = await this.sealAll([{ context, value }], call);
       return sealed as Value;
     },
-    /** In the order they were given. @throws as seal, for one of them */
+    /**
+     * Returns the encrypted values in the order given.
+     * @throws the errors of `seal`, if any value fails
+     */
     async sealAll(values: readonly { context: PillarContext; value: Value }[], call: Call): Promise<Value[]> {
       const asked = values.map(({ context, value }) => ({ context: toWire(context), value }));
       const { items } = await ask(kmsSeal, { items: asked }, call);
@@ -112,7 +115,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       const asked = { context: toWire(context), enc: sealedPart(stored) };
       return restoreOrder((await askFor(by, kmsOpenForApi, asked, call)).value, stored);
     },
-    /** The values of some secret fields of an outline, by their ids. */
+    /** Decrypts selected secret fields of a structured value, and returns them by ID. */
     async openFields(
       by: Granter,
       pillar: PillarContext & { value: Value },
@@ -123,9 +126,9 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       return (await askFor(by, kmsOpenForApi, asked, call)).value as ValueObject;
     },
     /**
-     * Changes the secret fields of outlines.
-     * @returns for each change the new `$enc`, checked to open, and what was generated
-     * @throws as seal, for one of them
+     * Changes the secret fields of structured values.
+     * @returns for each change, the new `$enc` (verified to be decryptable) and the generated values
+     * @throws the errors of `seal`, if any change fails
      */
     async changeFields(
       changes: readonly PlacedChange[],
@@ -136,7 +139,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
         return done;
       });
     },
-    /** As changeFields, but each change has its own error. */
+    /** Like `changeFields`, but returns an error for each failed change instead of throwing. */
     async tryChangeFields(changes: readonly PlacedChange[], call: Call) {
       const asked = changes.map((change) => ({ ...change, context: toWire(change.context) }));
       const { items } = await ask(kmsFields, { items: asked }, call);
@@ -157,7 +160,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     async verify(by: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
       await askFor(by, kmsVerifyForApi, { context: toWire(context), enc: sealedPart(enc) }, call);
     },
-    /** As sealAll, but each of them has its own error. */
+    /** Re-encrypts values for their new contexts, and returns a separate result or error for each. */
     async reseal(by: Granter, moves: readonly Relocation[], call: Call): Promise<Resealed[]> {
       const asked = moves.map(({ from, to, value }) => ({
         from: toWire(from),
@@ -219,7 +222,8 @@ export function createKms(bus: Pick<Bus, 'request'>) {
     },
     rewrap: (message: z.output<typeof kmsRewrap.request>, call: Call) => ask(kmsRewrap, message, call),
     /**
-     * @param message has its grant already, because the caller does other work between making the grant and this call
+     * @param message already includes its grant, because the caller does other work between signing the grant and
+     * making this call
      */
     setMinVersion: (message: z.output<typeof kmsSetMinVersion.request>, call: Call) =>
       ask(kmsSetMinVersion, message, call),
@@ -238,7 +242,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
   };
 }
 
-/** A missing answer or a refused grant must not look like a fault of the request's own API token. */
+/** Keeps a timeout or a refused grant from looking like a problem with the caller's own API token. */
 function asKmsError(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   switch (thrown.code) {

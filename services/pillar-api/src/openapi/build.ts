@@ -13,8 +13,8 @@ import { linksOf, operationIdOf } from './links.ts';
 type Json = Record<string, unknown>;
 
 /**
- * OpenAPI 3.1 of all operations. It is built from the schemas that check requests and answers, so it cannot differ from
- * them.
+ * Builds the OpenAPI 3.1 document. It is generated from the schemas that validate requests and responses, so it cannot
+ * drift from them.
  */
 export function buildOpenApi(): Json {
   const paths: Record<string, Json> = {};
@@ -27,11 +27,11 @@ export function buildOpenApi(): Json {
     info: {
       title: 'Colonnade',
       version: '1',
-      summary: 'Pillar data of a Salt estate, with encrypted secrets',
+      summary: 'Pillar data for a Salt estate, with encrypted secrets',
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
       description:
-        'Bodies are JSON in UTF-8; integers stay integers and floats stay floats (`1` is not `1.0`). Changes need If-Match with the ETag that was read. ' +
-        'Errors are application/problem+json (RFC 9457) with a stable `code`. Ids hold no `:`, `;`, `,` and no control characters. ' +
+        'Bodies are JSON in UTF-8; integers stay integers and floats stay floats (`1` is not `1.0`). To change a record, send If-Match with the ETag that you read. ' +
+        'Errors are application/problem+json (RFC 9457) with a stable `code`. IDs cannot contain `:`, `;`, `,` or control characters. ' +
         'Later releases add fields and enumeration values to responses, at any depth, and clients must tolerate them. Requests with unknown fields are refused.',
     },
     security: [{ bearer: [] }],
@@ -44,7 +44,7 @@ export function buildOpenApi(): Json {
           type: 'http',
           scheme: 'bearer',
           description:
-            'An API token (`col_<id>_<secret>`), or a JWT of the configured OpenID Connect issuer.',
+            'An API token (`col_<id>_<secret>`), or a JWT from the configured OpenID Connect issuer.',
         },
       },
     },
@@ -56,16 +56,16 @@ const HEADERS = {
     description: 'The version of the record. Send it as If-Match to change the record.',
     schema: { type: 'string' },
   },
-  'Audit-ID': { description: 'Names the audit record of this request.', schema: { type: 'string' } },
+  'Audit-ID': { description: "The ID of this request's audit record.", schema: { type: 'string' } },
   'RateLimit-Remaining': {
-    description: 'Requests that may follow at once.',
+    description: 'The number of requests that you can still send without waiting.',
     schema: { type: 'integer' },
   },
   'Retry-After': { description: 'Seconds to wait.', schema: { type: 'integer' } },
 };
 
 const PROPOSED = {
-  description: 'Nothing was written: a proposal waits',
+  description: 'Nothing was written: the change is now a proposal awaiting approval',
   headers: headerRefs('Audit-ID', 'RateLimit-Remaining'),
   content: { 'application/json': { schema: { $ref: '#/components/schemas/Proposal' } } },
 };
@@ -95,13 +95,13 @@ function describe(operation: Operation): Json {
 }
 
 const SCOPES = {
-  target: ' for what it touches',
+  target: ' on the target',
   estate: ' for the whole estate',
   none: '',
 } as const;
 
 function describeRights({ permission, scope, floor, idempotency }: Operation): string {
-  const record = floor ? ' Always recorded.' : '';
+  const record = floor ? ' Always recorded in the audit log.' : '';
   const key = idempotency === 'kept' ? ' Accepts an Idempotency-Key.' : '';
   if (permission === 'anonymous') return `Needs no token.${record}`;
   return `Needs the permission \`${permission}\`${SCOPES[scope]}.${record}${key}`;
@@ -134,13 +134,13 @@ function parametersOf(operation: Operation): Json[] {
     operation.method !== 'GET' && operation.floor
       ? header(
           'Colonnade-Reason',
-          'Why you make this request, percent-encoded. History and audit log keep it.',
+          'The reason for this request, percent-encoded. It is kept in the history and the audit log.',
         )
       : [],
     idempotency === 'kept'
       ? header(
           'Idempotency-Key',
-          'A unique text. A repeated request with this key gets the first answer, and changes nothing.',
+          'A unique string. Repeating a request with the same key returns the first response and changes nothing.',
         )
       : [],
     answers?.includes('text/event-stream')
@@ -153,7 +153,7 @@ function parametersOf(operation: Operation): Json[] {
 function conditionsOf(operation: Operation): Json[] {
   if (!requiresIfMatch(operation))
     return Object.entries(operation.conditions ?? {}).map(([name, when]) => header(name, when));
-  return [{ ...header('If-Match', 'The ETag that was read, or `*`.'), required: true }];
+  return [{ ...header('If-Match', 'The ETag that you read, or `*`.'), required: true }];
 }
 
 function header(name: string, description: string): Json {
@@ -170,7 +170,7 @@ function requestBodyOf(operation: Operation): Json {
   return { requestBody: { required, content: { 'application/json': { schema, ...sample } } } };
 }
 
-/** A schema whose fields say what they mean. */
+/** Adds a description to each field of a schema. */
 function withTexts(operation: Operation, schema: Json): Json {
   const properties = Object.entries((schema.properties ?? {}) as Record<string, Json>);
   if (properties.length === 0) return schema;
@@ -181,7 +181,7 @@ function withTexts(operation: Operation, schema: Json): Json {
   return { ...schema, properties: Object.fromEntries(described) };
 }
 
-/** A body that is read as it arrives: text, whose records docs/pillars/import-export.md describes. */
+/** Describes a streamed body as plain text. docs/pillars/import-export.md documents its records. */
 function streamOf(mediaTypes: readonly string[]): Json {
   return { requestBody: { required: true, content: textOf(mediaTypes) } };
 }
@@ -190,7 +190,7 @@ function textOf(mediaTypes: readonly string[]): Json {
   return Object.fromEntries(mediaTypes.map((mediaType) => [mediaType, { schema: { type: 'string' } }]));
 }
 
-/** OpenAPI 3.1 has no word for the items of a stream. This extension is `itemSchema` of 3.2. */
+/** OpenAPI 3.1 cannot describe the items of a stream, so use the extension that became `itemSchema` in 3.2. */
 function eventStreamOf(events: NonNullable<Operation['events']>): Json {
   const oneOf = Object.entries(events).map(([name, data]) => ({
     type: 'object',
@@ -228,7 +228,7 @@ function isNothing(schema: Json): boolean {
   return schema.type === 'object' && Object.keys((schema.properties ?? {}) as object).length === 0;
 }
 
-/** The wire form of a schema: `int()` is a JSON integer with its bounds, a value is anything. */
+/** Converts a schema to its wire form: `int()` becomes a bounded JSON integer, and a pillar value can be anything. */
 function schemaOf(schema: z.ZodType, adjust?: (part: Json) => void): Json {
   const { $schema: _, ...rest } = z.toJSONSchema(schema, {
     target: 'draft-2020-12',
@@ -246,7 +246,7 @@ function schemaOf(schema: z.ZodType, adjust?: (part: Json) => void): Json {
   return rest as Json;
 }
 
-/** As `schemaOf`, but open, so that a client generated from it accepts the fields and values of later releases. */
+/** Like `schemaOf`, but open-ended, so that generated clients accept the fields and values that later releases add. */
 function responseSchemaOf(schema: z.ZodType): Json {
   return schemaOf(schema, (part) => {
     if (part.additionalProperties === false) delete part.additionalProperties;
@@ -260,7 +260,7 @@ function responseSchemaOf(schema: z.ZodType): Json {
   });
 }
 
-/** A body with what `$name` stands for; `shown` of the document, or what was kept. */
+/** Replaces each `$name` placeholder in a body with the result of `lookUp`. */
 export function fillBody(
   body: Readonly<Record<string, unknown>>,
   lookUp: (text: string) => unknown,
@@ -271,12 +271,12 @@ export function fillBody(
   return Object.fromEntries(entries);
 }
 
-/** What `$name` is shown as in a body: a clock is a number. */
+/** Like `shownSample`, except that a clock is a number in a body. */
 function shownInBody(text: string): unknown {
   return text.includes('clock') ? Number(shownSample(text)) : shownSample(text);
 }
 
-/** What `$name` is shown as in the document. */
+/** Returns the sample value that the document shows for a `$name` placeholder. */
 function shownSample(text: string): string {
   if (!text.startsWith('$')) return text;
   if (text.includes('clock')) return '42';

@@ -10,7 +10,9 @@ export function operationIdOf({ method, path }: Operation): string {
   return `${method.toLowerCase()}${path.replace(/[^a-z]+(\w?)/giu, (_, c: string) => c.toUpperCase())}`;
 }
 
-/** The operations on the record that an operation answers with, and where their ids and If-Match come from. */
+/**
+ * Links an operation to the operations on the record that it returns, and says where their IDs and If-Match come from.
+ */
 export function linksOf(source: Operation): Record<string, Link> {
   const record = recordOf(source);
   if (record === undefined) return {};

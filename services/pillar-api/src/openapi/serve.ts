@@ -17,11 +17,11 @@ const PAGE = [
 ];
 
 /**
- * The OpenAPI document and its page. They need no token, since a browser that follows a link sends none, and they say
- * nothing about the estate.
+ * Serves the OpenAPI document and its page. They need no token, because a browser following a link sends none and they
+ * reveal nothing about the estate.
  */
 export function openApiRoutes(): readonly OpsRoute[] {
-  // The first request builds it: most processes are never asked for it.
+  // Built on the first request, because most processes are never asked for it.
   let document: string | undefined;
   const page = PAGE.map(({ path, file, contentType }) => {
     const body = readFileSync(new URL(`docs-page/${file}`, import.meta.url), 'utf8');

@@ -12,8 +12,8 @@ type Deps = {
 };
 
 /**
- * Checks a technique, directive or rule before it is written; any other pillar passes.
- * A directive's parameters must fit the schema of its technique, if that technique is loaded.
+ * Validates a technique, directive or rule before it is written, and ignores all other pillars. A directive's
+ * parameters must match its technique's schema if that technique is loaded.
  * @throws ColonnadeError `unprocessable`
  */
 export async function checkDefinition(
@@ -37,7 +37,10 @@ export async function checkDefinition(
   throw refuse('value.parameters', `do not fit the schema of the technique: ${list}`);
 }
 
-/** Generations order policies without decrypting anything. @throws ColonnadeError `unprocessable` for a definition's name */
+/**
+ * A definition cannot be secret, because generations order policies without decrypting anything.
+ * @throws ColonnadeError `unprocessable` if the name belongs to a definition
+ */
 function refuseSecretDefinition(name: string): void {
   const kind = kindOf(name);
   if (kind === undefined) return;

@@ -5,15 +5,19 @@ import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-/** The certificate authorities of crypto-kms. Their keys never come here. */
+/** Routes for the certificate authorities in crypto-kms. Their keys never reach pillar-api. */
 export function authorityRoutes(parts: Parts): readonly Route[] {
   const { estate, kms, generator } = parts;
   return [
     implement('POST /authorities', async ({ principal, body: { name, hosts = [], names = [] }, call }) => {
       if (hosts.length + names.length === 0)
-        throw new ColonnadeError('unprocessable', 'hosts: give hosts or names, or the CA can sign nothing', {
-          field: 'hosts',
-        });
+        throw new ColonnadeError(
+          'unprocessable',
+          'hosts: specify hosts or names, otherwise the CA cannot sign anything',
+          {
+            field: 'hosts',
+          },
+        );
       const created = await kms.createAuthority(principal, { name, hosts, names }, call);
       generator.ask();
       return { body: viewAuthority(created) };
@@ -24,7 +28,7 @@ export function authorityRoutes(parts: Parts): readonly Route[] {
     }),
     implement('POST /authorities/:name/rotate', async ({ principal, actor, params: { name }, call }) => {
       const step = await requireRotatable(parts, name, call);
-      // An estate without reviews gets no tick for a change in crypto-kms.
+      // If the estate has no reviews, skip the write, so that a change in crypto-kms does not advance the clock.
       if (actor.way !== 'write' || (await estate.store.hasReviews())) {
         const scopes = await findScopesOfAuthority(estate.store, name);
         const mutations = [{ kind: 'authority.rotate', id: name, step, scopes }] as const;

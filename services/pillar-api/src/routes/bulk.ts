@@ -9,16 +9,18 @@ import type { Route } from '../http/route.ts';
 import { implementStreamed } from '../http/streamed-route.ts';
 import { bulkParts, type Parts } from './parts.ts';
 
-/** Imports of one process at a time: each holds memory for the names of its records, and the switch is one transaction. */
+/**
+ * The limit on concurrent imports per process. Each keeps its record names in memory and commits in one transaction.
+ */
 const IMPORTS_AT_ONCE = 1;
-/** How long one export may keep its read transaction, in milliseconds. SQLite's WAL grows meanwhile. */
+/** How long an export may hold its read transaction, during which SQLite's WAL keeps growing. */
 const LONGEST_EXPORT_MS = 10 * 60_000;
 
-/** Import and export. An import takes all records or none, and an export shows the whole estate at one moment. */
+/** Import and export. An import is all or nothing, and an export is a consistent snapshot of the whole estate. */
 export function bulkRoutes(parts: Parts): readonly Route[] {
   const { estate, schemas } = parts;
   let running = 0;
-  // An export may hold a schema that is refused as a new one. It only has to run.
+  // An export may contain a schema that would be refused if it were new, so check only that the schema runs.
   const checkStored: typeof schemas.check = async (caller, schema) =>
     void (await schemas.faultsOf(caller, schema, null));
   return [
@@ -32,13 +34,13 @@ export function bulkRoutes(parts: Parts): readonly Route[] {
       if (query.effects === 'true' && query.dry_run !== 'true')
         throw new ColonnadeError('unprocessable', 'effects: needs dry_run=true', { field: 'effects' });
       if (running >= IMPORTS_AT_ONCE)
-        throw new ColonnadeError('overloaded', 'another import is under way; try again when it has ended');
+        throw new ColonnadeError('overloaded', 'another import is under way; try again when it has finished');
       running += 1;
       try {
         const report = await importEstate(
           { ...bulkParts(parts, call), schemas: { ...schemas, check: checkStored } },
           {
-            // Not destroyed when the rest is not read: the answer goes over the same connection.
+            // Do not destroy the stream if reading stops early, because the response uses the same connection.
             stream: body.stream.iterator({ destroyOnReturn: false }),
             format,
             principal,
@@ -56,7 +58,7 @@ export function bulkRoutes(parts: Parts): readonly Route[] {
         running -= 1;
       }
     }),
-    // Secrets are exported sealed or not at all, and only to a caller who may reveal them.
+    // Secrets are exported encrypted or not at all, and only to a caller who may reveal them.
     implementStreamed('GET /export', async ({ principal, query }) => {
       const { format = 'yaml', secrets = 'sealed' } = query;
       if (secrets === 'sealed') requirePermission(principal.access.whole, 'secret:reveal');
@@ -66,7 +68,7 @@ export function bulkRoutes(parts: Parts): readonly Route[] {
         () => stream.destroy(new Error('the export took too long')),
         LONGEST_EXPORT_MS,
       ).unref();
-      // Ends the read transaction, also when the client has gone.
+      // End the read transaction even if the client has disconnected.
       stream.once('close', () => {
         clearTimeout(timer);
         void view[Symbol.asyncDispose]();
@@ -76,7 +78,7 @@ export function bulkRoutes(parts: Parts): readonly Route[] {
   ];
 }
 
-/** `pillars: 3 created, 1 updated` */
+/** For example, `pillars: 3 created, 1 updated`. */
 function describeCounts(counts: ImportReport['counts']): string {
   const parts = Object.entries(counts)
     .filter(([, { created, updated }]) => created + updated > 0)

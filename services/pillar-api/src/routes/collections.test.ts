@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { EstateStore, PillarRecord } from '@colonnade/estate-store';
 import { nameCollectionPillars } from './collections.ts';
 
-/** A collection of so many pillars, read page by page as the store does. */
+/** A fake store with one collection of `count` pillars, paged like the real store. */
 function storeOf(count: number): Pick<EstateStore, 'listPillars'> {
   const all = Array.from({ length: count }, (_, i) => ({
     pid: String(i).padStart(5, '0'),
@@ -29,7 +29,7 @@ for (const [count, named, more] of [
   [500, 500, false],
   [501, 500, true],
 ] as const) {
-  test(`of ${count} pillars ${named} are named, without their values`, async () => {
+  test(`lists ${named} of ${count} pillars, without their values`, async () => {
     const { pillars, pillars_more } = await nameCollectionPillars(storeOf(count), 'c1');
     assert.deepEqual([pillars.length, pillars_more], [named, more]);
     assert.equal(new Set(pillars.map(({ pid }) => pid)).size, named);

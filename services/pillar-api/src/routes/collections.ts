@@ -22,7 +22,7 @@ import { ruleText } from '../minions/membership/rule.ts';
 import type { Parts } from './parts.ts';
 import { viewCollection } from './views.ts';
 
-/** The tree of collections. One tree has one owner, whose sub is part of its pillars' environments. */
+/** Routes for collections. Each tree has one owner, whose `sub` is part of the environments of its pillars. */
 export function collectionRoutes({ estate, idempotency }: Parts): readonly Route[] {
   const collections = recordsOf(estate, {
     what: 'collection',
@@ -131,7 +131,7 @@ export function collectionRoutes({ estate, idempotency }: Parts): readonly Route
   ];
 }
 
-/** A child has its parent's owner. A root belongs to the caller, or to the user that an admin names. */
+/** A child inherits its parent's owner. A root belongs to the caller, unless an admin names another user. */
 async function newCollection(
   estate: Estate,
   body: CollectionCreate,
@@ -150,20 +150,22 @@ async function newCollection(
     );
   }
   if (body.owner !== undefined && body.owner !== parent.owner) {
-    const why = 'owner: a collection has the owner of its parent; leave it out';
+    const why = "owner: a collection inherits its parent's owner; leave this field out";
     throw new ColonnadeError('unprocessable', why, { field: 'owner' });
   }
   return { id, name: body.name, parentId, owner: parent.owner };
 }
 
-/** A move to the top leaves every scope, so it needs the right for the whole estate. */
+/**
+ * Moving a collection to the top level takes it out of every scope, so it needs the permission for the whole estate.
+ */
 async function requireMove(principal: Principal, parentId: string | null | undefined): Promise<void> {
   if (parentId === undefined) return;
   if (parentId === null) requirePermission(principal.access.whole, 'collection:write');
   else await requireOn(principal, 'collection:write', itself(parentId));
 }
 
-/** Says where to see what still uses the collection. */
+/** Adds a hint on where to find whatever still uses the collection. */
 function asStillUsed(thrown: unknown, id: string): unknown {
   const ways: Record<string, string> = {
     children: 'GET /collections names them (parent_id)',
@@ -175,12 +177,12 @@ function asStillUsed(thrown: unknown, id: string): unknown {
   return new ColonnadeError('conflict', `${thrown.message}: ${where}`, { cause: thrown });
 }
 
-/** Pillars read at once: they come with their values, of up to 256 KiB each. */
+/** Kept small because pillars are read with their values, which can be 256 KiB each. */
 const CHUNK_ROWS = 50;
 
 /**
- * Names a collection's own pillars, without inherited ones, by pid. This is the way to their pids, since the list of
- * pillars leaves them out, as in Salt.Box.
+ * Lists a collection's own pillars, without inherited ones, in pid order. Clients need this to find the pids, because
+ * the general list of pillars omits them, as it does in Salt.Box.
  */
 export async function nameCollectionPillars(
   store: Pick<Estate['store'], 'listPillars'>,

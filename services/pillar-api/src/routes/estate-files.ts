@@ -23,12 +23,12 @@ import { bulkParts, type Parts } from './parts.ts';
 
 type Body = { stream: Readable; left: AbortSignal } | undefined;
 
-/** The estate as files in git: pull, plan and apply. */
+/** Routes for keeping the estate as files in git: pull, plan and apply. */
 export function estateFileRoutes(parts: Parts): readonly Route[] {
   const { estate } = parts;
   const inTurn = createTurns();
 
-  /** Only a caller with the right learns that a repository is missing. */
+  /** Checks permissions first, so that only an authorized caller learns that a repository does not exist. */
   async function admit<T>(id: string | undefined, check: (found: RepositoryRecord | undefined) => T) {
     const repository = id === undefined ? undefined : await estate.store.getRepository(id);
     const checked = check(repository);
@@ -40,7 +40,7 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
 
   async function receive(body: Body, caller: Principal, actor: Actor, actAs: typeof asPlanner) {
     if (body === undefined) throw new ColonnadeError('bad_request', 'the request needs a body');
-    // Not destroyed when the rest is not read: the answer goes over the same connection.
+    // Do not destroy the stream if reading stops early, because the response uses the same connection.
     const { head, readRest } = await openFiles(body.stream.iterator({ destroyOnReturn: false }));
     const { repository, checked: principal } = await admit(head.repository, (found) => actAs(caller, found));
     if (head.commit !== undefined) annotate({ [AUDIT_COMMIT]: head.commit });

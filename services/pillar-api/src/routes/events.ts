@@ -18,7 +18,7 @@ import { seqOfCursor, viewEvents } from '../service-events/pages.ts';
 import type { Parts } from './parts.ts';
 import { requireSubscriber } from './subscriptions.ts';
 
-/** Services publish and pull events, and admins look at them. */
+/** Routes for services to publish and pull events, and for admins to inspect them. */
 export function eventRoutes(parts: Parts): readonly Route[] {
   const { estate, bus } = parts;
   return [
@@ -54,18 +54,20 @@ export function eventRoutes(parts: Parts): readonly Route[] {
   ];
 }
 
-/** hook-runner keeps the events whose hooks failed. @throws ColonnadeError `not_found`; what `request` throws */
+/**
+ * Retries an event that has left the stream, using the copy that hook-runner keeps when hooks fail.
+ * @throws ColonnadeError `not_found`, or any error from `request`
+ */
 async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise<void> {
   if (seq > (await bus.readStreamEnds(SERVICE_EVENTS_STREAM)).lastSeq)
-    throw new ColonnadeError('not_found', 'no event of a service has this number');
+    throw new ColonnadeError('not_found', 'no service event has this number');
   try {
     await bus.request(hooksRetry, { seq }, call);
   } catch (cause) {
-    // A hook-runner of the last release keeps no copy, and refuses a request without the event.
+    // An older hook-runner keeps no copy, and rejects a request that does not include the event.
     if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
-    const why = 'this event has expired or made room, and hook-runner has no copy';
-    const how =
-      'It keeps none once the hooks have succeeded, which "colonnade events dead" shows under RETRIED';
+    const why = 'this event has expired or was removed to make room, and hook-runner has no copy';
+    const how = 'It drops its copy once the hooks succeed, which "colonnade events dead" shows under RETRIED';
     throw new ColonnadeError('not_found', `${why}. ${how}`, { cause });
   }
 }
@@ -79,7 +81,7 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
       if (subscriber.wants.webhook !== undefined)
         throw new ColonnadeError('conflict', 'the events of this service are pushed to its webhook');
       const events = await subscriptions.withInbox(subscriber, (inbox) => inbox.take(limit, waitS * 1000));
-      // The host may have been revoked while it waited.
+      // Check again, because the host may have been revoked during the wait.
       await subscriberFor(principal);
       return {
         body: {
@@ -94,7 +96,7 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
   ];
 }
 
-/** NATS counts nanoseconds since 1970 in 64 bits. */
+/** Clamps a time to the range that NATS supports, which is nanoseconds since 1970 in 64 bits. */
 function withinReach(time: string): string {
   return new Date(Math.min(Math.max(Date.parse(time), 1), Date.UTC(2200, 0))).toISOString();
 }

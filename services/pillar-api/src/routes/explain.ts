@@ -10,10 +10,13 @@ import { previewMemberships } from '../minions/membership/preview.ts';
 import { withGeneration, withPolicies } from '../policies/explain.ts';
 import type { Parts } from './parts.ts';
 
-/** With a former place, a merger also explains a minion that is not registered. */
+/** Passing a former place lets a merger explain even a minion that is not registered. */
 const ANY_PLACE: FormerPlace = { collections: [], tree: [] };
 
-/** Which scope each key of a minion's pillar comes from; secrets masked. Answered by a merger. */
+/**
+ * Routes that show which scope each key of a minion's pillar comes from, with secrets masked. A merger computes the
+ * result.
+ */
 export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
   const depsOf = (call: Call) => ({ store: estate.store, bus, call });
   const answer = async (asked: Asked, found: Explained) => {
@@ -24,7 +27,7 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
     };
   };
   return [
-    // As it is, or as it was.
+    // Explains the current pillar, or a past one if `at` is given.
     implement('GET /explain', async ({ query: { at, ...asked }, call }) => {
       const nothing = async () => [];
       if (at === undefined) {
@@ -34,11 +37,11 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
       const when = /^\d+$/u.test(at) ? Number(at) : at;
       return answer(asked, await explainPast(depsOf(call), askOf(asked), nothing, when));
     }),
-    // The same with changes that are not saved, and memberships the minion does not have.
+    // Explains the pillar with unsaved changes or hypothetical memberships applied.
     implement('POST /explain/preview', async ({ principal, body, call }) => {
       const { at, changes = [], collections, with_rules: withRules, moved, ...rest } = body;
       if (moved && (at !== undefined || collections || withRules))
-        throw refuse('moved', 'does not go with at, collections or with_rules');
+        throw refuse('moved', 'cannot be combined with at, collections or with_rules');
       if (collections !== undefined) await requireCollections(estate.store, collections);
       const suppose = (find: Parameters<typeof supposeChanges>[1]) =>
         supposeChanges(estate.store, find, changes, principal.sub);

@@ -7,9 +7,9 @@ import { type InputOf, implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 const THROUGH_MINIONS = 'An editor may have read more through a minion.';
-const DELETE_FIRST = 'Delete a taken minion and its Salt key before you rotate.';
+const DELETE_FIRST = 'Delete a compromised minion and its Salt key before you rotate.';
 
-/** Which secrets to replace after a user has left, or a minion was taken. Nothing is decrypted. */
+/** Lists the secrets to replace after a user leaves or a minion is compromised. Nothing is decrypted. */
 export function exposureRoutes({ estate, bus, retention }: Parts): readonly Route[] {
   const find = async ({ query, call }: InputOf<'GET /exposure'>): Promise<Found> => {
     const { user, master, minion_id: id, collections, cursor } = query;
@@ -17,7 +17,7 @@ export function exposureRoutes({ estate, bus, retention }: Parts): readonly Rout
       return await findForUser({ store: estate.store, bus, call }, user, readCursor(cursor));
     if (user === undefined && master !== undefined && id !== undefined)
       return await findForMinion(estate.store, { master, id, collections: collections?.split(',') ?? [] });
-    throw new ColonnadeError('unprocessable', 'user: give either user, or master with minion_id', {
+    throw new ColonnadeError('unprocessable', 'user: specify either user, or master and minion_id', {
       field: 'user',
     });
   };

@@ -15,10 +15,10 @@ import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-/** Hooks and generations of policies, which are hook-runner's: what there is, what became of them, and a run by hand. */
+/** Routes that list hooks and generations, show their results, and run them manually. hook-runner does the work. */
 export function hookRoutes({ bus }: Parts): readonly Route[] {
   return [
-    // It answers when the request is stored, not when the generation has run.
+    // Responds as soon as the request is stored, without waiting for the generation to run.
     implement('POST /generations', async ({ body, call }) => {
       await bus.request(hooksGenerate, { all: body?.all ?? false }, call);
       return {};
@@ -29,7 +29,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     }),
     implement('GET /generations/:id', async ({ params, call }) => ({
       body: await bus.request(hooksGeneration, { ...params, explained: true }, call).catch((thrown) => {
-        // hook-runner 0.1 refuses the field.
+        // hook-runner 0.1 rejects the `explained` field.
         if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
         return bus.request(hooksGeneration, params, call);
       }),
@@ -37,7 +37,7 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
     implement('GET /generations/current', async ({ call }) => ({
       body: await bus.request(hooksProgress, {}, call),
     })),
-    // Plain values of every scope the minion has are in it, so the permission must hold for the whole estate.
+    // The diff contains plain values from all of the minion's scopes, so it needs the permission for the whole estate.
     implement('GET /masters/:master/minions/:id/policies/diff', async ({ params: { master, id }, call }) => ({
       body: await bus.request(hooksPolicyDiff, { master, minion_id: id }, call),
     })),
@@ -54,13 +54,13 @@ export function hookRoutes({ bus }: Parts): readonly Route[] {
       const { runs, next } = await bus
         .request(hooksHistory, { ...asked, event_ids: true }, call)
         .catch((thrown) => {
-          // A hook-runner of the last release does not know `event_ids`.
+          // An older hook-runner rejects `event_ids`.
           if (toColonnadeError(thrown).code !== 'bad_request') throw thrown;
           return bus.request(hooksHistory, asked, call);
         });
       return { body: { items: runs, next_cursor: writeCursor(next) } };
     }),
-    // The caller chooses what the hooks are told, so running them is a permission of its own.
+    // The caller controls the hooks' input, so running them needs a separate permission.
     implement('POST /hooks/:event/run', async ({ principal, params: { event }, body, call }) => {
       const asked = { ...body, event, by: principal.sub };
       const advice = 'see "colonnade hooks history"';

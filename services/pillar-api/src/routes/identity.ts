@@ -19,7 +19,7 @@ import { findDelivery, listDeliveries } from '../tasks/deliveries.ts';
 import { viewIssued } from '../tasks/task-identities.ts';
 import type { Parts } from './parts.ts';
 
-/** What workloads ask for themselves, with their own identity. */
+/** Routes that workloads call with their own identity. */
 export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] {
   return [
     implement('GET /identity', async ({ principal }) => {
@@ -45,7 +45,7 @@ export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] 
       };
     }),
     implement('POST /identity/token', async ({ principal, call }) => {
-      const [key] = requireCredential(principal, HOST_KEY, 'the key of a host, from POST /identity/enrol');
+      const [key] = requireCredential(principal, HOST_KEY, 'a host key from POST /identity/enrol');
       const issued = await kms.useHostKey(key, call).catch(refuseCredential);
       noteAcceptedKey(rates, key);
       return { body: viewIssued(issued) };
@@ -75,7 +75,10 @@ export function identityRoutes({ estate, kms, rates }: Parts): readonly Route[] 
   ];
 }
 
-/** The caller's identity and its token. @throws ColonnadeError `forbidden` for a person */
+/**
+ * Returns the caller's workload identity and token.
+ * @throws ColonnadeError `forbidden` if the caller is not a workload
+ */
 export function requireIdentity({ workload }: Principal): { identity: WorkloadIdentity; token: string } {
   if (workload?.kind === 'identity') return workload;
   throw new ColonnadeError('forbidden', 'this operation needs the identity token of a workload');
@@ -86,7 +89,10 @@ function masterOf(workload: Workload): string {
   throw new ColonnadeError('forbidden', 'this operation needs the identity token of a master');
 }
 
-/** A minion of the calling master. @throws ColonnadeError `forbidden` | `not_found` */
+/**
+ * Finds a minion that belongs to the calling master.
+ * @throws ColonnadeError `forbidden` | `not_found`
+ */
 export async function findOwnMinion(estate: Estate, workload: Workload, id: string) {
   const minion = await estate.store.getMinion(masterOf(workload), id);
   if (minion === undefined) throw new ColonnadeError('not_found', 'the master has no such minion');
@@ -99,7 +105,7 @@ function requireCredential({ workload }: Principal, form: RegExp, what: string):
   return found;
 }
 
-/** When crypto-kms refuses a one-time token or a key, the caller is not authenticated. */
+/** Reports a one-time token or host key that crypto-kms refused as an authentication failure. */
 function refuseCredential(thrown: unknown): never {
   const isRefused = thrown instanceof ColonnadeError && thrown.code === 'kms_refused';
   throw isRefused ? new ColonnadeError('unauthorized', thrown.message, { cause: thrown }) : thrown;

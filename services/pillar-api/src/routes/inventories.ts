@@ -23,8 +23,8 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 /**
- * Inventories: the facts that minions report. A minion with an inventory and no registration is pending, and
- * registering it accepts it.
+ * Routes for inventories, which are the facts that minions report. A minion that has an inventory but is not registered
+ * is pending, and registering it accepts it.
  */
 export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
   const inventories = recordsOf(estate, {
@@ -38,7 +38,7 @@ export function inventoryRoutes({ estate, events }: Parts): readonly Route[] {
     {
       ...implement('POST /inventories', async ({ principal, actor, permission, body }) => {
         const { master, minion_id: id, ...facts } = body;
-        // The path of this request names no minion.
+        // Name the minion in the audit record, because the request's path does not.
         summarise(`minion: ${master}/${id}`);
         await requireOn(principal, permission, itself(id));
         const before = await estate.store.getInventory(master, id);
@@ -95,8 +95,9 @@ const FAULTS_OF_INVENTORY: ReadonlySet<string> = new Set([
 const REASON_CHARACTERS = 1024;
 
 /**
- * Publishes an event for an inventory that is refused for its content, since hooks may want to see it. A caller with
- * only a scoped role must not make others' hooks run. A rate limit keeps refused inventories from filling the stream.
+ * Publishes an event when an inventory is refused because of its content, so that hooks can react. Callers with only a
+ * scoped role are excluded, because they must not trigger other people's hooks. A rate limit keeps refused inventories
+ * from filling the stream.
  */
 function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
   const perMinute = LIMITS.failedInventoriesPerMinute;
@@ -118,7 +119,7 @@ function noteFailures(estate: Estate, events: Parts['events']): OnRefused {
   };
 }
 
-/** One line that fits an environment variable. It may name a field of the inventory. */
+/** Reduces the error to one line that fits in an environment variable. The line may name a field of the inventory. */
 function reasonOf({ message }: ColonnadeError): string {
   return clipText(message.toWellFormed().replaceAll(/\p{Cc}+/gu, ' '), REASON_CHARACTERS);
 }

@@ -7,7 +7,7 @@ import { findKey, type Key, sealsValues } from '../secrets/rewrap/plan.ts';
 import type { Parts } from './parts.ts';
 import { viewKeyVersion, viewRewrap } from './views.ts';
 
-/** The keyring of crypto-kms: its versions and their life. Keys themselves never come here. */
+/** Routes that manage key versions in crypto-kms. The keys themselves never reach pillar-api. */
 export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
   return [
     implement('GET /keys', async ({ query, call }) => {
@@ -32,10 +32,10 @@ export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
       const key = await readKey();
       findVersion(key, version);
       checkBarred(key, version);
-      // This comes before the store closes anything, so that a caller who cannot make a grant changes nothing.
+      // Sign the grant before the store closes any version, so that a caller who cannot sign one changes nothing.
       const asked = await principal.granted(kmsSetMinVersion, { name: key.name, version });
       const tell = () => kms.setMinVersion(asked, call);
-      // No value is stored under a signing key.
+      // No values are encrypted with a signing key, so the store is not involved.
       await (sealsValues(key) ? closeInStep(estate.store, readKey, version, tell) : tell());
       const now = await readKey();
       const use = await estate.store.countKeyUse();
@@ -58,12 +58,12 @@ export function keyRoutes({ kms, estate, rewrap }: Parts): readonly Route[] {
   ];
 }
 
-/** Pages go by it, in the order of versions. */
+/** The paging key, padded so that versions sort numerically. */
 function idOf({ name, version }: { name: string; version: number }): string {
   return `${name} ${String(version).padStart(9, '0')}`;
 }
 
-/** @throws ColonnadeError `conflict`: a key that seals or signs must not be closed */
+/** @throws ColonnadeError `conflict` if this would bar a version that still encrypts or signs */
 function checkBarred({ versions }: Key, least: number): void {
   const sealing = versions.find(
     ({ version, state }) => version < least && state !== 'retired' && state !== 'destroyed',
@@ -73,7 +73,7 @@ function checkBarred({ versions }: Key, least: number): void {
   throw new ColonnadeError('conflict', why);
 }
 
-/** @throws ColonnadeError `conflict`: values are stored under it, or still could be */
+/** @throws ColonnadeError `conflict` if values are stored under this version, or still could be */
 async function checkUnused(
   store: Pick<Estate['store'], 'readClosedKids'>,
   { version, kid, values }: { version: number; kid: string; values: number },

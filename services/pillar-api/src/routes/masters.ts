@@ -15,7 +15,7 @@ import type { Kms } from '../kms/kms.ts';
 import type { Parts } from './parts.ts';
 import { viewMaster } from './views.ts';
 
-/** Logical masters: a failover group shares one. Their tokens are made and revoked by crypto-kms. */
+/** Routes for logical masters; a failover group counts as one. crypto-kms issues and revokes their tokens. */
 export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
   const masters = recordsOf(estate, {
     what: 'master',
@@ -80,7 +80,7 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
           const minions = await estate.store.listMinions({ master: id }, { after: undefined, limit: 1 });
           if (minions.rows.length > 0)
             throw new ColonnadeError('conflict', 'the master has minions: delete them first');
-          // The KMS comes first, so that a deleted master cannot open secrets any more.
+          // Revoke the tokens in crypto-kms first, so that a deleted master can no longer decrypt secrets.
           for (const jti of tokenIds) await kms.revokeIdentity(principal, jti, call);
           return {
             door: 'membership',
@@ -91,11 +91,11 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
         (thrown) => {
           const how =
             'delete its minions and then the master, or create a token with POST /masters/{id}/tokens';
-          return asHalfDeleted(thrown, 'its tokens are revoked, but the master is still there', how);
+          return asHalfDeleted(thrown, 'its tokens were revoked, but the master still exists', how);
         },
       ),
     ),
-    // Further tokens of a master, for changing one without a gap.
+    // A master can have several tokens, so that one can be replaced without downtime.
     implement('POST /masters/:id/tokens', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
@@ -110,26 +110,30 @@ export function masterRoutes({ estate, kms, config }: Parts): readonly Route[] {
       const { id, tokenIds } = await masters.find(input);
       if (!tokenIds.includes(jti))
         throw new ColonnadeError('not_found', 'the master has no such token', missing('token'));
-      // The KMS first: when the second step fails, the token is dead already and the call can be repeated.
+      // Revoke in crypto-kms first. If the second step fails, the token is already invalid and the call can be retried.
       await kms.revokeIdentity(input.principal, jti, input.call);
       await changeTokens(estate, input.actor, id, (latest) => latest.tokenIds.filter((one) => one !== jti));
       return {};
     }),
-    // Its id stands among the master's tokens at once, and deleting it there takes the identity back.
+    // The enrolment's ID is listed among the master's tokens right away, and deleting it from that list revokes the
+    // identity.
     implement('POST /masters/:id/enrolments', async (input) => {
       const { principal, body, call } = input;
       const master = await masters.find(input);
       checkRoom(master);
       const workload = { kind: 'master', master: master.id } as const;
       const view = await makeEnrolment(kms, principal, workload, body?.expires_in_s, call);
-      // A token whose id is not listed is useless, so this write may fail without a clean-up.
+      // An unlisted token is useless, so no cleanup is needed if this write fails.
       await addToken(estate, input.actor, master.id, view.id);
       return { body: view, location: `/masters/${master.id}/tokens/${view.id}` };
     }),
   ];
 }
 
-/** Lists a token of a master, which makes it count. @throws ColonnadeError `conflict` */
+/**
+ * Adds a token to the master's list, which makes it valid.
+ * @throws ColonnadeError `conflict`
+ */
 function addToken(estate: Estate, actor: Actor, master: string, tokenId: string) {
   return changeTokens(estate, actor, master, (latest) => {
     checkRoom(latest);
@@ -163,13 +167,16 @@ export async function requireMaster(estate: Estate, id: string): Promise<MasterR
 function checkRoom(master: MasterRecord): void {
   if (master.tokenIds.length < LIMITS.tokensPerMaster) return;
   const most = LIMITS.tokensPerMaster;
-  throw new ColonnadeError('conflict', `a master has at most ${most} tokens: delete one first`);
+  throw new ColonnadeError('conflict', `a master can have at most ${most} tokens: delete one first`);
 }
 
-/** An hour is long enough to bring the token to the host, and short enough that a forgotten one does no harm. */
+/** An hour is long enough to get the token to the host, and short enough that a forgotten one does no harm. */
 const ENROLMENT_LIFETIME_S = 3600;
 
-/** Has crypto-kms make a one-time token, with the admin's grant. It counts when its id is listed with the workload. */
+/**
+ * Asks crypto-kms for a one-time token, using the admin's grant. The token becomes valid once its ID is listed on the
+ * workload.
+ */
 export async function makeEnrolment(
   kms: Kms,
   principal: Principal,

@@ -23,8 +23,8 @@ import { minionsOf, viewWritten } from './minions.ts';
 import type { Parts } from './parts.ts';
 
 /**
- * A minion goes to another master or id, with its collections and its pillars. Both are part of the AAD, so its secrets
- * are sealed anew. One transaction: all of it is there, or nothing happened.
+ * Moves a minion to another master or ID, along with its collections and pillars, in one transaction. The master and ID
+ * are both part of the AAD, so the minion's secrets are re-encrypted.
  */
 export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
   const minions = minionsOf(estate);
@@ -57,7 +57,7 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
           ...replaced.map(deletionOf),
           ...(await inventoryFor(estate, minion, to)),
           ...pillars.map((pillar, i) => movePillar(pillar, to, values[i] as Value)),
-          // Refused while a pillar is left, so one that was made meanwhile makes it all fail.
+          // The store refuses this while any pillar remains, so a pillar created in the meantime fails the whole move.
           { kind: 'minion.delete', master: minion.master, id: minion.id, expect: tick },
         ],
         known: [...own, ...replaced],
@@ -69,9 +69,9 @@ export function minionMoveRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 /**
- * A minion that has already asked under its new name was registered there without data. That record is replaced, with
- * the values that were generated for it.
- * @returns that record
+ * A minion that has already requested its pillar under the new name was registered there without any data. The move
+ * replaces that record and the values generated for it.
+ * @returns the record to replace, if there is one
  */
 async function checkDestination(
   estate: Estate,
@@ -83,11 +83,14 @@ async function checkDestination(
   if (there === undefined) return undefined;
   if (namedCollections(there).length === 0 && (await readOwnPillars(estate.store, there)).every(isGenerated))
     return there;
-  const how = `the minion ${master}/${id} exists, with collections or pillars of its own: delete or move those first`;
+  const how = `the minion ${master}/${id} already exists and has its own collections or pillars: delete or move those first`;
   throw new ColonnadeError('already_exists', how);
 }
 
-/** The inventory would be deleted with the old record. If the new record already has one, that one is newer. */
+/**
+ * Copies the inventory, which would otherwise be deleted with the old record. If the destination already has one, it is
+ * newer and is kept.
+ */
 async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: MinionKey): Promise<Mutation[]> {
   const inventory = await estate.store.getInventory(from.master, from.id);
   if (inventory === undefined || (await estate.store.getInventory(master, id)) !== undefined) return [];
@@ -95,8 +98,8 @@ async function inventoryFor(estate: Estate, from: MinionKey, { master, id }: Min
 }
 
 /**
- * Generated values whose recipe is gone move along if they can, but never stand in the way.
- * @throws ColonnadeError `conflict` for more than one transaction may hold
+ * Generated values whose recipe is gone are moved too if possible, but never block the move.
+ * @throws ColonnadeError `conflict` if the pillars do not fit in one transaction
  */
 async function pillarsToMove(estate: Estate, principal: Principal, minion: MinionKey) {
   const sizeOf = (some: readonly PillarRecord[]) =>

@@ -13,7 +13,9 @@ import { requireMaster } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewMinion } from './views.ts';
 
-/** Minions of a master and the collections each is a member of, in their order: a later one wins. */
+/**
+ * Routes for a master's minions and their collections. The order of the collections matters, because later ones win.
+ */
 export function minionRoutes({ estate }: Parts): readonly Route[] {
   const minions = minionsOf(estate);
   return [
@@ -73,7 +75,7 @@ export function minionRoutes({ estate }: Parts): readonly Route[] {
   ];
 }
 
-/** What every operation on one minion begins and ends with. */
+/** Shared lookup, permission checks and response format for the routes that act on one minion. */
 export function minionsOf(estate: Estate) {
   return recordsOf(estate, {
     what: 'minion',
@@ -83,7 +85,7 @@ export function minionsOf(estate: Estate) {
   });
 }
 
-/** A minion that was just written, with its memberships by rule. */
+/** Reads back a minion that was just written, so that the response includes its rule-based memberships. */
 export async function viewWritten(
   estate: Estate,
   written: Omit<MinionRecord, 'tick'>,

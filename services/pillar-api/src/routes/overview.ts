@@ -11,7 +11,9 @@ import type { Parts } from './parts.ts';
 import { pillarsOf } from './pillars.ts';
 import { viewVersion } from './versions.ts';
 
-/** What sums up the estate and the installation: the audit log, health, counts, and a minion's recent changes. */
+/**
+ * Routes that summarize the estate and the installation: the audit log, health, counts and a minion's recent changes.
+ */
 export function overviewRoutes({ estate, bus, examine }: Parts): readonly Route[] {
   const countMinions = createMinionCounter(estate);
   return [

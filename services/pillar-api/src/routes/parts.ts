@@ -19,7 +19,7 @@ import type { Subscriptions } from '../subscriptions/exchange.ts';
 import type { TaskIdentities } from '../tasks/task-identities.ts';
 import type { Events } from '../telemetry.ts';
 
-/** What operations are made of; each resource takes what it needs. */
+/** The dependencies of the routes. Each group of routes takes the ones it needs. */
 export type Parts = SignInSetup & {
   estate: Estate;
   kms: Kms;
@@ -33,9 +33,9 @@ export type Parts = SignInSetup & {
     | 'readStreamEnds'
     | 'listServices'
   >;
-  /** Limits the events of each service. */
+  /** The rate limit on the events that each service publishes. */
   eventRates: RateLimiter;
-  /** The rates of all other requests. */
+  /** The rate limit on all other requests. */
   rates: RateLimiter;
   subscriptions: Subscriptions;
   room: Room;
@@ -44,7 +44,7 @@ export type Parts = SignInSetup & {
   retention: HistoryRetention;
   rewrap: Rewrap;
   generator: Generator;
-  /** Undefined: no issuer is configured. */
+  /** Undefined if no issuer is configured. */
   oidc: Oidc | undefined;
   changes: Changes;
   config: Pick<
@@ -68,7 +68,7 @@ export type Parts = SignInSetup & {
   identities: TaskIdentities;
 };
 
-/** An import or a plan outlasts the budget of a request, so each of its calls to another service gets a new one. */
+/** An import or plan outlasts a request's time budget, so each of its calls to another service gets a fresh budget. */
 export function bulkParts(parts: Parts, call: Call) {
   const { requestBudgetMs, store, mongodbImportMaxMib } = parts.config;
   const maxMib = store.kind === 'mongodb' ? mongodbImportMaxMib : undefined;

@@ -22,8 +22,8 @@ import { findVersion } from './versions.ts';
 import { viewPillar } from './views.ts';
 
 /**
- * Stores an earlier version's value as a new version, at the pillar's present place. A deleted pillar comes back under
- * its own pid, name and target. A whole secret stays one, and no other pillar becomes one.
+ * Stores an earlier version's value as a new version at the pillar's current location. A deleted pillar comes back with
+ * its original pid, name and target. A restore never turns a whole secret into another kind of pillar, or the reverse.
  */
 export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
@@ -84,23 +84,29 @@ async function findNow(estate: Estate, pid: string, conditions: Conditions): Pro
   return last;
 }
 
-/** Only the routes seal and unseal change a pillar between secret and plain. @throws ColonnadeError `conflict` */
+/**
+ * Only the seal and unseal routes can switch a pillar between secret and plain.
+ * @throws ColonnadeError `conflict`
+ */
 function checkRestorable(version: PillarVersion, now: PillarRecord): void {
   if (version.purged)
-    throw new ColonnadeError('conflict', 'the value of this version was purged, and is gone for good');
+    throw new ColonnadeError('conflict', 'the value of this version was purged and cannot be recovered');
   if (isWholeSecret(version) === isWholeSecret(now)) return;
   if (hasOutline(version.value) || hasOutline(now.value))
-    throw new ColonnadeError('conflict', 'a restore cannot change a whole secret into an outline, or back');
+    throw new ColonnadeError(
+      'conflict',
+      'a restore cannot change a whole secret into a structured value, or the reverse',
+    );
   const [then, is, how] = version.isSecret
     ? ['sealed', 'plain', 'POST /pillars/{pid}/seal']
     : ['plain', 'a secret', 'POST /pillars/{pid}/unseal'];
   throw new ColonnadeError(
     'conflict',
-    `this version is ${then} and the pillar ${is}: change that first, with ${how}`,
+    `this version is ${then} but the pillar is ${is}: change that first with ${how}`,
   );
 }
 
-/** A sealed value is reused only at the place that it was sealed for, and only if it still opens there. */
+/** Reuses the ciphertext only if it was encrypted for the same location and can still be decrypted there. */
 async function valueFor(
   kms: Kms,
   principal: Principal,
@@ -114,6 +120,6 @@ async function valueFor(
   if (bad.size === 0) return version.value;
   throw new ColonnadeError(
     'conflict',
-    'this version cannot be decrypted: it was sealed with a key that crypto-kms does not have',
+    'this version cannot be decrypted: it was encrypted with a key that crypto-kms does not have',
   );
 }

@@ -30,7 +30,7 @@ import { findTypes } from '../secrets/types.ts';
 import type { Parts } from './parts.ts';
 import { viewPillar } from './views.ts';
 
-/** To create, change, read and delete one pillar, as Salt.Box has it. */
+/** Routes to create, read, update and delete a pillar, compatible with Salt.Box. */
 export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
@@ -110,7 +110,7 @@ export function pillarsOf(estate: Estate, { takesGenerated = false } = {}) {
   });
 }
 
-/** The same pillar with another value, sealed or plain, and what is written for that. */
+/** Returns the pillar with a new value, encrypted or plain, and the change that writes it. */
 function withValue(
   pillar: PillarRecord,
   value: Value,
@@ -152,13 +152,18 @@ function contentOf(body: PillarCreate): { value: Value } | { outline: Value; hid
   const { value, outline, hidden, is_secret: isSecret } = body;
   if (outline !== undefined && value !== undefined) throw refuse('outline', 'send either value or outline');
   if (isSecret && (outline !== undefined || hidden))
-    throw refuse('is_secret', 'does not go with outline or hidden; mark the secret fields with "!secret"');
+    throw refuse(
+      'is_secret',
+      'cannot be combined with outline or hidden; mark the secret fields with "!secret"',
+    );
   if (outline !== undefined) return { outline, hidden };
   if (value === undefined) throw refuse('value', 'is missing');
   return hidden ? { outline: outlineOf(value), hidden } : { value };
 }
 
-/** Names the pillar that is there already: the list does not show those of collections. */
+/**
+ * Adds the existing pillar's path to an `already_exists` error, because the list of pillars omits those in collections.
+ */
 export async function asNamedTwin(estate: Estate, place: PillarPlace, thrown: unknown): Promise<unknown> {
   if (!(thrown instanceof ColonnadeError) || thrown.code !== 'already_exists') return thrown;
   const { tgtType, tgtId, name, pillarenv } = place;
@@ -167,7 +172,7 @@ export async function asNamedTwin(estate: Estate, place: PillarPlace, thrown: un
   return new ColonnadeError('already_exists', `${thrown.message}: /pillars/${twin.pid}`, { cause: thrown });
 }
 
-/** The pillar as the write has stored it, without reading it again. */
+/** Builds the view of a pillar that was just created, without reading it back. */
 function viewNew(
   record: Awaited<ReturnType<typeof newPillar>>,
   by: string,
@@ -177,7 +182,9 @@ function viewNew(
   return viewPillar({ ...record, ...written }, clock.incarnation);
 }
 
-/** From the history, so that a repeated request gets the pillar as it was made, whatever became of it since. */
+/**
+ * Reads from the history, so that a replayed request gets the pillar as it was created, even if it has changed since.
+ */
 async function viewCreated(estate: Estate, principal: Principal, kept: Value, tick: number) {
   const { pid } = kept as { pid: string };
   const [made] = await estate.store.listVersions(pid, { after: 0, limit: 1 });
@@ -187,17 +194,20 @@ async function viewCreated(estate: Estate, principal: Principal, kept: Value, ti
   return viewPillar(made, await estate.incarnation());
 }
 
-/** Salt.Box checks created_by: it is the caller, and nobody else. */
+/** As in Salt.Box, `created_by` must be the caller. */
 function checkCreatedBy(body: PillarCreate, principal: Principal): void {
   if (body.created_by === undefined || body.created_by === principal.sub) return;
   const why = 'created_by: must be the user of the API token, or left out';
   throw new ColonnadeError('unprocessable', why, { field: 'created_by' });
 }
 
-/** For a name that a user gives to a pillar. @throws ColonnadeError `unprocessable` */
+/**
+ * Checks that a name chosen by a user is not reserved.
+ * @throws ColonnadeError `unprocessable`
+ */
 export function checkNewName(name: string): void {
   if (!name.startsWith(GENERATED_PREFIX)) return;
-  const why = `name: names that begin with ${GENERATED_PREFIX} are reserved for the values that !generate makes`;
+  const why = `name: names that begin with ${GENERATED_PREFIX} are reserved for values created by !generate`;
   throw new ColonnadeError('unprocessable', why, { field: 'name' });
 }
 
@@ -206,7 +216,7 @@ export function refuseGenerated({ value }: Pick<PillarRecord, 'value'>): void {
   if (readOutline(value)?.generated !== true) return;
   throw new ColonnadeError(
     'conflict',
-    'only Colonnade writes this pillar: rotate or change the pillar with its recipe',
+    'only Colonnade writes this pillar: rotate or change the pillar that contains its recipe',
   );
 }
 
@@ -220,7 +230,10 @@ export async function requireDeletable(
   requirePermission(principal.access.whole, 'pillar:purge-history');
 }
 
-/** The routes for whole values would lose the outline. @throws ColonnadeError `conflict` */
+/**
+ * Refuses a structured value, because the routes for whole values would lose its markers.
+ * @throws ColonnadeError `conflict`
+ */
 function refuseOutline({ pid, value }: PillarRecord): void {
   if (!hasOutline(value)) return;
   throw new ColonnadeError(
@@ -229,31 +242,32 @@ function refuseOutline({ pid, value }: PillarRecord): void {
   );
 }
 
-/** As in Salt.Box, the value of a sealed pillar is never updated. */
+/** As in Salt.Box, PUT never updates the value of a secret. */
 function secretImmutable({ pid }: PillarRecord): ColonnadeError {
   const how = `POST /pillars/${pid}/replace replaces it`;
   return new ColonnadeError('secret_immutable', `the value of a secret cannot be changed by PUT: ${how}`);
 }
 
-/** The audit record of a reveal names at most so many fields. */
+/** The maximum number of fields listed in the audit record of a reveal. */
 const FIELDS_NAMED = 200;
 
 /**
- * The routes of secrets: seal, unseal, replace and reveal. Only the first two change a pillar between plain and secret.
+ * Routes for secrets: seal, unseal, replace and reveal. Only the first two switch a pillar between plain and secret.
  */
 export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
-    // The store purges the plain values of the history in the same transaction.
+    // The store purges plain values from the history in the same transaction.
     implement(
       'POST /pillars/:pid/seal',
       pillars.change(async (pillar, { call }) => {
         refuseOutline(pillar);
-        if (pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is a secret already');
+        if (pillar.isSecret) throw new ColonnadeError('conflict', 'this pillar is already a secret');
         return withValue(pillar, await kms.seal(pillar, pillar.value, call), true);
       }),
     ),
-    // Unsealing reveals the value, and shows it to all readers of the estate from then on. So it needs both rights.
+    // Unsealing reveals the value and makes it visible to everyone who can read the estate, so it needs both
+    // permissions.
     implement('POST /pillars/:pid/unseal', async (input) => {
       requirePermission(input.principal.permissions, 'pillar:write');
       const unseal = pillars.change(async (pillar, { principal }: typeof input) => {
@@ -267,8 +281,8 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       });
       return unseal({ ...input, permission: 'pillar:write' });
     }),
-    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route, and PUT still refuses
-    // to change a secret, as it does there.
+    // Replaces a secret in one step, with a new DEK and the same pid. Salt.Box has no such route. As in Salt.Box, PUT
+    // refuses to change a secret.
     implement(
       'POST /pillars/:pid/replace',
       pillars.change(async (pillar, input) => {
@@ -293,7 +307,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
       const [type = null] = await findTypes(kms, [{ context: pillar, value: pillar.value }], input.call);
       return { body: { type } };
     }),
-    // The answer waits for its audit record (see audit.ts) and is never stored.
+    // The response is sent only after its audit record is written (see audit.ts), and is never stored.
     implement('POST /pillars/:pid/reveal', async (input) => {
       const pillar = await pillars.find(input);
       const { pid, name, tick: clock } = pillar;

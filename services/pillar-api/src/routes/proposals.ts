@@ -38,7 +38,7 @@ import type { Parts } from './parts.ts';
 
 type Input = Pick<InputOf<'GET /proposals/:id'>, 'principal' | 'params'>;
 
-/** Writes that wait for a second person. */
+/** Routes for proposals, which are writes that wait for a second person's approval. */
 export function proposalRoutes(parts: Parts): readonly Route[] {
   const { estate, signInSettings } = parts;
   const inTurn = createTurns();
@@ -61,7 +61,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     };
   }
 
-  /** Changes a proposal, and starts over if somebody else was faster. */
+  /** Updates a proposal, and retries if someone else changed it first. */
   async function change(
     input: Input,
     to: (proposal: Proposal, reviewer: Reviewer) => Promise<Transition | ColonnadeError>,
@@ -78,7 +78,9 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     return { body: viewProposal({ ...made.proposal, tick: clock.tick }) };
   }
 
-  /** Plans for an approval or an apply, and says so in the audit record. */
+  /**
+   * Plans a proposal before it is approved or applied, and adds the plan's digest and protections to the audit record.
+   */
   async function planFor(proposal: Proposal, { person }: Reviewer) {
     const planned = await plan(proposal);
     const protections = planned.needs.map(({ protection }) => protection);
@@ -105,7 +107,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
     implement('GET /proposals/:id/effects', async (input) => {
       const { proposal, reviewer } = await find(input);
       const planned = await plan(proposal);
-      // The records of a stale proposal may have moved to where the caller may not read them.
+      // Show no changes for a stale proposal, because its records may have moved to where the caller cannot read them.
       const mutations = planned.outcome?.mutations ?? [];
       const changes = await describeChanges(estate.store, mutations);
       const notes = readsAll(input.principal) ? await notesOnProposal(parts, mutations) : [];
@@ -151,7 +153,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
         if (proposal.state !== 'overridden' || !isWaiting(proposal))
           return new ColonnadeError(
             'conflict',
-            'this is no write in an emergency, or it is acknowledged already',
+            'this is not an emergency change, or it is already acknowledged',
           );
         const by = input.principal.sub;
         const seen = endProposal(proposal, 'overridden', by, presentReason());

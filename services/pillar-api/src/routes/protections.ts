@@ -10,7 +10,7 @@ import { recordsOf } from '../http/records.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-/** Protections: what some minions get changes only with approvals. */
+/** Routes for protections, which require approval for any change that affects certain minions. */
 export function protectionRoutes(parts: Parts): readonly Route[] {
   const { estate } = parts;
   const protections = recordsOf(estate, {
@@ -65,7 +65,9 @@ function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): Pro
   const { collection, approvals = 1, via } = body;
   const approvers = distinct(body.approvers);
   if (approvals > approvers.length)
-    throw new ColonnadeError('unprocessable', 'approvals: there are fewer approvers', { field: 'approvals' });
+    throw new ColonnadeError('unprocessable', 'approvals: cannot exceed the number of approvers', {
+      field: 'approvals',
+    });
   return {
     id,
     ...(collection === null ? {} : { collection }),
@@ -78,7 +80,10 @@ function draftOf(id: string, body: Decoded<'PUT /protections/:id', 'body'>): Pro
   };
 }
 
-/** After a typing error, nobody could approve its correction. @throws ColonnadeError `unprocessable` */
+/**
+ * Catches misspelled approvers, because nobody would be able to approve the correction.
+ * @throws ColonnadeError `unprocessable`
+ */
 async function requireApprovers(
   { estate, signInSettings, oidc }: Parts,
   { approvers, approvals }: ProtectionDraft,
@@ -89,8 +94,8 @@ async function requireApprovers(
   const noAddress =
     people?.name_claim === 'email' ? approvers.find((name) => !name.includes('@')) : undefined;
   if (noAddress !== undefined)
-    throw refuse(`people sign in under their email addresses, and ${noAddress} is none`);
-  // Only an issuer knows its people.
+    throw refuse(`people sign in with their email addresses, and ${noAddress} is not one`);
+  // With an issuer, the names cannot be checked, because only the issuer knows its users.
   if (people !== undefined || oidc !== undefined) return;
   const live = (await estate.store.listTokens()).filter((token) => isLive(token, Date.now()));
   const unknown = approvers.filter((name) => !live.some(({ sub }) => sub === name));

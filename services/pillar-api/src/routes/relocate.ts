@@ -11,8 +11,8 @@ import { asNamedTwin, checkNewName, pillarsOf } from './pillars.ts';
 import { viewPillar } from './views.ts';
 
 /**
- * Another name or another target for a pillar, which keeps its pid and its history. A secret is sealed for its new
- * place, which takes the right to reveal it: see docs/security/security.md.
+ * Renames a pillar or moves it to another target, keeping its pid and history. A secret is re-encrypted for its new
+ * location, which needs the permission to reveal it (see docs/security/security.md).
  */
 export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
@@ -31,7 +31,7 @@ export function relocateRoutes({ estate, kms }: Parts): readonly Route[] {
   ];
 }
 
-/** A pillar that is already there gets no new version, so a repeated request changes nothing. */
+/** A pillar that is already at the destination gets no new version, so repeating a request changes nothing. */
 async function relocate(
   estate: Estate,
   kms: Kms,

@@ -10,7 +10,7 @@ import { recordsOf } from '../http/records.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-/** The switch for reviews, and the repositories whose files own scopes. */
+/** Routes that turn reviews on or off and manage the repositories whose files own scopes. */
 export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
   const repositories = recordsOf(estate, {
     what: 'repository',

@@ -8,15 +8,18 @@ import { endSignIns } from '../identity/sign-ins.ts';
 import type { Parts } from './parts.ts';
 import { viewRevocation } from './views.ts';
 
-/** The most expired revocations that one write removes. */
+/** The maximum number of expired revocations that one write removes. */
 const SWEPT = 100;
 
-/** Revokes tokens of the OpenID Connect issuer before they expire, and ends the sign-ins of a user. */
+/** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
 export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: Parts): readonly Route[] {
   return [
     implement('POST /revocations', async ({ principal, body, call }) => {
       if (oidc === undefined && signInSettings === undefined) {
-        throw new ColonnadeError('conflict', 'no issuer is configured: API tokens are deleted, not revoked');
+        throw new ColonnadeError(
+          'conflict',
+          'no issuer is configured, so there is nothing to revoke; delete API tokens instead',
+        );
       }
       const what = (body.sub === undefined ? { jti: body.jti } : { sub: userNameOf(body.sub) }) as Revoked;
       const record = revocationRecord(what, Date.now(), config.oidcMaxTokenAgeS);
@@ -46,7 +49,7 @@ export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: 
   ];
 }
 
-/** @param user a name, or a subject of the issuer */
+/** @param user a user name, or the user's subject at the issuer */
 async function signInsOf(estate: Estate, user: string) {
   const name = userNameOf(user);
   const tokens = await estate.store.listTokens();

@@ -15,7 +15,7 @@ import { pillarsOf } from './pillars.ts';
 
 type Input = InputOf<'POST /pillars/:pid/rotate'>;
 
-/** A rotation shows no secret and moves none, so an editor may ask for it. */
+/** Rotating neither reveals nor moves a secret, so an editor may do it. */
 export function rotateRoutes({ estate, kms }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   const rotate = async (input: Input): Promise<Change> => {
@@ -64,7 +64,7 @@ async function slotOf({ store }: Estate, source: Source, minion: string): Promis
   const [master = '', id = ''] = minion.split('/');
   const slots = (await Array.fromAsync(findSlotsOf(store, [{ master, id }], [name]))).flat();
   const slot = slots.find(({ place }) => place.name === name);
-  if (slot === undefined) throw refuse('minion', 'it is not registered, or does not get this pillar');
+  if (slot === undefined) throw refuse('minion', 'is not registered or does not receive this pillar');
   return slot;
 }
 

@@ -8,8 +8,8 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
 /**
- * The schemas that merged pillars must fit. A change needs the right for the whole estate, because a refusal tells
- * about the values of other scopes.
+ * Routes for the schemas that merged pillars must match. Changing one needs the permission for the whole estate,
+ * because a refusal reveals information about values in other scopes.
  */
 export function schemaRoutes({ estate, schemas }: Parts): readonly Route[] {
   const records = recordsOf(estate, {

@@ -22,8 +22,8 @@ import type { Parts } from './parts.ts';
 
 /**
  * Restores a whole scope to a clock or a time. A dry run shows what would be created, changed and deleted. The restore
- * sends the dry run's ETag as If-Match, and fails if the scope has changed since. A large scope is done in parts, one
- * transaction each: a part's ETag is the next part's If-Match.
+ * itself sends the dry run's ETag as If-Match, and fails if the scope has changed since. A large scope is restored in
+ * parts, one transaction each, and each part's ETag is the next part's If-Match.
  */
 export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
@@ -40,7 +40,7 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
         const how = 'restore single pillars with "colonnade pillar restore"';
         throw new ColonnadeError(
           'too_large',
-          `this scope is restored in parts, and a proposal holds only one: ${how}`,
+          `this scope must be restored in several parts, but a proposal can hold only one: ${how}`,
         );
       }
       checkFree(changes);
@@ -66,13 +66,14 @@ type Clock = { incarnation: string; tick: number };
 function requirePreview(conditions: Conditions): void {
   if (Array.isArray(conditions.ifMatch)) return;
   if (conditions.ifMatch === undefined) requireIfMatch(conditions);
-  const how = 'send If-Match with the ETag of a preview (dry_run), so that you restore what you have seen';
+  const how =
+    'send If-Match with the ETag of a preview (dry_run), so that you restore only what you have reviewed';
   throw new ColonnadeError('precondition_required', how, { field: 'If-Match' });
 }
 
 /**
- * The clock of the preview that If-Match names. It must be a preview of this scope, in this incarnation of the estate.
- * The write checks whether the scope has changed since.
+ * Returns the clock of the preview named in If-Match, which must be for this scope and this incarnation of the estate.
+ * The write later checks whether the scope has changed since.
  */
 function previewTick(conditions: Conditions, pillarenv: string, { incarnation, tick }: Clock): number {
   const tags = Array.isArray(conditions.ifMatch) ? conditions.ifMatch : [];
@@ -86,7 +87,7 @@ function countOf({ create, update, remove, conflicts }: ScopeChanges): number {
   return create.length + update.length + remove.length + conflicts.length;
 }
 
-/** Deletions come first, since they free names. */
+/** Deletions come first, because they free up names. */
 function mutationsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[]): Mutation[] {
   return [
     ...remove.map((now): Mutation => ({ kind: 'pillar.delete', pid: now.pid, expectTick: now.tick })),
@@ -98,7 +99,7 @@ function mutationsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[
   ];
 }
 
-/** `clock` is that of the first preview, or of the restore itself. */
+/** `clock` is the clock of the first preview, or of the restore itself. */
 function answerWith(
   { pillarenv, dry_run: dryRun = false }: z.output<typeof zScopeRestore>,
   { at, changes, next }: ScopePart,

@@ -14,7 +14,7 @@ import { keyOf, readerOfReach } from '../minions/reach.ts';
 import type { Parts } from './parts.ts';
 import { pillarsOf } from './pillars.ts';
 
-/** Lists of pillars, secrets masked, and the minions that a pillar reaches. */
+/** Routes that list and search pillars, with secrets masked, and list the minions that a pillar reaches. */
 export function searchRoutes({ estate }: Parts): readonly Route[] {
   const pillars = pillarsOf(estate);
   return [
@@ -27,7 +27,7 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
       const filter = { tgtTypes: [tgtType], tgtId, pillarenv: pillarenvOf(input.query) };
       return pillars.page(input, input.query, (page) => estate.store.listPillars(filter, page));
     }),
-    // Whether another scope overrides it for one of them, `GET /explain` says.
+    // This ignores overrides. `GET /explain` shows whether another scope overrides the pillar for a given minion.
     implement('GET /pillars/:pid/reach', async (input) => {
       const pillar = await pillars.find(input);
       const isVisible = await selectOn(input.principal, input.permission);
@@ -43,11 +43,11 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
       });
       return { body: { items, next_cursor: writeCursor(next) } };
     }),
-    // A page may be short, or empty, and still have a next one: looking takes time.
+    // Each request scans a limited number of rows, so a short or empty page may still have a next page.
     implement('POST /pillars/search', async (input) => {
       const search = searchOf(input.body);
       return pillars.page(input, input.body, async (page) => {
-        // A slice of the estate is compared at once; others get their turn between two of them.
+        // Each slice is searched synchronously, so yield between slices to let other requests run.
         await setImmediate();
         return estate.store.searchPillars(search, page);
       });
@@ -63,7 +63,7 @@ function filterOf(body: PillarList): PillarFilter {
   }
   const all = ofMinion ? (['minion'] as const) : (['minion', 'root'] as const);
   const { minion_id: id, master } = body;
-  // The minion's own environment only narrows the search. It must not replace the one that was asked for.
+  // The minion's own environment only narrows the search, and must not override an explicit `env`.
   const pillarenv =
     body.env ?? (id === undefined || master === undefined ? undefined : minionEnv(id, master));
   return {
@@ -75,13 +75,16 @@ function filterOf(body: PillarList): PillarFilter {
   };
 }
 
-/** As Salt.Box writes it, unless the environment is named. @throws ColonnadeError `unprocessable` for both at once */
+/**
+ * Returns the explicit `pillarenv`, or builds one the way Salt.Box does.
+ * @throws ColonnadeError `unprocessable` if both `pillarenv` and `user_sub` are given
+ */
 function pillarenvOf(asked: Decoded<'GET /pillars/for-target', 'query'>): string {
   const { tgt_type, tgt_id, user_sub, pillarenv } = asked;
   if (pillarenv === undefined)
     return `${tgt_type}:${tgt_id}${user_sub === undefined ? '' : `;user:${user_sub}`}`;
   if (user_sub === undefined) return pillarenv;
-  const why = 'user_sub: is part of the pillarenv that is named; leave one of the two out';
+  const why = 'user_sub: is already part of pillarenv; send only one of the two';
   throw new ColonnadeError('unprocessable', why, { field: 'user_sub' });
 }
 

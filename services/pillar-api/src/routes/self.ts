@@ -4,7 +4,7 @@ import { decodeInput } from '../http/body.ts';
 import { type Decoded, implement, operationOf, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-/** What user interfaces ask of the API itself: what changes, who the token belongs to, and what the limits are. */
+/** Routes that support user interfaces: the change stream, the caller's identity and the limits. */
 export function selfRoutes({ changes, config }: Parts): readonly Route[] {
   return [
     changesRoute(changes),
@@ -35,8 +35,8 @@ export function selfRoutes({ changes, config }: Parts): readonly Route[] {
 }
 
 /**
- * Server-sent events: `ready` first, then `changed` with the keys of what is to be read again, or `reset` when that is
- * everything. Last-Event-ID goes on where a stream ended.
+ * Streams server-sent events: `ready` first, then `changed` with the keys to reload, or `reset` if everything must be
+ * reloaded. Last-Event-ID resumes where an earlier stream ended.
  */
 function changesRoute(changes: Parts['changes']): Route {
   const operation = operationOf('GET /changes');

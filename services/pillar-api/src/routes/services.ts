@@ -21,7 +21,7 @@ import { makeEnrolment } from './masters.ts';
 import type { Parts } from './parts.ts';
 import { viewService } from './views.ts';
 
-/** Finds, shows and changes services, with their ETags. */
+/** Shared lookup, ETag handling and response format for the routes that act on one service. */
 export function serviceRecords(estate: Estate) {
   return recordsOf(estate, {
     what: 'service',
@@ -30,7 +30,7 @@ export function serviceRecords(estate: Estate) {
   });
 }
 
-/** Services that are no part of Colonnade, and what each may publish. */
+/** Routes for outside services and the event types that each may publish. */
 export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
   return [
@@ -41,7 +41,8 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
       const mutations = [{ kind: 'service.put', expect: 'absent', record }] as const;
       const { clock } = await estate.write({ by: principal.sub, mutations, events: [] });
       const subscriber = subscriberOf(record);
-      // Its hosts may read at once. While the exchange is away, the inbox is created later.
+      // Create the inbox now, so that the service's hosts can read right away. If the exchange is down, it is created
+      // later.
       if (subscriber) await subscriptions.withInbox(subscriber, async () => {}).catch(() => {});
       const warned = subscription && (await warnOfIdlePatterns(estate.store, subscription).catch(() => ({})));
       const body = { ...viewService({ ...record, tick: clock.tick }, clock.incarnation), ...warned };
@@ -64,18 +65,18 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
       'DELETE /services/:id',
       services.remove(
         async ({ id, tick: expect, enrolmentIds }, { principal, call }) => {
-          // The KMS comes first, so that a deleted service gets no further token.
+          // Revoke in crypto-kms first, so that a deleted service cannot get any more tokens.
           for (const sid of enrolmentIds) await kms.revokeIdentity(principal, sid, call);
           return { door: 'settings', mutations: [{ kind: 'service.delete', id, expect }], events: [] };
         },
         (thrown) =>
-          asHalfDeleted(thrown, 'its enrolments are revoked, but the service is still there', 'delete it'),
+          asHalfDeleted(thrown, 'its enrolments were revoked, but the service still exists', 'delete it'),
       ),
     ),
   ];
 }
 
-/** The hosts that may act as a service. */
+/** Routes for the hosts that may act as a service. */
 export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
   const enrol = async <V extends { id: string }>(
@@ -85,7 +86,7 @@ export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
     const service = await services.find(input);
     checkRoom(service);
     const view = await make({ kind: 'service', service: service.id });
-    // An enrolment that is not listed is useless, so this write may fail without a clean-up.
+    // An unlisted enrolment is useless, so no cleanup is needed if this write fails.
     await changeEnrolments(estate, input.principal, service.id, (latest) => {
       checkRoom(latest);
       return [...latest.enrolmentIds, view.id];
@@ -118,7 +119,8 @@ export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
       const { id, enrolmentIds } = await services.find(input);
       if (!enrolmentIds.includes(params.sid))
         throw new ColonnadeError('not_found', 'the service has no such enrolment');
-      // The KMS first: when the second step fails, the identity is dead already and the call can be repeated.
+      // Revoke in crypto-kms first. If the second step fails, the identity is already invalid and the call can be
+      // retried.
       await kms.revokeIdentity(principal, params.sid, call);
       await changeEnrolments(estate, principal, id, (latest) =>
         latest.enrolmentIds.filter((one) => one !== params.sid),
@@ -147,5 +149,5 @@ function changeEnrolments(
 function checkRoom({ enrolmentIds }: ServiceRecord): void {
   const most = LIMITS.enrolmentsPerService;
   if (enrolmentIds.length < most) return;
-  throw new ColonnadeError('conflict', `a service has at most ${most} enrolments: delete one first`);
+  throw new ColonnadeError('conflict', `a service can have at most ${most} enrolments: delete one first`);
 }

@@ -13,7 +13,7 @@ import {
 import { findOwnMinion, requireIdentity } from './identity.ts';
 import type { Parts } from './parts.ts';
 
-/** Files between minions. A master uploads for its own minions, and reads for its own minions. */
+/** Routes for sharing files between minions. A master uploads and downloads on behalf of its own minions only. */
 export function sharedFileRoutes({ estate, kms, bus }: Parts): readonly Route[] {
   const actFor = async (
     id: string,

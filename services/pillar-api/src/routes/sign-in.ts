@@ -6,10 +6,10 @@ import { endSignIns, signIn } from '../identity/sign-ins.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 
-/** The pause between two polls where the issuer names none (RFC 8628), seconds. */
+/** The polling interval to use if the issuer does not specify one (RFC 8628). */
 const DEVICE_INTERVAL_S = 5;
 
-/** Sign-in of people and of CI jobs. */
+/** Sign-in routes for people and CI jobs. */
 export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
   const { signInSettings: settings } = parts;
   const rates = createRateLimiter({ perMinute: LIMITS.signInsPerMinute, burst: LIMITS.signInsPerMinute });
@@ -39,7 +39,10 @@ export function signInRoutes(parts: Parts): readonly (Route | OpenRoute)[] {
     }),
     implement('DELETE /sign-in', async ({ principal, call }) => {
       if (principal.signIn === undefined)
-        throw new ColonnadeError('conflict', 'this token is no sign-in: an admin deletes or revokes it');
+        throw new ColonnadeError(
+          'conflict',
+          'this token is not a sign-in: ask an admin to delete or revoke it',
+        );
       await endSignIns(parts, principal, [principal.signIn], call);
       return {};
     }),
@@ -60,7 +63,7 @@ function relyingPartyOf({ relyingParty }: Parts) {
   return relyingParty;
 }
 
-/** A job brings its token. A person's ID token is never taken from the caller, only from the issuer. */
+/** A CI job supplies its own token. A person's ID token is accepted only from the issuer, never from the caller. */
 async function proofOf(parts: Parts, body: Decoded<'POST /sign-in', 'body'>) {
   const { token, callback_url, device_code = '', verifier = '' } = body;
   if (token !== undefined) return token;

@@ -20,7 +20,7 @@ export function requireSubscriber(service: Omit<ServiceRecord, 'tick'>): Subscri
   );
 }
 
-/** What each service receives. */
+/** Routes for subscriptions, which define the events that each service receives. */
 export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
   const show = (subscriber: Subscriber, { resumes = false } = {}) =>
@@ -65,7 +65,7 @@ export function subscriptionRoutes({ estate, bus, subscriptions, config }: Parts
   ];
 }
 
-/** The events that a subscriber did not take. */
+/** Routes for the events that a subscriber failed to accept. */
 export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Route[] {
   const services = serviceRecords(estate);
   const forEachLetter =
@@ -98,7 +98,10 @@ export function deadLetterRoutes({ estate, subscriptions }: Parts): readonly Rou
   ];
 }
 
-/** One dead letter, or all that are there now: a replayed event may soon be a dead letter again. */
+/**
+ * Yields one dead letter, or all that exist right now. The count is fixed up front, because a replayed event may soon
+ * become a dead letter again.
+ */
 async function* chosenLetters(inbox: Inbox, number: number | undefined): AsyncGenerator<StoredMessage[]> {
   if (number !== undefined) {
     const page = await inbox.readDead(number - 1, 1);

@@ -15,7 +15,10 @@ import { viewTask } from './views.ts';
 
 type NamedPillar = { pid: string; name: string; is_secret: boolean };
 
-/** Tasks: made of a template for some minions, with pillars that are theirs as long as the task lives. */
+/**
+ * Routes for tasks. A task is created from a template for a set of minions, which receive its pillars while it is
+ * active.
+ */
 export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Parts): readonly Route[] {
   const tasks = recordsOf(estate, {
     what: 'task',
@@ -46,7 +49,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
             });
           return { result, kept };
         },
-        // As it was made, whatever became of it since.
+        // Return the task as it was created, even if it has changed since.
         async (kept, tick) => {
           const { id, pillars } = toPlain(kept) as { id: string; pillars: NamedPillar[] };
           const task = await tasks.find({ ...input, params: { task_id: id } });
@@ -74,7 +77,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
       const pillars = visible.map(({ pid, name, isSecret }) => ({ pid, name, is_secret: isSecret }));
       return { body: { ...viewTask(task, await estate.incarnation(), Date.now()), pillars } };
     }),
-    // Forwards only, so If-Match may be left out.
+    // A task's state only moves forward, so If-Match is optional.
     implement('POST /tasks/:task_id/state', async (input) => {
       const { principal, conditions, body } = input;
       const task = await tasks.find(input);
@@ -92,7 +95,7 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
       const changed = { state, endedAtMs, updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
       return { body: viewTask({ ...task, ...changed }, clock.incarnation, atMs) };
     }),
-    // Takes its pillars with it.
+    // Also deletes the task's pillars.
     implement(
       'DELETE /tasks/:task_id',
       tasks.remove(async (task) => {
@@ -109,8 +112,8 @@ export function taskRoutes({ estate, kms, schemas, idempotency, identities }: Pa
         };
       }),
     ),
-    // The token opens the task's secrets, so it needs the right to reveal them. It reads the template's pillars that
-    // the caller saved.
+    // The token decrypts the task's secrets, so the caller needs the permission to reveal them. It can also read the
+    // defaults that the caller saved for the template.
     implement('POST /tasks/:task_id/token', async (input) => {
       const { principal, call } = input;
       const task = await tasks.find(input);

@@ -14,8 +14,8 @@ import type { Parts } from './parts.ts';
 import { viewPillar, viewTemplate } from './views.ts';
 
 /**
- * Task templates: a name and a JSON Schema, which says what a task's pillars must be like; and what each user saved as
- * defaults for one.
+ * Routes for task templates and the defaults that each user saves for them. A template is a name and a JSON Schema that
+ * a task's pillars must match.
  */
 export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): readonly Route[] {
   const templates = recordsOf(estate, {
@@ -92,7 +92,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
         };
       }),
     ),
-    // Takes everybody's defaults of the template with it.
+    // Also deletes every user's defaults for the template.
     implement(
       'DELETE /tasks/templates/:tpl_id',
       templates.remove(async (template) => {
@@ -125,7 +125,7 @@ export function templateRoutes({ estate, kms, schemas, idempotency }: Parts): re
         throw new ColonnadeError('not_found', 'there is no such template', missing('template'));
       return { body: await viewSaved(principal, tpl_id) };
     }),
-    // Sets those named, removes those listed, in one transaction. They are the caller's own, so there is no If-Match.
+    // Sets and removes defaults in one transaction. They belong to the caller, so If-Match is not needed.
     implement('PUT /tasks/template/:tpl_id/defaults', async (input) => {
       const { principal, body } = input;
       const { id } = await templates.find({ ...input, permission: 'estate:read' });

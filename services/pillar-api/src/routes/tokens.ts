@@ -23,7 +23,10 @@ import { endSignIns } from '../identity/sign-ins.ts';
 import type { Parts } from './parts.ts';
 import { viewToken } from './views.ts';
 
-/** API tokens. Only hashes are kept here; crypto-kms keeps the grant keys of those that may reveal or administer. */
+/**
+ * Routes for API tokens. The store keeps only their hashes, and crypto-kms keeps the grant keys of tokens that may
+ * reveal secrets or administer.
+ */
 export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Route[] {
   return [
     implement('POST /tokens', async ({ principal, body, call }) => {
@@ -61,20 +64,24 @@ export function tokenRoutes({ estate, kms, signInSettings }: Parts): readonly Ro
   ];
 }
 
-/** The list shows a sign-in from an issuer while it lasts. It leaves out a traded one, which ends with its API token. */
+/**
+ * Sign-ins from an issuer are listed until they expire. Traded sign-ins are omitted, because they end with their API
+ * token.
+ */
 function isListed(token: ApiTokenRecord): boolean {
   if (!isSignIn(token)) return !isRevocation(token) && !isRetired(token);
   return token.identity !== undefined && isLive(token, Date.now());
 }
 
-/** How long crypto-kms takes a token that the estate may not know yet, milliseconds. */
+/** How long crypto-kms accepts a token that may not be in the estate yet. */
 const PROVISIONAL_MS = 60_000;
 const CLEAN_UP_MS = 2000;
 
 /**
- * Writes to the KMS for one minute, then to the estate, then to the KMS for good. So a token in the estate can do all
- * that its roles allow. A token that never reached the estate, because a step failed, soon expires in the KMS. It must
- * not count as an admin there, or the KMS would not take the bootstrap token back when no other admin is left.
+ * Registers the token with crypto-kms for one minute, writes it to the estate, and then registers it for its full
+ * lifetime. This way, a token in the estate can do everything its roles allow, and one that never got there soon
+ * expires in crypto-kms. Otherwise it could count as an admin there, and crypto-kms would not accept the bootstrap
+ * token again when no other admin is left.
  */
 async function makeToken(
   { estate, kms }: Pick<Parts, 'estate' | 'kms'>,
@@ -104,7 +111,7 @@ async function makeToken(
     written = (await write({ kind: 'token.put', expect: 'absent', record })).clock;
     if (expiresAtMs !== record.expiresAtMs) await register(record.expiresAtMs);
   } catch (thrown) {
-    // Tries to clean up, with a budget of its own, since the request's may be used up. A leftover expires by itself,
+    // Try to clean up with a fresh time budget, since the request's may be spent. Anything left over expires by itself,
     // and its token was never shown.
     if (readerRights(record).length > 0) {
       const time = restartCall(CLEAN_UP_MS, call);
@@ -117,9 +124,10 @@ async function makeToken(
 }
 
 /**
- * Deletes the token in the KMS before the estate, so that a stolen token cannot reveal after its record is gone. If the
- * KMS does not answer, the record stays and the call can be repeated. For an admin's token, the estate first notes its
- * end. So when two admins delete each other's tokens at once, one is refused before the KMS forgets both.
+ * Deletes the token from crypto-kms before the estate, so that a stolen token cannot reveal secrets after its record is
+ * gone. If crypto-kms does not respond, the record stays and the call can be retried. An admin token is first expired
+ * in the estate, so that when two admins delete each other's tokens at once, one of them is refused before crypto-kms
+ * forgets both.
  */
 async function deleteToken(
   { estate, kms, signInSettings }: Pick<Parts, 'estate' | 'kms' | 'signInSettings'>,
@@ -141,8 +149,8 @@ async function deleteToken(
 }
 
 /**
- * Without an admin, no new admin token could be made. Only the token of this request is surely in somebody's hands,
- * since the answer with another may have been lost. So this one must stay.
+ * Requires that the caller's own admin token survives, because only an admin can create another. It is the only token
+ * that somebody is known to hold: the response that carried any other may have been lost.
  */
 function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
   if (principal.tokenId === undefined) {
@@ -152,13 +160,16 @@ function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
     );
   }
   if (token.id === principal.tokenId) {
-    const how = 'create another admin token, and delete this one with it';
+    const how = 'create another admin token and use it to delete this one';
     throw new ColonnadeError('conflict', `an admin token cannot delete itself: ${how}`);
   }
   return { kind: 'token.requireAdmin', id: principal.tokenId };
 }
 
-/** A signed-in admin has no token that stays. Without any, the next start would bring the bootstrap token back. */
+/**
+ * A signed-in admin has no permanent token, so some other admin token must remain. Otherwise the next start would bring
+ * back the bootstrap token.
+ */
 async function keepAnyAdmin(estate: Estate, token: ApiTokenRecord): Promise<Bookkeeping> {
   const tokens = await estate.store.listTokens();
   const other = tokens.find((one) => one.id !== token.id && isLiveAdmin(one, Date.now()));

@@ -13,10 +13,10 @@ import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 import { requireDeletable } from './pillars.ts';
 
-/** A request leaves this much of its time for its answer, milliseconds. */
+/** The part of a request's time budget that is reserved for sending the response. */
 const ANSWER_MS = 500;
 
-/** The history of pillars, also of those that are gone: what there was, what differs, and its end. */
+/** Routes that list, compare and purge the versions of pillars, including deleted ones. */
 export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
   return [
     implement('GET /pillars/:pid/versions', async ({ principal, permission, params: { pid }, query }) => {
@@ -52,13 +52,13 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
       for (const version of [from, to]) await requireOn(principal, permission, version);
       return { body: viewDiff(from, to) };
     }),
-    // Purges old values that should never have been stored in the clear. The present value stays, so there is no event.
+    // Purges old values that should never have been stored unencrypted. The current value stays, so there is no event.
     implement('POST /pillars/:pid/purge-history', async ({ actor, params: { pid } }) => {
       const mutations = [{ kind: 'pillar.purgeHistory', pid }] as const;
       await estate.submit({ door: 'settings', actor, mutations });
       return {};
     }),
-    // Nothing brings it back, and on SQLite the file is rewritten before the answer.
+    // This cannot be undone. On SQLite, the file is rewritten before the response is sent.
     implement('POST /pillars/:pid/purge', async ({ principal, actor, params: { pid }, conditions }) => {
       const last = await estate.store.getVersion(pid);
       if (last === undefined) throw noPillar();
@@ -78,7 +78,7 @@ export function versionRoutes({ estate, retention }: Parts): readonly Route[] {
     implement('GET /history/deleted', async ({ principal, permission, query }) => {
       const { rows, next } = await fillPage<PillarVersion, string>(
         pageOptions(query),
-        // Other requests get their turn between two slices of the history.
+        // Yield between slices of the history so that other requests can run.
         (page) => setImmediate().then(() => estate.store.listDeleted({ name: query.name }, page)),
         await selectOn(principal, permission),
         ({ pid }) => pid,
@@ -107,7 +107,7 @@ async function readVersions(
   pid: string,
   page: { after: number | undefined; limit: number; newestFirst: boolean },
 ) {
-  // One more than the page, which only says whether there is a next one.
+  // Fetch one extra row to find out whether there is a next page.
   const found = await store.listVersions(pid, { ...page, limit: page.limit + 1 });
   const rows = found.slice(0, page.limit);
   return { rows, next: found.length > page.limit ? rows.at(-1)?.tick : undefined };
@@ -123,7 +123,7 @@ function readTick(after: string | undefined): number | undefined {
   );
 }
 
-/** @throws ColonnadeError `unprocessable`: it never was, or the retention has removed it */
+/** @throws ColonnadeError `unprocessable` if the version never existed or retention has removed it */
 export async function findVersion(
   store: Pick<EstateStore, 'getVersion'>,
   pid: string,
@@ -132,10 +132,10 @@ export async function findVersion(
 ): Promise<PillarVersion> {
   const version = await store.getVersion(pid, tick);
   if (version !== undefined) return version;
-  throw new ColonnadeError('unprocessable', `${field}: the pillar has no version of this clock`, { field });
+  throw new ColonnadeError('unprocessable', `${field}: the pillar has no version with this clock`, { field });
 }
 
-/** A version as answers show it: a secret masked, a purged value as null. */
+/** Formats a version for a response, with secrets masked and a purged value as null. */
 export function viewVersion(version: PillarVersion) {
   return {
     op: version.op,
@@ -154,8 +154,8 @@ export function viewVersion(version: PillarVersion) {
 }
 
 /**
- * For a secret, the diff only says whether the sealed form is the same. A value that was sealed anew counts as changed,
- * because comparing plaintexts would let a caller guess them.
+ * For a secret, the diff says only whether the ciphertext is the same. A re-encrypted value counts as changed, because
+ * comparing plaintexts would let a caller guess them.
  */
 function viewDiff(from: PillarVersion, to: PillarVersion) {
   const { value: _from, outline: earlier, ...before } = viewVersion(from);

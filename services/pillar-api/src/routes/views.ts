@@ -37,7 +37,7 @@ import { typesOf } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
 import { viewIdentityBlock } from '../tasks/identity-block.ts';
 
-// What each record looks like in an answer.
+// Converts stored records to the form that responses use.
 
 export function viewPillar(pillar: PillarRecord, incarnation: string): PillarView {
   return {
@@ -137,7 +137,7 @@ export function viewRevocation(record: Omit<ApiTokenRecord, 'tick'>): z.output<t
   };
 }
 
-/** @param use values stored under each kid */
+/** @param use the number of values stored under each kid */
 export function viewKeyVersion(
   key: { name: string; min_version: number },
   one: z.output<typeof zKeyVersion>,
@@ -187,7 +187,7 @@ export function viewTemplate(template: TemplateRecord, incarnation: string): z.o
   return { id, name, schema, ...viewWritten(template), clock: tick, etag: etagOf(id, incarnation, tick) };
 }
 
-/** @param nowMs decides whether it is live */
+/** @param nowMs the time used to decide whether the task is still active */
 export function viewTask(task: TaskRecord, incarnation: string, nowMs: number): z.output<typeof zTaskView> {
   const { id, state, expiresAtMs, endedAtMs, tick } = task;
   return {

@@ -5,7 +5,10 @@ import { ColonnadeError, decode, encode, int, LIMITS, zValue } from '@colonnade/
 import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { z } from 'zod';
 
-/** One message lists all files of a source, so one conditional write keeps its quota and the order of its uploads. */
+/**
+ * All of a source's files are listed in one message, so a single conditional write enforces its quota and the order of
+ * its uploads.
+ */
 
 type Stream = Bus['sharedFiles'];
 export type Minion = { master: string; id: string };
@@ -18,7 +21,7 @@ const zFile = z.object({
   fingerprint: z.string(),
   signedAtMs: int(),
   expiresAtMs: int(),
-  /** Sealed by crypto-kms for the target. */
+  /** The file's key, encrypted by crypto-kms for the target. */
   key: zValue,
   /** Absent until the upload is finished. */
   mac: z.string().optional(),
@@ -29,15 +32,15 @@ export type SharedFile = z.infer<typeof zFile>;
 const TRIES = 10;
 const BACKOFF: Backoff = { firstMs: 10, maxMs: 160, jitter: [0, 1] };
 
-/** The files of a source that have not expired. */
+/** Returns a source's unexpired files. */
 export async function readFiles(stream: Stream, source: Minion): Promise<SharedFile[]> {
   return (await readList(stream, source)).files.filter(isLive);
 }
 
 /**
- * Replaces the list of a source, and frees the pieces of the files that leave it.
- * @param change gets expired files too while their signature could be replayed; may run several times
- * @throws ColonnadeError what `change` throws; `overloaded`
+ * Replaces a source's file list, and frees the pieces of the files removed from it.
+ * @param change may run several times, and also receives expired files whose signature could still be replayed
+ * @throws ColonnadeError `overloaded`, or whatever `change` throws
  */
 export async function changeFiles(
   stream: Stream,
@@ -49,13 +52,13 @@ export async function changeFiles(
     const next = change(files);
     if (await stream.put(listKey(source), encode(zFiles, next), Math.max(...next.map(keepUntilMs)), seq)) {
       const gone = files.filter(({ id }) => !next.some((file) => file.id === id));
-      // Pieces that stay expire by themselves.
+      // Ignore failures, because leftover pieces expire by themselves.
       await Promise.allSettled(gone.map((file) => freePieces(stream, file)));
       return;
     }
     await sleep(backoffMs(tries + 1, BACKOFF));
   }
-  throw new ColonnadeError('overloaded', 'this minion shares too many files at once: try again');
+  throw new ColonnadeError('overloaded', 'this minion is sharing too many files at once: try again');
 }
 
 async function readList(stream: Stream, source: Minion) {
@@ -64,7 +67,7 @@ async function readList(stream: Stream, source: Minion) {
   return { seq: found?.seq ?? 0, files: files.filter((file) => keepUntilMs(file) > Date.now()) };
 }
 
-/** Nobody may delete from a stream, but a message replaces the one before. */
+/** Deleting from the stream is not allowed, so overwrite each piece with an empty message. */
 async function freePieces(stream: Stream, { id }: SharedFile): Promise<void> {
   const stored = await stream.list(`piece.${id}`);
   await Promise.all(stored.map((index) => stream.put(`piece.${id}.${index}`, new Uint8Array(), 0)));

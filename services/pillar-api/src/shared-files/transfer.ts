@@ -14,16 +14,17 @@ import type { Kms } from '../kms/kms.ts';
 import { toWire } from '../kms/kms-check.ts';
 import { changeFiles, isLive, isSameFile, type Minion, readFiles, type SharedFile } from './file-list.ts';
 
-/** A request of a master for one of its own minions. `token` is the master's identity. */
+/** A request that a master makes on behalf of one of its minions. `token` is the master's identity token. */
 export type Transfer = { stream: Bus['sharedFiles']; kms: Kms; call: Call; minion: Minion; token: string };
 
 /** Bytes that AES-GCM adds to a piece. */
 const TAG_BYTES = 16;
 
 /**
- * Makes room and a key for a file. There is no key if the same file is there, with more than half of its time left.
- * After a rotation the file is uploaded again: a rewrap would keep a file key that may have leaked.
- * @throws ColonnadeError `unprocessable` (expired) | `conflict` (replayed, over the quota)
+ * Reserves space for a file and creates its key. No key is returned if the same file is already stored and has more
+ * than half of its lifetime left. After a key rotation the file is uploaded again, because a rewrap would keep a file
+ * key that may have leaked.
+ * @throws ColonnadeError `unprocessable` (expired) | `conflict` (replayed, or over the quota)
  */
 export async function beginUpload(
   { stream, kms, call, minion }: Transfer,
@@ -41,7 +42,7 @@ export async function beginUpload(
     expiresAtMs: signedAtMs + ttlMs,
   };
   if (Math.abs(Date.now() - signedAtMs) > LIMITS.sharedFileSignatureMs || draft.expiresAtMs <= Date.now())
-    throw new ColonnadeError('unprocessable', 'the request has expired: check the clock of the minion');
+    throw new ColonnadeError('unprocessable', "the request has expired: check the minion's clock");
   const there = (await readFiles(stream, minion)).find((one) => isSameFile(one, draft) && isFinished(one));
   const isSame = there?.fingerprint === fingerprint && there.expiresAtMs - there.signedAtMs === ttlMs;
   const key = randomBytes(32).toString('base64');
@@ -53,7 +54,7 @@ export async function beginUpload(
       throw new ColonnadeError('conflict', 'the request is replayed, or older than the stored file');
     const others = files.filter((one) => !isSameFile(one, file));
     checkQuota([...others, file]);
-    // The version before stays readable until this one is whole.
+    // The previous version stays readable until this upload is complete.
     return [...others, ...files.filter((one) => isSameFile(one, file) && isFinished(one)), file];
   });
   return { file, key };
@@ -63,7 +64,7 @@ function checkQuota(files: readonly SharedFile[]): void {
   const bytes = files.filter(isLive).reduce((sum, { size }) => sum + size, 0);
   if (files.length <= LIMITS.sharedFilesPerMinion && bytes <= LIMITS.sharedFilesPerMinionBytes) return;
   const most = `${LIMITS.sharedFilesPerMinion} files and ${LIMITS.sharedFilesPerMinionBytes / 2 ** 20} MiB`;
-  throw new ColonnadeError('conflict', `a minion shares at most ${most}: wait until some expire`);
+  throw new ColonnadeError('conflict', `a minion can share at most ${most}: wait until some expire`);
 }
 
 /** Stores a piece of the minion's own upload. @throws ColonnadeError `not_found` | `unprocessable` (wrong size) */
@@ -76,7 +77,7 @@ export async function putPiece(
   const { size, expiresAtMs } = findUpload(await readFiles(stream, minion), id);
   const expected = Math.min(LIMITS.sharedFilePieceBytes, size - index * LIMITS.sharedFilePieceBytes);
   if (expected <= 0 || data.length !== expected + TAG_BYTES)
-    throw new ColonnadeError('unprocessable', `piece ${index} does not fit the size of the file`);
+    throw new ColonnadeError('unprocessable', `piece ${index} does not match the size of the file`);
   await stream.put(`piece.${id}.${index}`, data, expiresAtMs);
 }
 
@@ -95,18 +96,25 @@ export async function finishUpload({ stream, minion }: Transfer, id: string, mac
   });
 }
 
-/** A file for the minion, with its key. crypto-kms itself checks whose minion that is. @throws ColonnadeError `not_found` */
+/**
+ * Returns a file shared with the minion, along with its key. crypto-kms checks for itself that the minion belongs to
+ * the master.
+ * @throws ColonnadeError `not_found`
+ */
 export async function openFile(transfer: Transfer, wanted: WantedFile) {
   const { kms, token, call } = transfer;
   const { source, file } = await findShared(transfer, wanted);
   const items = [{ context: toWire(keyContext(source, file)), enc: file.key }];
   const [opened] = (await kms.openForWorkload({ token, items }, call)).items;
   if (opened?.ok) return { id: file.id, size: file.size, mac: file.mac, key: String(opened.result) };
-  const why = `crypto-kms cannot decrypt the key of the file (${opened?.error.code}): send it again from its source`;
+  const why = `crypto-kms cannot decrypt the file's key (${opened?.error.code}): send it again from its source`;
   throw new ColonnadeError('kms_refused', why);
 }
 
-/** An encrypted piece of a file for the minion. @throws ColonnadeError `not_found` */
+/**
+ * Returns one encrypted piece of a file shared with the minion.
+ * @throws ColonnadeError `not_found`
+ */
 export async function readPiece(
   transfer: Transfer,
   wanted: WantedFile,
@@ -116,10 +124,7 @@ export async function readPiece(
   const { file } = await findShared(transfer, wanted);
   const piece = file.id === id ? await transfer.stream.get(`piece.${id}.${index}`) : undefined;
   if (piece?.data.length) return Buffer.from(piece.data);
-  throw new ColonnadeError(
-    'not_found',
-    'there is no such piece; if the file was replaced meanwhile, try again',
-  );
+  throw new ColonnadeError('not_found', 'there is no such piece; if the file was just replaced, try again');
 }
 
 async function findShared({ stream, minion: target }: Transfer, wanted: WantedFile) {
@@ -147,7 +152,10 @@ function isFinished(file: SharedFile): file is SharedFile & { mac: string } {
   return file.mac !== undefined;
 }
 
-/** The key opens only for this target, source, name and end, even if somebody rewrites the stream. */
+/**
+ * Binds the key to this target, source, name and expiry, so that rewriting the stream cannot make it decrypt for any
+ * other.
+ */
 function keyContext(source: Minion, { target, name, expiresAtMs }: Omit<SharedFile, 'key'>) {
   const bound = hash('sha256', [source.master, source.id, name, expiresAtMs].join('/'));
   return { ...minionTarget(target.id, target.master), name: `sharedfile/${bound}` };

@@ -34,9 +34,9 @@ type TaskDrafts = {
 };
 
 /**
- * A task with its pillars, and, when asked for, the same values as the caller's
- * defaults of the template; all for one transaction. Each secret is sealed anew for each place it is kept in.
- * @throws ColonnadeError `unprocessable` | `value_invalid` | `forbidden` | of crypto-kms
+ * Prepares one transaction that creates a task and its pillars and, if requested, saves the same values as the caller's
+ * defaults for the template. A secret is encrypted separately for each place where it is stored.
+ * @throws ColonnadeError `unprocessable` | `value_invalid` | `forbidden` | any crypto-kms error
  */
 export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: number): Promise<TaskDrafts> {
   const { body, principal } = asked;
@@ -67,7 +67,10 @@ export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: numbe
   return drafts;
 }
 
-/** A token for the minions decrypts the task's secrets, so its creator needs the right to reveal them. */
+/**
+ * The token delivered to the minions decrypts the task's secrets, so the task's creator needs the permission to reveal
+ * them.
+ */
 async function permitDelivery(
   kms: Kms,
   { principal, body, call }: Asked,
@@ -98,12 +101,15 @@ function draftOf(body: TaskCreate, id: string, nowMs: number): TaskDraft {
   };
 }
 
-/** Ids in the order they were made, so that lists are too. */
+/** IDs start with the time, so that lists are in order of creation. */
 function newTaskId(nowMs: number): string {
   return `${nowMs.toString(16).padStart(12, '0')}-${randomBytes(10).toString('hex')}`;
 }
 
-/** The values that the caller saved before. Secrets are opened with the caller's grant, only to be sealed again. */
+/**
+ * Reads the caller's saved defaults. Secrets are decrypted with the caller's grant, only to be encrypted again for the
+ * task.
+ */
 async function takeDefaults(
   deps: CreateTaskDeps,
   asked: Asked,
@@ -115,7 +121,7 @@ async function takeDefaults(
   const taken: NamedValue[] = [];
   for (const [at, name] of names.entries()) {
     const pillar = saved.find((one) => one.name === name);
-    if (pillar === undefined) throw refuse(`from_defaults.${at}`, 'the caller saved no such default');
+    if (pillar === undefined) throw refuse(`from_defaults.${at}`, 'you have no such saved default');
     await requireOn(asked.principal, 'estate:read', pillar);
     if (!pillar.isSecret) {
       taken.push({ name, value: pillar.value });
@@ -154,7 +160,10 @@ async function checkValues(
   );
 }
 
-/** The names of a secret's keys are secret too, and a fault's text may hold one. */
+/**
+ * Hides the details of a schema error inside a secret, because they may contain the secret's keys, which are secret
+ * too.
+ */
 function tell(path: string, message: string, secrets: ReadonlySet<string>): string {
   const [, first = ''] = path.split('/');
   const name = first.replaceAll('~1', '/').replaceAll('~0', '~');

@@ -6,10 +6,10 @@ import { deliveryOf } from './identity-block.ts';
 
 type Store = Pick<EstateStore, 'getTask' | 'listTasks' | 'getMinion' | 'listMinions' | 'listCollections'>;
 
-/** The living tasks whose token goes to minions of this master, with those minions. */
+/** Lists the active tasks that deliver a token to this master's minions, along with those minions. */
 export async function listDeliveries(store: Store, master: string) {
   const found = new Map<string, string[]>();
-  // In this order, a task that starts running meanwhile is not missed.
+  // Read the states in this order, so that a task that starts running in between is not missed.
   for (const state of ['created', 'running'] as const) {
     for await (const task of everyRow((page) => store.listTasks({ state }, page))) {
       const minions = await receiversOf(store, task, master);
@@ -19,7 +19,10 @@ export async function listDeliveries(store: Store, master: string) {
   return [...found].map(([id, minions]) => ({ id, minions }));
 }
 
-/** What crypto-kms needs to give this master a token of a task. @throws ColonnadeError `not_found` */
+/**
+ * Returns the details that crypto-kms needs to issue a task's token to this master.
+ * @throws ColonnadeError `not_found`
+ */
 export async function findDelivery(store: Store, master: string, id: string) {
   const task = await store.getTask(id);
   const delivery = task && deliveryOf(task);

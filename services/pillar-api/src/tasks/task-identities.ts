@@ -15,11 +15,11 @@ import type { Kms } from '../kms/kms.ts';
 import type { Events } from '../telemetry.ts';
 import type { TaskStates } from './task-states.ts';
 
-/** The identity a task has from its making on. */
+/** Issues the identity that a task gets when it is created. */
 export type TaskIdentities = {
   /**
-   * @returns the identity, or the reason why the task's creator cannot have one; the master then reads the task's
-   * pillars
+   * @returns the identity, or the reason that the task's creator cannot have one, in which case the master reads the
+   * task's pillars instead
    */
   issue(principal: Principal, task: string, call: Call): Promise<Issued>;
 };
@@ -36,7 +36,7 @@ export function createTaskIdentities(parts: {
   return {
     async issue(principal, id, call) {
       const task = await store.getTask(id);
-      if (task === undefined) return without(new ColonnadeError('not_found', 'the task is gone'));
+      if (task === undefined) return without(new ColonnadeError('not_found', 'the task no longer exists'));
       const [issued] = await Promise.all([issueTo(kms, principal, task, call), taskStates.announce(task)]);
       if (!(issued instanceof ColonnadeError)) return { identity: issued, identity_refused: null };
       events.taskWithoutIdentity({ task: id, code: issued.code });
@@ -49,7 +49,7 @@ function without({ code, message: detail }: ColonnadeError): Issued {
   return { identity: null, identity_refused: { code, detail } };
 }
 
-/** The identity opens all of the task's secrets, so it needs the same right as a further token of the task. */
+/** The identity decrypts all of the task's secrets, so it needs the same permission as any other token for the task. */
 async function issueTo(
   kms: Pick<Kms, 'issueTask'>,
   principal: Principal,
@@ -68,7 +68,7 @@ async function issueTo(
 
 type IdentityToken = z.output<typeof zIdentityToken>;
 
-/** Has crypto-kms issue a task's identity with the caller's grant. The caller becomes its owner. */
+/** Asks crypto-kms to issue a task's identity, using the caller's grant. The caller becomes its owner. */
 export async function issueTaskToken(
   kms: Pick<Kms, 'issueTask'>,
   principal: Pick<Principal, 'granted'>,
@@ -78,7 +78,7 @@ export async function issueTaskToken(
   return viewIssued(await kms.issueTask(principal, { task: task.id, template: task.templateId }, call));
 }
 
-/** What crypto-kms made, as HTTP shows it. */
+/** Formats a token issued by crypto-kms for an HTTP response. */
 export function viewIssued(issued: { token: string; jti: string; expires_at_ms: number }): IdentityToken {
   return { token: issued.token, jti: issued.jti, expires_at: viewTime(issued.expires_at_ms) };
 }

@@ -22,23 +22,29 @@ export type TaskStatesOptions = {
   onFault: (error: unknown) => void;
 };
 
-/** Tells services that do not read the estate which tasks live. */
+/** Publishes which tasks are active, for services that do not read the estate. */
 export type TaskStates = {
-  /** One round of the job: writes the entries that have changed, and then a beat. @throws ColonnadeError of the store or the bus */
+  /**
+   * Runs one round of the job, which writes the changed entries and then a heartbeat.
+   * @throws ColonnadeError if the store or the bus fails
+   */
   publish(): Promise<void>;
-  /** Writes the entry of a new task, so that its token works at once. Never rejects: the next round writes the entry too. */
+  /**
+   * Writes a new task's entry, so that its token works right away. Never rejects, because the next round writes the
+   * entry too.
+   */
   announce(task: Pick<TaskRecord, 'id' | 'expiresAtMs'>): Promise<void>;
 };
 
-/** An ended task stays in the bucket longer than any process can be late with its older state. */
+/** An ended task stays in the bucket long enough that no delayed process can write its older state back. */
 const ENDED_KEEP_S = 3600;
 const PAGE = 500;
 const MINUTE_MS = 60_000;
 
 /**
- * Writes the bucket of task states. Every process on the store does, without a lease: an entry that says "lives" is only
- * ever made where there is none, and one that says "ended" replaces any, so no order of writers brings an ended task
- * back. A beat after each round says that everything known by then is written.
+ * Writes the bucket of task states. Every process does this without a lease. That is safe because a "live" entry is
+ * written only if there is no entry yet, while an "ended" entry replaces any other, so no order of writes can revive an
+ * ended task. The heartbeat after each round signals that everything known by then has been written.
  */
 export function createTaskStates(options: TaskStatesOptions): TaskStates {
   const state: State = { since: undefined, unwritten: [] };
@@ -49,9 +55,9 @@ export function createTaskStates(options: TaskStatesOptions): TaskStates {
 }
 
 type State = {
-  /** The clock up to which all is written; undefined: nothing is known. */
+  /** The clock up to which everything has been written. Undefined until the first round completes. */
   since: { incarnation: string; tick: number } | undefined;
-  /** Tasks up to that clock whose entry failed all the same. */
+  /** The exceptions: tasks up to that clock whose entries failed to write. */
   unwritten: readonly string[];
 };
 
@@ -69,15 +75,16 @@ async function publishChanges(options: TaskStatesOptions, state: State): Promise
 }
 
 type Attempts = {
-  /** The tasks whose entry was not written, with the error. */
+  /** The tasks whose entries could not be written, each with its error. */
   failed: ReadonlyMap<string, unknown>;
   /**
-   * @throws the error of two failed attempts in a row: the bus is away, and every further attempt would wait for it too
+   * @throws on the second failure in a row, which suggests that the bus is down and every further attempt would also
+   * wait for it
    */
   run(id: string, write: () => Promise<void>): Promise<void>;
 };
 
-/** One entry that fails is left for the next round, and keeps none of the others from being written. */
+/** A failed entry is left for the next round and does not block the others. */
 function createAttempts(): Attempts {
   const failed = new Map<string, unknown>();
   let hasJustFailed = false;
@@ -108,7 +115,7 @@ async function writeChanged(
   }
 }
 
-/** Only the store says what a task is now. */
+/** Rereads the task, because only the store knows its current state. */
 async function writeTask(options: TaskStatesOptions, id: string): Promise<void> {
   const task = await options.store.getTask(id);
   if (task === undefined || !isLive(task, options)) await putEnded(options, id);
@@ -116,8 +123,8 @@ async function writeTask(options: TaskStatesOptions, id: string): Promise<void> 
 }
 
 /**
- * Writes all living tasks, and ends every other task that the bucket calls alive, since a restored store may be older
- * than the bucket.
+ * Writes every active task, and ends any other task that the bucket shows as active, because a restored store may be
+ * older than the bucket.
  */
 async function writeAll(options: TaskStatesOptions, attempts: Attempts): Promise<void> {
   const { store, bus } = options;
@@ -136,7 +143,7 @@ async function writeAll(options: TaskStatesOptions, attempts: Attempts): Promise
   for (const { subject, payload } of await bus.readEntries(TASK_STATES_STREAM, 0)) {
     const id = taskOfSubject(subject);
     if (id === undefined || live.has(id) || !decode(zTaskEntry, payload).live) continue;
-    // It may have been made since the list was read.
+    // Reread the task, because it may have been created after the list was read.
     await attempts.run(id, () => writeTask(options, id));
   }
 }
@@ -150,8 +157,7 @@ async function putLive(
   { id, expiresAtMs }: Pick<TaskRecord, 'id' | 'expiresAtMs'>,
 ): Promise<void> {
   const entry = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: expiresAtMs ?? null });
-  // The entry of a task with an expiry expires by itself: ENDED_KEEP_S after the task, plus a minute since clocks
-  // differ.
+  // If the task has an expiry, its entry expires ENDED_KEEP_S later, plus a minute for clock skew.
   const ttlS =
     expiresAtMs === undefined
       ? {}

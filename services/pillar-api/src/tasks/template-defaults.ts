@@ -10,7 +10,7 @@ import { sealForStore } from '../secrets/seal.ts';
 
 type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
 
-/** All that a user saved for a template, by name. */
+/** Returns a user's saved defaults for a template, sorted by name. */
 export async function readDefaults(
   store: Pick<EstateStore, 'listPillars'>,
   templateId: string,
@@ -23,9 +23,9 @@ export async function readDefaults(
 }
 
 /**
- * What it takes to save these values as a user's defaults of a template. A secret's value is never
- * changed in place, so one that was a secret, or no longer is one, is made anew.
- * @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` (too many) | of crypto-kms
+ * Builds the mutations that save these values as a user's defaults for a template. A secret is never updated in place,
+ * so a default that is currently secret is deleted and recreated.
+ * @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` (too many) | any crypto-kms error
  */
 export async function draftDefaults(
   deps: { store: Pick<EstateStore, 'listPillars'>; kms: Kms },
@@ -63,13 +63,15 @@ export async function draftDefaults(
     mutations.push({ kind: 'pillar.create', record });
   }
   if (before.size <= LIMITS.pillarsPerTask) return mutations;
-  const why = `pillars: a template has at most ${LIMITS.pillarsPerTask} defaults of one user`;
+  const why = `pillars: a template can have at most ${LIMITS.pillarsPerTask} defaults per user`;
   throw new ColonnadeError('unprocessable', why, { field: 'pillars' });
 }
 
-/** Another request saved defaults at the same time, so what this one read is out of date. */
+/** Reports a conflict when another request saved defaults after this one read them. */
 export function asDefaultsRace(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   if (thrown.code !== 'precondition_failed' && thrown.code !== 'already_exists') return thrown;
-  return new ColonnadeError('conflict', 'the defaults have changed meanwhile: try again', { cause: thrown });
+  return new ColonnadeError('conflict', 'another request changed the defaults at the same time: try again', {
+    cause: thrown,
+  });
 }
