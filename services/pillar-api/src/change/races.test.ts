@@ -12,6 +12,7 @@ import { fromPlain } from '@colonnade/value';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { createReferenceCache } from '../effects/reference-cache.ts';
 import { actorNamed, type Change, type Door, type Outcome } from '../estate/change.ts';
+import { readChanges } from '../estate/read-snapshot.ts';
 import { draftSchema } from '../estate/schema-form.ts';
 import { createSchemas } from '../schemas/schemas.ts';
 import { createEstate } from './submit.ts';
@@ -30,6 +31,8 @@ const through = (door: Door, ...mutations: Mutation[]): Change => ({
   actor: actorNamed('ann'),
   mutations,
 });
+
+const lifecycle = { async beforeDeletion() {} };
 
 /** The pillars and schemas that a test may have stored. */
 const pids = new Set<string>();
@@ -77,7 +80,7 @@ async function openEstate(...changes: Change[]) {
   });
   const unused = {
     kms: { listAuthorities: async () => [] },
-    lifecycle: {},
+    lifecycle,
     checkSyntax: async () => {},
     onWritten() {},
     onUnsettled() {},
@@ -240,6 +243,26 @@ test('a change is rebuilt if its record has changed, but not if building it fail
   const refuse = mock.fn(() => Promise.reject(new ColonnadeError('precondition_failed', 'read it again')));
   await assert.rejects(estate.submit(refuse), { code: 'precondition_failed' });
   assert.equal(refuse.mock.callCount(), 1);
+});
+
+test('the deletion hooks run once, even if they write a pillar and the change starts over', async (t) => {
+  await using estate = await openEstate();
+  const hooks = t.mock.method(lifecycle, 'beforeDeletion', async () => {
+    await estate.submit(create('base', `drained-${hooks.mock.callCount()}`, true));
+  });
+  const request = { principal: { sub: 'ann' } } as NonNullable<Change['actor']['request']>;
+  await estate.submit(async () => {
+    const since = (await readChanges(real)).clock.tick;
+    const ending = { mutations: [{ kind: 'scope.requireUnchanged', pillarenv: 'base', since }] } as const;
+    return {
+      ...through('minion', { kind: 'minion.delete', master: 'm', id: 'a', expect: undefined }),
+      actor: { ...actorNamed('ann'), request },
+      events: [{ type: 'minion.deleted', subject: '/masters/m/minions/a', data: null }],
+      proposal: { ending },
+    };
+  });
+  assert.equal(hooks.mock.callCount(), 1);
+  assert.equal(await estate.store.getMinion('m', 'a'), undefined);
 });
 
 test('a minion that already has too many recipes can be renamed', async () => {

@@ -54,6 +54,7 @@ export function createEstate(given: Parts): Estate {
     const isRebuilt = typeof wanted === 'function';
     using turn = new DisposableStack();
     let hasTurn = false;
+    const hooks = { haveRun: false };
     for (let tried = 1; ; tried += 1) {
       const change = isRebuilt ? await wanted() : wanted;
       const outcome = await evaluate(change, isRebuilt || tried === 1);
@@ -65,7 +66,7 @@ export function createEstate(given: Parts): Estate {
         ? { ...outcome, ruled: writeRuled([]) }
         : outcome;
       try {
-        return { change, outcome, written: await pass(change, committed) };
+        return { change, outcome, written: await pass(change, committed, hooks) };
       } catch (thrown) {
         const mayPass = isRebuilt ? isOvertaken(thrown) : mayPassUnchanged(change, committed, thrown);
         if (!mayPass || tried === TRIES || performance.now() > endMs) throw thrown;
@@ -108,10 +109,10 @@ export function createEstate(given: Parts): Estate {
     return tried >= DEFERRING_TRY || count > parts.maxMutations;
   }
 
-  function pass(change: Change, outcome: Outcome): Promise<Written> {
+  function pass(change: Change, outcome: Outcome, hooks: { haveRun: boolean }): Promise<Written> {
     const { door, actor, bulk, proposal } = change;
     const write = async (clearance: Clearance, also?: Write) => {
-      if (!clearance.isTrial) await askHooks(change, outcome, clearance);
+      if (!clearance.isTrial) hooks.haveRun ||= await askHooks(change, outcome, clearance);
       return await commit(store, change, outcome, clearance, also);
     };
     if (door === 'automatic') return write({ isAutomatic: true });
@@ -133,16 +134,19 @@ export function createEstate(given: Parts): Estate {
 
   /**
    * A hook may drain a host, so run hooks only for a deletion that would otherwise succeed. A move is not a deletion.
+   * @returns whether the hooks have run, so that a later attempt doesn't run them again
    */
-  async function askHooks(change: Change, outcome: Outcome, clearance: Clearance): Promise<void> {
+  async function askHooks(change: Change, outcome: Outcome, clearance: Clearance): Promise<boolean> {
     const { request } = change.actor;
     const deletion = outcome.mutations.find((one) => one.kind === 'minion.delete');
-    if (deletion === undefined || request === undefined) return;
-    if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return;
+    if (deletion === undefined || request === undefined) return false;
+    if (!outcome.events.some(({ type }) => type === 'minion.deleted')) return false;
     const trial = await tryOut(change, outcome, clearance);
     if (trial.protections.length > 0) throw trial;
     const minion = await store.getMinion(deletion.master, deletion.id);
-    if (minion !== undefined) await lifecycle.beforeDeletion(minion, request.principal.sub, request.call);
+    if (minion === undefined) return false;
+    await lifecycle.beforeDeletion(minion, request.principal.sub, request.call);
+    return true;
   }
 
   async function tell(change: Change, outcome: Outcome): Promise<void> {
