@@ -15,6 +15,6 @@ export function checksPage(): string {
     table(['change', 'broken reference', 'broken schema', 'unsigned certificate', 'protections apply'], rows),
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars, and you can import an export of an estate that already had problems. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
     '`--force` allows broken references and unsigned certificates. It requires `pillar:write` for every name in the scope, because a failed merge costs a minion its entire pillar. `--emergency` also allows schema violations. Neither option overrides the checks in `apply`. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',
-    "With every command, a user's change must have valid merge options and valid policies, and it can't take a minion past the limit of [100 recipes](limits.md) with `per: minion`. In addition, [putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).",
+    "With every command, a user's change must have valid merge options and valid policies, and it can't take a minion past the limit of [100 recipes](limits.md) with `per: minion`. Only an import can exceed that limit, with a warning. In addition, [putting a secret in a new place requires permission](../pillars/values.md#who-may-write-what).",
   );
 }

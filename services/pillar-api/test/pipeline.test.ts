@@ -280,7 +280,7 @@ describe('narrow roles', () => {
     assert.match(String(plain(await create('c', 99)).detail), /east\/many-1 would have 101 recipes/u);
   });
 
-  test('memberships, rules and imports cannot give a minion more than 100 recipes either', async () => {
+  test('memberships and rules cannot give a minion more than 100 recipes either, and an import warns', async () => {
     await addCollection('more');
     // An export from an earlier release may have such a pillar, and no minion gets it yet.
     const record = { kind: 'pillar', ...inCollection('more'), name: 'keys', outline: recipes(101) };
@@ -290,10 +290,18 @@ describe('narrow roles', () => {
       plain(await send('PUT', urlOf('many-1'), joined)),
       plain(await send('PUT', '/collections/more/rule', byId('many-1'))),
       plain(await send('PATCH', '/collections/many', { parent_id: 'more' })),
-      await sendLines('/import', [{ kind: 'minion', master: 'east', id: 'many-1', ...joined }]),
-      await sendLines('/import', [{ ...record, ...inCollection('many') }]),
     ];
     for (const { detail } of answers) assert.match(String(detail), /east\/many-1 would have 103 recipes/u);
+
+    const minion = { kind: 'minion', master: 'east', id: 'many-1', ...joined };
+    const reports = [
+      await sendLines('/import?dry_run=true', [{ ...record, ...inCollection('many') }]),
+      await sendLines('/import', [minion]),
+    ];
+    for (const { warnings } of reports)
+      assert.match(JSON.stringify(warnings), /many-1 would have 103 recipes/u);
+    assert.deepEqual(ok(await send('GET', urlOf('many-1'))).collections, joined.collections);
+    ok(await send('PUT', urlOf('many-1'), { collections: ['many'] }));
   });
 
   test('setting a rule needs the right to write all minions, and a restore the right on its names', async () => {

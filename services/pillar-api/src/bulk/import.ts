@@ -85,7 +85,11 @@ export async function importEstate(
     if (reporting.refused > 0) return compareOnly();
     const change = { door: 'import', actor, mutations, bulk: { audited: [] }, showsEffects, signal } as const;
     const outcome = await estate.preview(change);
-    for (const fault of outcome.faults) if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
+    for (const fault of outcome.faults) {
+      if (fault.isRefused) refuseWhole(fault, dryRun, reporting);
+      else if (fault.check === 'recipes')
+        reporting.warn([{ line: 1, detail: fault.detail, isOfSecret: false }]);
+    }
     if (dryRun) return { ...compareOnly(), ...(showsEffects && { effects: outcome.effects }) };
     checkConfirmed(ask.confirm, reporting);
     return reporting.report({

@@ -74,8 +74,9 @@ export async function evaluateMinions(
   const pillars = change.bulk === undefined ? outcome.pillars : undefined;
   const basis = basisOf({ ...compared, mutations, pillars, verdicts }) ?? outcome.basis;
   const certificates = verdicts.certificates === 'refuse' || showsEffects ? verdicts.certificates : 'skip';
-  // Nothing waives the limit on recipes.
-  if (door !== 'automatic') faults.push(...(await findRecipeFaults(parts, mutations, certificates)));
+  // Nothing waives the limit on recipes, except that an export from before the limit must import again.
+  const asked = { certificates, refusesTooMany: door !== 'import' } as const;
+  if (door !== 'automatic') faults.push(...(await findRecipeFaults(parts, mutations, asked)));
   const skipped = CHECKS.filter((check) => verdicts[check] !== 'refuse');
   const all = [...outcome.faults, ...(isDenied ? faults.map(asDenied) : faults)];
   return { ...outcome, effects, faults: all, skipped, basis };

@@ -49,7 +49,7 @@ export function checkOwnRecipes({ before, after }: PillarChange): void {
 export async function findRecipeFaults(
   { store, kms, references }: Parts,
   mutations: readonly Mutation[],
-  certificates: Verdict,
+  { certificates, refusesTooMany }: { certificates: Verdict; refusesTooMany: boolean },
 ): Promise<Fault[]> {
   let most = mutations.reduce((sum, one) => sum + recipesIn({ value: newValueOf(one) }).length, 0);
   if (most === 0 && !mutations.some(({ kind }) => /^(?:minion|collection|master)\./u.test(kind))) return [];
@@ -60,7 +60,8 @@ export async function findRecipeFaults(
   let authorities: readonly Authority[] | undefined;
   let detail: string | undefined;
   for await (const { minion, gained, count } of findGains(view, await readChange(view, mutations))) {
-    if (count > LIMITS.recipesPerMinion) return [tooMany(keyOf(minion), count)];
+    if (count > LIMITS.recipesPerMinion)
+      return [{ ...tooMany(keyOf(minion), count), isRefused: refusesTooMany }];
     for (const source of certificates === 'skip' ? [] : gained) {
       if (source.recipe.type !== 'certificate') continue;
       authorities ??= await kms.listAuthorities(startCall(LIST_BUDGET_MS));
@@ -138,13 +139,8 @@ function textOf({ pillar, marker }: Source): string {
   return canonicalText([pillar.pillarenv, recipeOf(marker)]);
 }
 
-function tooMany(who: string, count: number): Fault {
+function tooMany(who: string, count: number): Omit<Fault, 'isRefused'> {
   const detail = `${who} would have ${count} recipes with per: minion, and the limit is ${LIMITS.recipesPerMinion}`;
   const advice = 'Nothing was written. Remove some recipes, or let minions share their values';
-  return {
-    check: 'recipes',
-    isRefused: true,
-    detail,
-    error: new ColonnadeError('unprocessable', `${detail}. ${advice}`),
-  };
+  return { check: 'recipes', detail, error: new ColonnadeError('unprocessable', `${detail}. ${advice}`) };
 }
