@@ -1,16 +1,14 @@
 // A key holder signs in like a CI job, except that it signs its own token. The services only get the public key.
-import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, randomUUID } from 'node:crypto';
+import { createPublicKey, hkdfSync, type KeyObject, randomUUID } from 'node:crypto';
 import type { CiRule, Role } from '@colonnade/contracts';
+import { ed25519Key } from '@colonnade/service-kit/ed25519';
 import { SignJWT } from 'jose';
 
 const ISSUER = 'colonnade:key';
 const PROOF_LIFE_S = 120;
-/** The PKCS #8 prefix that precedes the seed of an Ed25519 key (RFC 8410). */
-const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
 
 function signingKeyOf(secret: Uint8Array): KeyObject {
-  const seed = Buffer.from(hkdfSync('sha256', secret, '', 'colonnade/sign-in/v1', 32));
-  return createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' });
+  return ed25519Key(new Uint8Array(hkdfSync('sha256', secret, '', 'colonnade/sign-in/v1', 32)));
 }
 
 /** Returns the base64url Ed25519 public key that verifies proofs made with this secret. */
