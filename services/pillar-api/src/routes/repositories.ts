@@ -1,4 +1,4 @@
-import { ColonnadeError, type zRepositoryView } from '@colonnade/contracts';
+import { ColonnadeError, missing, type zRepositoryView } from '@colonnade/contracts';
 import type { RepositoryDraft, RepositoryRecord } from '@colonnade/estate-store';
 import type { z } from 'zod';
 import { requireUpgraded } from '../estate/upgraded.ts';
@@ -47,9 +47,12 @@ export function repositoryRoutes({ estate, bus }: Parts): readonly Route[] {
       'GET /repositories',
       repositories.list(async (page) => cutPage(await estate.store.listRepositories(), page, ({ id }) => id)),
     ),
-    implement('GET /repositories/:id', async (input) => {
-      requireReading(input.principal, await estate.store.getRepository(input.params.id));
-      return await repositories.get(input);
+    implement('GET /repositories/:id', async ({ principal, params: { id } }) => {
+      const record = await estate.store.getRepository(id);
+      requireReading(principal, record);
+      if (record === undefined)
+        throw new ColonnadeError('not_found', 'there is no such repository', missing('repository'));
+      return { body: viewRepository(record, await estate.incarnation()) };
     }),
     implement(
       'PUT /repositories/:id',
