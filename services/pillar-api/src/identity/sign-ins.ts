@@ -11,8 +11,8 @@ import type { Kms } from '../kms/kms.ts';
 export type SignInParts = { estate: Estate; kms: Kms };
 type Begun = { token: string; record: TokenDraft };
 
-/** The maximum number of expired sign-ins that one write removes. */
-const SWEPT = 200;
+/** The maximum number of expired token records that one write removes. */
+const SWEPT = 100;
 
 const randomId = () => randomBytes(16).toString('hex');
 
@@ -120,11 +120,14 @@ export async function sweepSignIns(
   store: Pick<EstateStore, 'listTokens' | 'write'>,
 ): Promise<'more' | undefined> {
   const atMs = Date.now();
-  const over = (await store.listTokens()).filter((token) => isSignIn(token) && !isLive(token, atMs));
-  if (over.length === 0) return undefined;
-  const mutations = over
-    .slice(0, SWEPT)
-    .map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }) as const);
+  const mutations = deletionsOfExpired((await store.listTokens()).filter(isSignIn), atMs);
+  if (mutations.length === 0) return undefined;
   await store.write({ by: 'pillar-api', mutations, events: [], atMs });
-  return over.length > SWEPT ? 'more' : undefined;
+  return mutations.length === SWEPT ? 'more' : undefined;
+}
+
+/** Deletes the expired ones among some token records, as many as one write should take. */
+export function deletionsOfExpired(tokens: readonly ApiTokenRecord[], nowMs: number) {
+  const expired = tokens.filter((token) => !isLive(token, nowMs)).slice(0, SWEPT);
+  return expired.map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }) as const);
 }

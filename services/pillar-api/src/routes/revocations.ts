@@ -4,12 +4,9 @@ import { isRevocation, type Revoked, revocationRecord } from '../auth/revocation
 import type { Bookkeeping, Estate } from '../estate/estate.ts';
 import { cutPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { implement, type Route } from '../http/route.ts';
-import { endSignIns } from '../identity/sign-ins.ts';
+import { deletionsOfExpired, endSignIns } from '../identity/sign-ins.ts';
 import type { Parts } from './parts.ts';
 import { viewRevocation } from './views.ts';
-
-/** The maximum number of expired revocations that one write removes. */
-const SWEPT = 100;
 
 /** Routes that revoke OpenID Connect tokens before they expire and end a user's sign-ins. */
 export function revocationRoutes({ estate, kms, oidc, signInSettings, config }: Parts): readonly Route[] {
@@ -59,9 +56,6 @@ async function signInsOf(estate: Estate, user: string) {
 }
 
 async function sweep(estate: Estate, but: string): Promise<Bookkeeping[]> {
-  const nowMs = Date.now();
-  const ended = (await estate.store.listTokens()).filter(
-    (token) => isRevocation(token) && token.id !== but && (token.expiresAtMs ?? 0) <= nowMs,
-  );
-  return ended.slice(0, SWEPT).map(({ id, tick }) => ({ kind: 'token.delete', id, expect: tick }));
+  const others = (await estate.store.listTokens()).filter((token) => isRevocation(token) && token.id !== but);
+  return deletionsOfExpired(others, Date.now());
 }
