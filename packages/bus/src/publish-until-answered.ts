@@ -1,10 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { PubAck } from '@nats-io/jetstream';
+import { retryWithin } from './retry.ts';
 import { isNoResponders, isTimeout } from './wire-error.ts';
 
-/** A cluster takes a few seconds to elect a new stream leader. */
-const PAUSE_MIN_MS = 100;
-const PAUSE_MAX_MS = 250;
 /** The server's error code when another message for the same subject is still being replicated. */
 const SUBJECT_IN_FLIGHT = 10164;
 
@@ -29,21 +26,15 @@ export async function publishUntilAnswered(
   budgetMs: number,
   options: { hasId: boolean },
 ): Promise<Answered> {
-  const deadlineMs = performance.now() + budgetMs;
   const longestMs = options.hasId ? LOST_MS : budgetMs;
   let isRepeated = false;
-  for (;;) {
-    const leftMs = Math.max(1, Math.floor(deadlineMs - performance.now()));
-    try {
-      return { ack: await publish(Math.min(leftMs, longestMs)), isRepeated };
-    } catch (thrown) {
-      const isLost = options.hasId && isTimeout(thrown);
-      const pauseMs = PAUSE_MIN_MS + Math.random() * (PAUSE_MAX_MS - PAUSE_MIN_MS);
-      if (!(isLost || isPassing(thrown)) || performance.now() + pauseMs >= deadlineMs) throw thrown;
-      isRepeated ||= isLost;
-      await sleep(pauseMs);
-    }
-  }
+  const isTransient = (thrown: unknown) => {
+    const isLost = options.hasId && isTimeout(thrown);
+    isRepeated ||= isLost;
+    return isLost || isPassing(thrown);
+  };
+  const ack = await retryWithin(budgetMs, isTransient, (leftMs) => publish(Math.min(leftMs, longestMs)));
+  return { ack, isRepeated };
 }
 
 function isPassing(thrown: unknown): boolean {

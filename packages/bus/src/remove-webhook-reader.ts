@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   auditSubject,
   auditWebhookConsumer,
@@ -11,12 +10,12 @@ import {
 import { JetStreamApiError, type JetStreamManager, jetstream } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { publishDurable } from './publish.ts';
+import { retryWithin } from './retry.ts';
 
 /** An inclusive range of stream sequence numbers, and the number of undelivered records in it. */
 type Waiting = { from: number; to: number; count: number };
 
 const BUDGET_MS = 5000;
-const RETRY_MS = 100;
 
 /**
  * Removes the webhook's AUDIT consumer, after storing a gap record for the records that it never received. If AUDIT is
@@ -70,16 +69,8 @@ function falseIfFull(thrown: unknown): false {
 
 /** The server needs a moment to delete the messages that no longer have a reader. */
 async function untilThereIsRoom(store: () => Promise<void>): Promise<void> {
-  const deadline = performance.now() + BUDGET_MS;
-  for (;;) {
-    try {
-      return await store();
-    } catch (cause) {
-      if (performance.now() > deadline) {
-        const text = "the webhook's reader was removed, but the gap record for it could not be stored";
-        throw new ColonnadeError('bus_unavailable', text, { cause });
-      }
-    }
-    await sleep(RETRY_MS);
-  }
+  await retryWithin(BUDGET_MS, () => true, store).catch((cause: unknown) => {
+    const text = "the webhook's reader was removed, but the gap record for it could not be stored";
+    throw new ColonnadeError('bus_unavailable', text, { cause });
+  });
 }
