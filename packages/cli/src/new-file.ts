@@ -1,5 +1,4 @@
 import { rm, writeFile } from 'node:fs/promises';
-import path from 'node:path';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 import { refuseFile } from './errors.ts';
 
@@ -20,9 +19,6 @@ export async function writeNewFile(file: string, content: AsyncIterable<Uint8Arr
     await reserve(draft);
     await replaceFile(file, content, { mode: PRIVATE, draft });
   } catch (thrown) {
-    // A writable but unreadable folder cannot be synced, but the file is already complete.
-    const { code, path: refused } = thrown as NodeJS.ErrnoException;
-    if (code === 'EACCES' && refused === path.dirname(file)) return;
     await rm(file, { force: true });
     throw thrown;
   }

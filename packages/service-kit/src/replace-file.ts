@@ -58,27 +58,33 @@ export function replaceFileSync(
     rmSync(draft, { force: true });
   }
   if (!sync) return;
-  const folder = openSync(path.dirname(file), FOLDER);
+  let folder: number | undefined;
   try {
+    folder = openSync(path.dirname(file), FOLDER);
     fsyncSync(folder);
   } catch (thrown) {
     ignoreUnsupported(thrown);
   } finally {
-    closeSync(folder);
+    if (folder !== undefined) closeSync(folder);
   }
 }
 
 /** Flushes a folder's entries to disk so that they survive a power failure. */
 export async function syncFolder(dir: string): Promise<void> {
-  await using handle = await open(dir, FOLDER);
-  await handle.sync().catch(ignoreUnsupported);
+  try {
+    await using handle = await open(dir, FOLDER);
+    await handle.sync();
+  } catch (thrown) {
+    ignoreUnsupported(thrown);
+  }
 }
 
 function draftOf(file: string): string {
   return `${file}.${randomBytes(4).toString('hex')}.new`;
 }
 
-/** Some file systems, such as the shared folders of virtual machines, cannot sync a folder. */
+/** A folder can't be synced if it is unreadable, or on some file systems, such as a virtual machine's shared folders. */
 function ignoreUnsupported(thrown: unknown): void {
-  if ((thrown as NodeJS.ErrnoException).code !== 'EINVAL') throw thrown;
+  const { code } = thrown as NodeJS.ErrnoException;
+  if (code !== 'EINVAL' && code !== 'EACCES') throw thrown;
 }
