@@ -1,5 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { ignoreMissing } from '../../packages/service-kit/src/ignore-missing.ts';
 
 /**
  * Returns the forms in which a secret could be stored: verbatim, in base64 at each of three alignments, or
@@ -45,7 +46,7 @@ export async function searchFolder(
   for (const entry of entries) {
     const file = path.join(entry.parentPath, entry.name);
     if (entry.isDirectory())
-      entries.push(...(await readdir(file, { withFileTypes: true }).catch(noneIfGone)));
+      entries.push(...((await readdir(file, { withFileTypes: true }).catch(ignoreMissing)) ?? []));
     if (!entry.isFile()) continue;
     const bytes = await readFile(file).catch(() => undefined);
     if (bytes === undefined) continue;
@@ -53,9 +54,4 @@ export async function searchFolder(
     traces.push(...findTraces(file, bytes, secrets));
   }
   return { files, traces };
-}
-
-function noneIfGone(error: NodeJS.ErrnoException): [] {
-  if (error.code !== 'ENOENT') throw error;
-  return [];
 }

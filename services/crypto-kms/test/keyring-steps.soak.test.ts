@@ -5,6 +5,7 @@ import path from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { ColonnadeError, encodeTree, zEnc } from '@colonnade/contracts';
 import { folderState, type Keyring, openKeyring, openValue, sealValue, toRootKey } from '@colonnade/keyring';
+import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { Value } from '@colonnade/value';
 import { bundleFixture } from '../../../test/support/bundle-fixture.ts';
 import { type DeathOrder, killAtEachStep, runMortal } from '../../../test/support/die-at.ts';
@@ -172,6 +173,3 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
 });
 
 /** The process may have been killed before it created anything. */
-function ignoreMissing(thrown: NodeJS.ErrnoException): void {
-  if (thrown.code !== 'ENOENT') throw thrown;
-}

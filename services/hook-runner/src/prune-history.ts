@@ -1,5 +1,6 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import path from 'node:path';
+import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { HookRunnerConfig } from './config.ts';
 import { inventoryFolder } from './inventories.ts';
 import type { RunStore } from './store/run-store.ts';
@@ -28,8 +29,4 @@ async function removeBefore(folder: string, ms: number): Promise<void> {
     const facts = await stat(file).catch(ignoreMissing);
     if (facts !== undefined && facts.mtimeMs < ms) await rm(file, { force: true });
   }
-}
-
-function ignoreMissing(thrown: NodeJS.ErrnoException): undefined {
-  if (thrown.code !== 'ENOENT') throw thrown;
 }

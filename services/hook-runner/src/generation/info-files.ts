@@ -1,5 +1,6 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import path from 'node:path';
+import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import { replaceFile } from '@colonnade/service-kit/replace-file';
 
 /**
@@ -20,9 +21,7 @@ export function infoFiles(stateDir: string): InfoFiles {
 async function replaceKeepingOld(file: string, text: string): Promise<void> {
   const options = { mode: 0o644, draft: `${file}.new`, sync: false };
   await mkdir(path.dirname(file), { recursive: true, mode: 0o755 });
-  const old = await readFile(file).catch((thrown: NodeJS.ErrnoException) => {
-    if (thrown.code !== 'ENOENT') throw thrown;
-  });
+  const old = await readFile(file).catch(ignoreMissing);
   if (old !== undefined) await replaceFile(`${file}.old`, old, options);
   await replaceFile(file, text, options);
 }
