@@ -2,46 +2,47 @@ import type { Spread } from './measure.ts';
 
 export type Goal = { text: string; met: boolean };
 
-/** One line of the table. */
 export type Row = {
   what: string;
   unit: string;
   better: 'lower' | 'higher' | 'neither';
   ours: Spread;
-  /** What the machine allows, measured in turns with ours in the same run; a peer counts as one. */
+  /**
+   * The baseline: the best this machine can do, or another product's result. It is measured alternately with Colonnade
+   * in the same run.
+   */
   floor?: Spread;
   floorIs?: string;
   goal?: Goal;
-  /** Why the goal is out of reach; told where it is not met. */
+  /** Explains why the goal is out of reach. Printed only if the goal is missed. */
   reason?: string;
   note?: string;
-  /** The share of each process, for docs/operate/capacity.md. */
+  /** The result broken down by process, for docs/operate/capacity.md. */
   parts?: Readonly<Record<string, number>>;
 };
 
 export type BenchOptions = {
-  /** Rounds that count. */
+  /** The number of rounds, not counting the warm-up. */
   repeats: number;
-  /** The length of one trial, in milliseconds. */
   trialMs: number;
-  /** Sizes that take minutes and gigabytes too. */
+  /** Also measure the sizes that take minutes and gigabytes. */
   large: boolean;
   report: (text: string) => void;
 };
 
-/** Something that is measured, in a file of `figures/` that has its name. */
+/** One benchmark. Its file in `figures/` must have the same name. */
 export type Figure = {
   name: string;
   about: string;
   measure(options: BenchOptions): Promise<readonly Row[]>;
 };
 
-/** Ours over the floor, of the medians. */
+/** Divides Colonnade's median by the baseline's. */
 export function ratioOf({ ours, floor }: Pick<Row, 'ours' | 'floor'>): number | undefined {
   return floor === undefined || floor.median === 0 ? undefined : ours.median / floor.median;
 }
 
-/** A row with its floor and the goal for their ratio; `called`: in words, before the number. */
+/** Adds a goal for the ratio of a row to its baseline. `called` is a label to print before the number. */
 export function against(
   row: Omit<Row, 'goal' | 'floor' | 'floorIs'> & { floor: Spread; floorIs: string },
   goal: ({ atMost: number } | { atLeast: number }) & { called?: string },
@@ -52,7 +53,10 @@ export function against(
   return { ...row, goal: { text: goal.called === undefined ? bound : `${goal.called}: ${bound}`, met } };
 }
 
-/** The rows of one measurement. If it fails, that is reported and sets the exit code, and the other rows are still printed. */
+/**
+ * Runs one measurement. A failure is reported and sets the exit code, but does not stop the other rows from being
+ * printed.
+ */
 export async function rowsOrNone(
   what: string,
   { report }: BenchOptions,

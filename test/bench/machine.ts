@@ -8,7 +8,7 @@ const run = promisify(execFile);
 
 export type Machine = Readonly<Record<string, string>>;
 
-/** Where the figures are from: the machine, what else it was doing, and the versions that took part. */
+/** Describes the conditions of a run: the hardware, its load and the software versions. */
 export async function describeMachine(): Promise<Machine> {
   const [nats, redis] = [await findForTests('nats'), await findForTests('redis')];
   const commit = await run('git', ['rev-parse', '--short', 'HEAD']).then(

@@ -1,4 +1,5 @@
-// `npm run bench`: each figure beside its floor, in the same run. Nothing here is a test: no figure makes it fail.
+// `npm run bench` measures each figure and its baseline in the same run. It is not a test, so a slow result never makes
+// it fail.
 
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -87,11 +88,11 @@ async function main(args: readonly string[]): Promise<void> {
     figures: await measureAll(options.names, { repeats, trialMs, large, startedMs: Date.now() }),
   };
   print(results, last, options.markdown);
-  // Figures that were not measured this time stay for the next comparison.
+  // Keep earlier results for the figures that were skipped, so that the next run can compare with them.
   const kept: Results = { machine: results.machine, figures: { ...last?.figures, ...results.figures } };
   await mkdir(path.dirname(file), { recursive: true });
   await writeFile(file, `${JSON.stringify(kept, undefined, 2)}\n`);
-  process.stderr.write(`kept in ${path.relative(process.cwd(), file)}\n`);
+  process.stderr.write(`saved to ${path.relative(process.cwd(), file)}\n`);
 }
 
 async function measureAll(
@@ -114,10 +115,10 @@ function print(results: Results, last: Results | undefined, markdown: boolean): 
   process.stdout.write(`${markdown ? renderMarkdown(results) : renderTable(results, last)}\n`);
 }
 
-/** @throws ColonnadeError `bad_request`: nothing was measured yet */
+/** @throws ColonnadeError `bad_request` if there are no saved results */
 function keptOf(last: Results | undefined, names: readonly string[]): Results {
-  if (last === undefined) throw new ColonnadeError('bad_request', '--kept: nothing was measured yet');
-  // In the order of the figures, whatever was measured first.
+  if (last === undefined) throw new ColonnadeError('bad_request', '--kept: there are no saved results yet');
+  // List the figures in their usual order, regardless of when they were measured.
   const rows = figures.flatMap(({ name }): [string, readonly Row[]][] => {
     const kept = last.figures[name];
     return names.includes(name) && kept !== undefined ? [[name, kept]] : [];

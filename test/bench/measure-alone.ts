@@ -1,8 +1,9 @@
-// Measures one figure for main.ts. What other figures load and leave on the heap would slow it, above all each spawn.
+// Measures one figure for main.ts in a separate process. Modules and garbage left over from other figures would slow it
+// down, especially when it spawns processes.
 import process from 'node:process';
 import { type BenchOptions, type Figure, rowsOrNone } from './figure.ts';
 
-/** The argument of this program, as JSON. `startedMs` is the start of the whole run, in milliseconds since 1970. */
+/** This program's JSON argument. `startedMs` is when the whole run began, in milliseconds since the epoch. */
 export type Order = Omit<BenchOptions, 'report'> & { name: string; startedMs: number };
 
 const { name, startedMs, ...sizes } = JSON.parse(process.argv[2] ?? '') as Order;

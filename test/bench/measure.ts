@@ -1,4 +1,4 @@
-/** A figure over the repeats of one run. */
+/** Summarizes one measurement across the rounds of a run. */
 export type Spread = { min: number; median: number; max: number; runs: number };
 
 export function spreadOf(values: readonly number[]): Spread {
@@ -12,8 +12,8 @@ export function spreadOf(values: readonly number[]): Spread {
 }
 
 /**
- * Runs each trial once per round, in turns, so that whatever else the machine does meets all of them alike. One round
- * before the first is not counted: nothing is warm in it.
+ * Runs the trials in turn, once per round, so that background load affects them equally. An extra warm-up round comes
+ * first and is discarded.
  */
 export async function interleave<T extends string, M extends string>(
   repeats: number,
@@ -46,7 +46,10 @@ export type Load = {
   perSecond: number;
 };
 
-/** So many callers, each one call after the other, for so long. @throws what a call throws: a figure of failures is none */
+/**
+ * Runs `concurrency` callers for `ms` milliseconds, each making one call at a time.
+ * @throws if any call throws, because timing failed calls would be meaningless
+ */
 export async function drive(
   { concurrency, ms }: { concurrency: number; ms: number },
   work: (caller: number) => Promise<unknown>,
@@ -70,8 +73,9 @@ export async function drive(
 }
 
 /**
- * Calls each trial once after the other for so long, so that a moment in which the machine is busy meets one call of each and
- * not a whole trial. @returns calls a second, by the median of each round
+ * Alternates between the trials after every call, so that a burst of background load hits one call of each rather than
+ * a whole trial.
+ * @returns calls per second, based on each round's median
  */
 export async function inTurns<T extends string>(
   repeats: number,
@@ -89,14 +93,17 @@ export async function inTurns<T extends string>(
         times.get(name)?.push(performance.now() - beganMs);
       }
     }
-    // Nothing is warm in the first one.
+    // Discard the warm-up round.
     if (round === 0) continue;
     for (const name of names) found[name].push(1000 / spreadOf(times.get(name) ?? []).median);
   }
   return Object.fromEntries(names.map((name) => [name, spreadOf(found[name])])) as Record<T, Spread>;
 }
 
-/** Runs something synchronous again and again for so long. @returns how often a second */
+/**
+ * Calls a synchronous function repeatedly for `ms` milliseconds.
+ * @returns operations per second
+ */
 export function loop(ms: number, work: () => void, perCall = 1): number {
   const startedMs = performance.now();
   let calls = 0;

@@ -7,12 +7,12 @@ export const usage = (
 
 ${figures.map(({ name, about }) => `  ${name.padEnd(14)}  ${about}`).join('\n')}
 
-  --repeats N   rounds that count (5); each round runs ours and the floor in turns
-  --ms N        of one trial (2000)
-  --large       also the sizes that take minutes and gigabytes
-  --markdown    prints the table in Markdown, without the comparison with the last run
-  --kept        measures nothing: prints what is kept (of the figures named, or all of them)
-  --json FILE   where the figures are kept (.colonnade/bench.json); what is there is compared with
+  --repeats N   number of rounds after the warm-up (5); each runs Colonnade and its baseline in turn
+  --ms N        length of one trial in milliseconds (2000)
+  --large       also measure the sizes that take minutes and gigabytes
+  --markdown    print the table as Markdown, without comparing it with the last run
+  --kept        print the saved results instead of measuring
+  --json FILE   file to compare with and save the results to (.colonnade/bench.json)
 `;
 
 /** @throws ColonnadeError `bad_request` */
@@ -52,5 +52,5 @@ export function readBenchOptions(args: readonly string[], known: readonly string
 function wholeNumber(name: string, text: string, max: number): number {
   const value = Number(text);
   if (/^[1-9][0-9]*$/u.test(text) && value <= max) return value;
-  throw new ColonnadeError('bad_request', `--${name}: a whole number from 1 to ${max}`);
+  throw new ColonnadeError('bad_request', `--${name}: must be a whole number from 1 to ${max}`);
 }

@@ -4,12 +4,12 @@ import type { Spread } from './measure.ts';
 
 export type Results = { machine: Machine; figures: Readonly<Record<string, readonly Row[]>> };
 
-/** A change of more than this is pointed out. */
+/** Flag a result that is worse than the last run's by more than this fraction. */
 const NOTABLE = 0.1;
 
 const HEAD = ['what', 'Colonnade (min–max)', 'baseline (min–max)', 'ratio', 'goal', 'met'];
 
-/** What a person at a terminal looks at: every figure, and how it has changed since the last run. */
+/** Renders the table for a terminal: every figure, and how it has changed since the last run. */
 export function renderTable(results: Results, last: Results | undefined): string {
   const rows = Object.entries(results.figures).flatMap(([name, figure]) =>
     figure.map((row) => {
@@ -21,7 +21,7 @@ export function renderTable(results: Results, last: Results | undefined): string
   return [describe(results.machine), '', ...table([...HEAD, 'last run'], rows), ...notesOf(all)].join('\n');
 }
 
-/** Markdown: the figures, what each baseline is, and why a goal is not met. */
+/** Renders the figures as Markdown, with a list of baselines and the reasons for any missed goals. */
 export function renderMarkdown(results: Results): string {
   const all = Object.values(results.figures).flat();
   const baselines = [...new Set(all.flatMap(({ floorIs }) => (floorIs === undefined ? [] : [floorIs])))];
@@ -54,7 +54,7 @@ function cellsOf(row: Row, name = (floorIs: string) => `: ${floorIs}`): string[]
   ];
 }
 
-/** What several rows say alike is said once, with all of them. */
+/** Prints a note that several rows share only once, after the names of those rows. */
 function notesOf(rows: readonly Row[]): string[] {
   const saying = new Map<string, string[]>();
   const say = (text: string, what: string) => saying.set(text, [...(saying.get(text) ?? []), what]);
@@ -81,7 +81,7 @@ function short(value: number): string {
   return value.toPrecision(3);
 }
 
-/** How the median, over its floor where there is one, has changed since the last run. */
+/** Formats the change since the last run, comparing ratios if the row has a baseline and medians otherwise. */
 function compare(row: Row, before: Row | undefined): string {
   if (before === undefined) return '';
   const [now, then] = [ratioOf(row) ?? row.ours.median, ratioOf(before) ?? before.ours.median];

@@ -1,4 +1,5 @@
-// The life of an installation in Kubernetes, by the commands of docs/operate/backup.md. Each test goes on from the one before.
+// Follows an installation in Kubernetes through the commands in docs/operate/backup.md. Each test builds on the
+// previous one.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { after, before, describe, test } from 'node:test';
@@ -15,7 +16,7 @@ import { createOperator, type Operator, signAgain } from './operator.ts';
 const skip =
   skipWithoutImage() || skipWithoutNodes() || (await skipWithoutMongod()) || (await skipWithoutKube());
 const PATIENTLY = { limitMs: 240_000, everyMs: 1500 };
-/** These keep nothing that a backup has. */
+/** These pods hold no data that goes into a backup. */
 const IDLE = /^(redis|sentinel|pillar-merger|crypto-kms-[12])/u;
 const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*864e5)(Date.now)';
 const HOOK_LOG = 'state-hook-runner-0/hook-runner/ran';
@@ -59,7 +60,7 @@ kubectl set env --local -f - -o json 'NODE_OPTIONS=${nodeOptions}' | kubectl -n 
     assert.ok(answer.ok, text);
     return JSON.parse(text || '{}');
   }
-  /** Takes and acknowledges the next event of the inbox. */
+  /** Receives and acknowledges the next event in the inbox. */
   async function receive(): Promise<string> {
     const [token, item] = await waitFor(
       'an event',
@@ -87,9 +88,9 @@ chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl app
 
   test('the kustomization starts, and a subscriber gets an event', async () => {
     await until('kubectl -n pillars wait --for=condition=Ready --timeout=5s pod/crypto-kms-0');
-    // A try that fails during the start may have been stored.
+    // An attempt that fails during startup may still have been stored.
     await until('colonnade service create billing || colonnade service get billing');
-    // The age of an installation is that of its streams, which cannot be listed while an inbox is made.
+    // An installation's age comes from its streams, which cannot be listed while an inbox is being created.
     const doctor = waitFor(
       'a report with the streams',
       async () => {
@@ -110,7 +111,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     assert.match(await doctor, /^FAULT backup +none yet.*\nFAULT proven backup +none yet/mu);
   });
 
-  test('a backup has every stream, and the services go on afterwards', async () => {
+  test('a backup contains every stream, and the services resume afterward', async () => {
     await operator.refused(
       'mkdir other; cp -r colonnade.yaml secrets other; openssl rand -base64 32 >other/secrets/root-key; colonnade backup create no --file other/colonnade.yaml',
       /another root key.*current-context/u,
@@ -128,7 +129,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await operator.run('colonnade pillar create later --root --value 1');
   });
 
-  test('a drill names the damage that checksums miss, and remembers only a whole backup', async () => {
+  test('a test restore reports damage that checksums miss, and records only an intact backup', async () => {
     const sql = (text: string) =>
       `"${process.execPath}" -e "new (require('node:sqlite').DatabaseSync)('estate.db').exec(process.argv[1])" "${text}"`;
     const damages = [
@@ -163,7 +164,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await operator.run('colonnade backup drill monday');
   });
 
-  test('the services start again by themselves if the command dies', async () => {
+  test('the services restart on their own if the CLI is killed', async () => {
     await operator.run(
       `(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & echo $! >pid`,
     );
@@ -190,13 +191,13 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       await until(`grep third ${log}`);
       await operator.run(`grep first ${log}; colonnade audit verify --log ${log}`);
     }
-    // The inbox gets its copies in the background.
+    // The inbox is replicated in the background.
     const report = await waitFor(
       'three copies of the inbox',
       async () => {
         const text = await runDoctor('drill');
         assert.match(text, /^ok +stream INBOX_billing +3 of 3 copies/mu);
-        // A copy of any stream can be behind for a moment.
+        // Any stream's replica can lag briefly.
         assert.doesNotMatch(text, /FAULT (stream|certificates|tokens|mongodb)/u);
         return text;
       },

@@ -11,7 +11,7 @@ import { startKubelet } from './kubelet.ts';
 import type { Operator } from './operator.ts';
 import { lendPrograms } from './programs.ts';
 
-/** mongod counts the processors here. */
+/** mongod reads the CPU count from this folder. */
 const CPUS = '/sys/devices/system/cpu';
 const STATEFUL = [
   'nats',
@@ -25,10 +25,10 @@ const STATEFUL = [
 ];
 
 /**
- * The real kube-apiserver and controllers, with a stand-in for the kubelet. The operator's `cli.env` gives it a
- * kubectl and the address of pillar-api. That kubectl is the real one, except for `exec`, which needs a kubelet.
- * @param namespaces those whose pods get names; only one of them can have pods at a time
- * @param idle pods that count as ready, and do not run
+ * Starts the real kube-apiserver and controllers, with a stand-in for the kubelet. The operator's `cli.env` provides
+ * kubectl and pillar-api's address. kubectl is real too, except for `exec`, which needs a kubelet.
+ * @param namespaces the namespaces whose pods get host names; only one of them can have pods at a time
+ * @param idle matches pods that are reported as ready without being run
  */
 export async function startCluster(
   image: Image,

@@ -1,4 +1,4 @@
-// What must survive the loss of the host that has the leading hook-runner and the first audit log.
+// Checks for everything that must survive losing the host with the leading hook-runner and the first audit log.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -19,7 +19,7 @@ type Page<Item> = { items: Item[]; next_cursor: string | null };
 type Minions = { minion_id: string }[];
 type Generation = { id: string; refresh?: string; updated: Minions; failed: Minions };
 
-/** The host whose hook-runner leads. */
+/** Finds the host whose hook-runner is the leader. */
 export function findLeader(runners: readonly Host[]): Promise<Host> {
   const leads = async (host: Host) => {
     const metrics = await (await fetch(`http://${host.address}:8086/metrics`)).text();
@@ -28,7 +28,7 @@ export function findLeader(runners: readonly Host[]): Promise<Host> {
   return waitFor('a leader', async () => (await Promise.all(runners.map(leads))).flat()[0], PATIENTLY);
 }
 
-/** Reads the API at one host, more cheaply than the CLI. */
+/** Returns a function that reads from one host's API, which is cheaper than running the CLI. */
 async function readerOf({ operator }: Site, host: Host) {
   const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
@@ -49,7 +49,10 @@ async function readerOf({ operator }: Site, host: Host) {
     );
 }
 
-/** Starts an audit search. @returns what finishes it later, and asserts that it has no gaps or repeats */
+/**
+ * Starts an audit search.
+ * @returns a function that finishes the search and asserts that it has no gaps or duplicates
+ */
 export async function beginAuditSearch(site: Site, survivor: Host) {
   const get = await readerOf(site, survivor);
   const pageAfter = (cursor: string | null) =>
@@ -75,7 +78,10 @@ export async function beginAuditSearch(site: Site, survivor: Host) {
   };
 }
 
-/** Gives a served minion an accepted pillar and then a refused one. @returns what checks the standby after the loss */
+/**
+ * Gives a served minion one pillar that is accepted, then one that is rejected.
+ * @returns a function that checks the standby after the host is lost
+ */
 export async function prepareTakeover(site: Site, standby: Host) {
   const { operator } = site;
   const get = await readerOf(site, standby);
@@ -99,12 +105,15 @@ colonnade pillar create motd ${at('served')} --value accepted`);
   await operator.run(`colonnade pillar set motd ${at('served')} --value refused`);
   const last = await untilGeneration('the refusal', ({ failed }) => has(failed, 'served'));
 
-  /** Call it at the moment of the loss. @returns how many milliseconds each duty took to resume */
+  /**
+   * Call this at the moment the host is lost.
+   * @returns how many milliseconds each duty took to resume
+   */
   async function untilResumed() {
     const lostAtMs = Date.now();
     const timeOf = (step: Promise<unknown>) => step.then(() => Date.now() - lostAtMs);
     const leads = findLeader([standby]);
-    // A write that fails during the failover may have been stored.
+    // A write that fails during the failover may still have been stored.
     const changed = site.untilRuns(
       `colonnade pillar get motd ${at('changed')} || colonnade pillar create motd ${at('changed')} --value new`,
     );

@@ -27,20 +27,23 @@ export type Host = {
 
 export type Hosts = AsyncDisposable & {
   all: readonly [Host, Host, Host, ...Host[]];
-  /** The options with which ssh reaches them. */
+  /** The ssh options for connecting to the hosts. */
   ssh: readonly string[];
-  /** The address of this machine on their network. */
+  /** This machine's address on the hosts' network. */
   gateway: string;
 };
 
-/** Waits for every host, also if one fails. */
+/** Waits for every host, even if one fails. */
 async function onAll(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<void> {
   const steps = hosts.map((host) => host[step]());
   await Promise.allSettled(steps);
   await Promise.all(steps);
 }
 
-/** Three or more empty hosts as Linux namespaces, each with systemd, sshd, and the programs that docs/operate/install.md asks for. */
+/**
+ * Starts three or more empty hosts as Linux namespaces, each with systemd, sshd and the programs that
+ * docs/operate/install.md requires.
+ */
 export async function startHosts(count = 3): Promise<Hosts> {
   await using started = new AsyncDisposableStack();
   const dir = started.use(await tempDir('hosts')).path;

@@ -26,7 +26,7 @@ describe('the image', { skip }, () => {
   });
   after(() => image[Symbol.asyncDispose]());
 
-  test('is read-only, does not run as root, and has the command line and tls-rotator', () => {
+  test('is read-only, does not run as root, and includes the CLI and tls-rotator', () => {
     const run = (container?: Container) => {
       const { command, args } = image.container(container);
       return spawnSync(command, args, { encoding: 'utf8' });
@@ -35,12 +35,12 @@ describe('the image', { skip }, () => {
     assert.match(run({ command: ['touch', 'x'] }).stderr, /Read-only/u);
     assert.match(run().stdout, /pillar/u);
     assert.match(run({ command: ['ls', 'lib/console'] }).stdout, /main\.js/u);
-    // Units of operators name the paths of the sources.
+    // Operators' unit files refer to the source paths.
     const { status, stderr } = run({ command: ['node', 'services/tls-rotator/src/main.ts'] });
     assert.equal(status, 78, `it loads, and misses its settings: ${stderr}`);
   });
 
-  test('runs one host with the users, mounts and commands that Docker Compose reads', async () => {
+  test('runs a single-host installation with the users, mounts and commands from the Compose file', async () => {
     await using operator = await createOperator();
     await using network = await startNetwork(1);
     await using containers = new AsyncDisposableStack();
@@ -56,7 +56,7 @@ describe('the image', { skip }, () => {
     const services = Object.entries<Service>(
       JSON.parse(await operator.run(`${compose} config --format json`)).services,
     );
-    // The servers of the tests stand in for the images of other projects.
+    // The test servers stand in for third-party images.
     const servers = { ...(await lendPrograms(operator.at('bin'))), '/opt/bin': operator.at('bin') };
     const start = async ([name, { user, entrypoint, volumes }]: [string, Service], lent = {}) => {
       const mounts = Object.fromEntries(

@@ -1,4 +1,5 @@
-// Stands in for a kubelet, which needs a container engine: it runs the command of each pod in the image's file system.
+// A stand-in for the kubelet, since the real one needs a container engine. It runs each pod's command in the image's
+// file system.
 import { chmod, chown, mkdir, rm, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -36,21 +37,21 @@ type Pod = {
 export type Node = {
   kube: Kube;
   image: Image;
-  /** Pod N of a part listens in namespace N + 1. */
+  /** Pod N of each component listens in network namespace N + 1. */
   network: Network;
-  /** Gets the volumes, and for each pod `NAMESPACE/POD.log` and the script `NAMESPACE/POD.exec`. */
+  /** The folder for the volumes, and for each pod's `NAMESPACE/POD.log` and `NAMESPACE/POD.exec` script. */
   dir: string;
-  /** More mounts of every pod. */
+  /** Extra mounts for every pod. */
   programs: Record<string, string>;
-  /** Pods that count as ready, and do not run. */
+  /** Matches pods that are reported as ready without being run. */
   idle: RegExp;
 };
 
 const USER = 10001;
-/** All pods share the code that Node.js has compiled, which halves the time of a start. */
+/** All pods share one Node.js compile cache, which halves their startup time. */
 const COMPILED = '/opt/compiled';
 
-/** Runs all pods of the API server until the result is disposed of. */
+/** Runs every pod that the API server lists, until the result is disposed of. */
 export function startKubelet(node: Node): AsyncDisposable {
   const stop = new AbortController();
   const runs = new Map<string, Promise<void>>();
@@ -106,7 +107,7 @@ async function runPod(node: Node, pod: Pod, isWanted: () => boolean): Promise<vo
       await report('Running', true);
     }
   }
-  // Servers stop only when their namespace is given up, so nothing waits for them.
+  // Servers are stopped only when their namespace is abandoned, so they need no grace period.
   await child?.stop(
     /^(nats|exchange|mongodb)-/u.test(name) ? 0 : Number(pod.spec.terminationGracePeriodSeconds) * 1000,
   );
@@ -127,7 +128,10 @@ async function answers({ network }: Node, pod: Pod): Promise<boolean> {
   );
 }
 
-/** Fills the volumes of a pod. @returns what starts its command */
+/**
+ * Fills a pod's volumes.
+ * @returns a function that starts its command
+ */
 async function prepare(node: Node, pod: Pod): Promise<() => Promise<Child>> {
   const [container] = pod.spec.containers;
   const base = baseOf(node, pod);
@@ -155,7 +159,7 @@ async function prepare(node: Node, pod: Pod): Promise<() => Promise<Child>> {
     startChild({ command: 'sh', args: [`${base}.exec`, ...container.command], logFile: `${base}.log` });
 }
 
-/** Makes a folder in which pods may write. */
+/** Creates a folder that pods can write to. */
 async function makeWritable(dir: string): Promise<string> {
   await mkdir(dir, { recursive: true });
   await chown(dir, 0, USER);

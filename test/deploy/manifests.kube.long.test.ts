@@ -23,7 +23,7 @@ function urlOf({ apiVersion, kind, metadata }: Manifest): string {
   return `${group}${scope}/${plural}/${metadata.name}?fieldManager=test&fieldValidation=Strict`;
 }
 
-test('kube-apiserver takes the kustomization with the overlay of the manual, an upgrade of it, and its pods under the policy "restricted"', {
+test('kube-apiserver accepts the kustomization with the documented overlay, an upgrade to it, and its pods under the "restricted" policy', {
   skip: (await skipWithoutKube()) || skipWithoutPrograms('age'),
 }, async () => {
   await using operator = await createOperator();

@@ -1,4 +1,4 @@
-// The way back of three-hosts.long.test.ts: from SQLite on one host to MongoDB on three.
+// The reverse of three-hosts.long.test.ts: a move from SQLite on one host to MongoDB on three.
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
 import type { Hosts } from './hosts.ts';
@@ -26,13 +26,13 @@ describe('an installation on one host', { skip: await skipWithoutSite(), timeout
     await site.operator.run('colonnade backup create one');
   });
 
-  test('restores onto three, and its data is kept aside', async () => {
+  test('is restored onto three hosts, and its old data is set aside', async () => {
     await site.describeAs();
     await site.operator.run('colonnade backup restore one --replace --yes --verify');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
   });
 
-  test('has everything there, and goes on', async () => {
+  test('has all its data on the new hosts, and keeps working', async () => {
     await site.assertRestored(a, backedUp, 'first');
     await site.assertGoesOn([a, b], backedUp);
   });

@@ -12,7 +12,7 @@ export const checkout = path.join(import.meta.dirname, '..', '..');
 
 export type Operator = Awaited<ReturnType<typeof createOperator>>;
 
-/** Somebody with an empty folder, a shell, nats-server, and the command `colonnade`. */
+/** Simulates an operator who has an empty folder, a shell, nats-server and the `colonnade` CLI. */
 export async function createOperator() {
   const nats = path.dirname((await findNatsServer({ report: () => {} })).path);
   const cli = await bundledCli({ PATH: `${process.env.PATH}:${nats}` });
@@ -31,13 +31,13 @@ export async function createOperator() {
   return {
     at,
     attempt,
-    /** Runs a line that must succeed, and returns its standard output. */
+    /** Runs a shell command that must succeed, and returns its standard output. */
     async run(line: string) {
       const { code, stdout, stderr } = await attempt(line);
       assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
       return stdout;
     },
-    /** Runs a line that must fail with this message. */
+    /** Runs a shell command that must fail with the given message. */
     async refused(line: string, message: RegExp) {
       const { code, stdout, stderr } = await attempt(line);
       assert.match(stdout + stderr, message);
@@ -48,7 +48,7 @@ export async function createOperator() {
   };
 }
 
-/** Gives a changed backup new checksums, as if it had been written that way. */
+/** Recomputes the checksums of a modified backup, as if it had been written that way. */
 export async function signAgain({ at }: Operator, backup: string): Promise<void> {
   const file = at(`${backup}/backup.json`);
   const { files: _, ...facts } = JSON.parse(await readFile(file, 'utf8'));
@@ -56,7 +56,7 @@ export async function signAgain({ at }: Operator, backup: string): Promise<void>
   await writeManifest(at(backup), facts);
 }
 
-/** The pillar of a minion, compiled by a real Salt with the files of `colonnade deploy master`. */
+/** Compiles a minion's pillar in a real Salt, using the files from `colonnade deploy master`. */
 export async function compileInSalt(
   operator: Operator,
   master: string,
@@ -65,7 +65,7 @@ export async function compileInSalt(
   return await compilePillar(operator.at(master), await masterConfigOf(operator, master), minion);
 }
 
-/** Salt's configuration, from the files of `colonnade deploy master`. */
+/** Builds Salt's configuration from the files that `colonnade deploy master` wrote. */
 export async function masterConfigOf({ at }: Operator, master: string): Promise<object> {
   const files = at(`secrets/masters/${master}`);
   const given = parse(

@@ -1,4 +1,4 @@
-// People who sign in at a local issuer, with the command.
+// Helpers for signing in with the CLI at a local OIDC issuer.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { readFile, rm, writeFile } from 'node:fs/promises';
@@ -7,14 +7,14 @@ import { freePort } from '../support/free-port.ts';
 import { waitFor } from '../support/wait-for.ts';
 import type { Operator } from './operator.ts';
 
-/** `sign_in.people`. Each group has the name of its role. */
+/** The value for `sign_in.people`. Each group is named after its role. */
 export const peopleOf = ({ url }: OidcIssuer) => ({
   issuer: url,
   client_id: 'colonnade',
   roles: ['admin', 'viewer'].map((role) => ({ group: role, role })),
 });
 
-/** Runs `colonnade login`, and plays the browser. */
+/** Runs `colonnade login` and acts as the browser. */
 export async function signInAs(
   operator: Pick<Operator, 'at' | 'run'>,
   issuer: OidcIssuer,

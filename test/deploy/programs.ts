@@ -3,14 +3,14 @@ import path from 'node:path';
 import { findNatsServer, findOnPath, findRedisServer } from '@colonnade/embedded/servers';
 import { findMongod } from '../support/replica-set.ts';
 
-/** Why the proxy cannot run here, or false. */
+/** Returns the reason the proxy cannot run here, or false if it can. */
 export function skipWithoutProxy(): false | string {
   return findOnPath('haproxy', process.env).length === 0 && 'no haproxy: apt-get install haproxy';
 }
 
 /**
- * Writes a folder for the PATH of a simulated host or container, with Node.js and the servers of the tests.
- * @returns for each path there, the folder of this machine to mount
+ * Creates a folder for the PATH of a simulated host or container, with Node.js and the test servers.
+ * @returns a map from each mount point to the local folder to mount there
  */
 export async function lendPrograms(dir: string): Promise<Record<string, string>> {
   const quiet = { report: () => {} };

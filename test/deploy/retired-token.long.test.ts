@@ -1,5 +1,5 @@
-// The bootstrap token's retirement, on services that run from the Secrets of `deploy files`. Each test goes on from the
-// one before. root-key.soak.test.ts has hosts.
+// Tests retiring the bootstrap token, with services that run from the Secrets that `deploy files` writes. Each test
+// builds on the previous one. root-key.soak.test.ts covers installations on hosts.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { cp, mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -58,7 +58,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       createSecrets: true,
     });
 
-  /** The files in each Secret of a folder, by the Secret's name. */
+  /** Returns the files of each Secret in an output folder, keyed by the Secret's name. */
   async function secretsIn(out: string): Promise<Record<string, Record<string, string>>> {
     const all = parseAllDocuments(await readFile(operator.at(`${out}/secrets.yaml`), 'utf8'));
     const decode = ([name, text]: [string, unknown]) => [name, atob(String(text))];
@@ -69,7 +69,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     );
   }
 
-  /** Starts a service with the files and settings of its first pod. Only its servers and folders are the test's. */
+  /** Starts a service with the files and settings of its first pod, but with the test's servers and folders. */
   async function start(name: 'crypto-kms' | 'pillar-api', out: string, more: object = {}) {
     const dir = operator.at(name);
     await mkdir(dir, { recursive: true });
@@ -107,7 +107,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   const statusOf = async (token: string) =>
     (await createApiClient(apiUrl, token).send('GET', '/whoami')).status;
 
-  /** Asks crypto-kms itself, as a stolen pillar-api would. */
+  /** Calls crypto-kms directly, as a compromised pillar-api would. */
   async function askKmsWithBootstrap(): Promise<unknown> {
     const grant = granter({ token: bootstrap, tokenId: String(apiTokenId(bootstrap)), sub: BOOTSTRAP_SUB });
     const message = await grant(kmsDeleteReader, { token_id: 'unknown0' });
@@ -189,7 +189,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     assert.deepEqual(plain(await doctor.send('GET', '/whoami')).roles, ['auditor']);
   });
 
-  test('neither a start with the earlier files nor a restore of the earlier data revives it', async () => {
+  test('stays retired after a start with the old files or a restore of the old data', async () => {
     await restartWith('earlier');
     await assertDead();
     await restartWith('out', 'rm -r data; mv backup data');
@@ -198,7 +198,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     await assert.rejects(start('crypto-kms', 'out', given), /remove BOOTSTRAP_TOKEN_FILE/u);
   });
 
-  test('the root key signs in while the issuer is down, and no other key does', async () => {
+  test('only the root key can sign in while the issuer is down', async () => {
     await issuer.stop();
     await describeWith({ retire_bootstrap_token: true }, 'false');
     await operator.refused('colonnade deploy login', /add --recovery-key FILE/u);
@@ -224,7 +224,7 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     assert.match(String(plain(await signIn(proof)).detail), /used already/u);
   });
 
-  test('without the line, only --renew makes a bootstrap token, and it is a new one with a record', async () => {
+  test('once the setting is removed, only --renew creates a bootstrap token, which is new and audited', async () => {
     await describeWith({});
     await operator.refused(FILES, /the bootstrap token is retired/u);
     await restartWith('out', `${FILES} --renew admin-token`);

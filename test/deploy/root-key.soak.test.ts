@@ -1,4 +1,4 @@
-// The life of a protected root key on real hosts. Each test goes on from the one before.
+// Follows a protected root key through its life cycle on real hosts. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
@@ -17,13 +17,13 @@ const skip = (await skipWithoutSite()) || skipWithoutPrograms('age', 'swtpm');
 const APPLY = 'colonnade deploy apply --recovery-key recovery --yes';
 const RENAME = 'cd secrets; [ -e old-root-key.id ] || for file in root-key.*; do mv $file old-$file; done';
 
-/** An ssh that kills the command after call number $LAST. */
+/** An ssh wrapper that kills the CLI after call number $LAST. */
 const INTERRUPTING_SSH = `#!/bin/sh
 PATH=\${PATH#*:} ssh "$@"; code=$?
 echo >>calls; [ "$(wc -l <calls)" != "$LAST" ] || kill -KILL $PPID
 exit $code`;
 
-/** An ssh that kills the command once crypto-kms on $HOST has the files without the bootstrap token. */
+/** An ssh wrapper that kills the CLI once crypto-kms on $HOST has received the files without the bootstrap token. */
 const KILLING_ONCE_BEGUN = `#!/bin/sh
 PATH=\${PATH#*:}; ssh "$@"; code=$?
 ssh -n $HOST test -e /etc/colonnade/crypto-kms/bootstrap-token || kill -KILL $PPID
@@ -47,13 +47,13 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   });
   after(() => site?.[Symbol.asyncDispose]());
 
-  test('one apply moves it under the TPM, and the next needs no key', async () => {
+  test('one apply protects it with the TPM, and the next apply needs no key', async () => {
     await protectWithTpm(site, a);
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted/u);
   });
 
-  test('after the loss of the TPM, apply restarts nothing until it has the recovery key', async () => {
+  test('after the TPM is lost, apply restarts nothing until it has the recovery key', async () => {
     await giveTpm(a);
     await operator.refused('colonnade deploy apply', /nothing was restarted.*add --recovery-key/u);
     await assertReveals();
@@ -61,7 +61,7 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     await assertReveals();
   });
 
-  test('it changes, and the TPM forgets the old one', async () => {
+  test('can be replaced, and the TPM forgets the old key', async () => {
     const old = await keyNow();
     await operator.run(`colonnade backup create before; ${RENAME}`);
     await operator.refused('colonnade deploy apply --recovery-key recovery', /replace root-key.*--yes/su);
@@ -74,7 +74,7 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
     await assertReveals();
   });
 
-  test('from a plain key again, an apply that is killed after any step loses nothing', async () => {
+  test('killing apply at any step while it protects a plain key loses nothing', async () => {
     const key = await keyNow();
     await operator.run(`cp colonnade.yaml protected.yaml; sed -i /^root_key/d colonnade.yaml
 age -d -i recovery secrets/root-key.age >secrets/root-key; rm secrets/root-key.*
@@ -97,11 +97,11 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     await assertNoCopy(site, a, key);
   });
 
-  test('a backup and the recovery key restore onto a host with wrap and unwrap', async () => {
+  test('a backup can be restored with the recovery key onto a host that uses wrap and unwrap', async () => {
     const key = await keyNow();
     await operator.run('colonnade backup create last; mv secrets lost; mkdir -p files/crypto-kms');
     await a.destroy();
-    // OpenSSL plays the HSM. The way to the recipes and to the operator's own files is what counts here.
+    // OpenSSL stands in for the HSM. This test only checks that the recipes and the operator's own files are found.
     const cipher = 'openssl enc -aes-256-cbc -pbkdf2 -pass "file:$PASS_FILE"';
     const describeWith = async (unwrap: string) =>
       site.describeAs({
@@ -143,9 +143,9 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       await operator.run('[ ! -e secrets/admin-token ]');
     }
 
-    test('apply needs an admin, and after an interruption no sign-in', async (t) => {
+    test('apply requires an admin, but needs no sign-in to resume after an interruption', async (t) => {
       await using issuer = await startOidcIssuer('colonnade');
-      // Only on the loopback address may an issuer be without TLS.
+      // An issuer without TLS is only allowed on the loopback address.
       const { host } = new URL(issuer.url);
       const tunnel = spawn('ssh', [...site.hosts.ssh, '-N', '-R', `${host}:${host}`, b.address], {
         stdio: 'ignore',
@@ -173,7 +173,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     });
 
-    test('doctor and backups need no sign-in, and the root key gets in without the issuer', async () => {
+    test('doctor and backups need no sign-in, and the root key can sign in without the issuer', async () => {
       await operator.run('colonnade backup create retired');
       assert.match(await site.untilRuns('colonnade doctor'), /^ok +tokens/mu);
       await operator.refused('colonnade deploy master salt-east', /colonnade login/u);
@@ -184,7 +184,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
       await assertRetired();
     });
 
-    test('a backup from before the retirement restores without the token, and the root key signs in', async () => {
+    test('restoring an older backup does not bring back the token, and the root key can sign in', async () => {
       const restore = 'colonnade backup restore last --recovery-key recovery --replace --verify --yes';
       assert.match(await operator.run(`rm -r secrets; ${WITH_PASS} ${restore}`), /^sign_in +works/mu);
       await assertRetired();

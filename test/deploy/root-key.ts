@@ -1,4 +1,4 @@
-// A root key under the TPM of a simulated host.
+// Helpers for protecting the root key with a simulated host's TPM.
 import assert from 'node:assert/strict';
 import { appendFile } from 'node:fs/promises';
 import { makeRecoveryKey, swtpmArguments, tpmVariable } from '../support/protectors.ts';
@@ -7,12 +7,13 @@ import type { Host } from './hosts.ts';
 import { PATIENTLY, type Site } from './site.ts';
 
 const TPM = '/var/lib/swtpm';
-/** Clients connect here. Its `socket` is that of the swtpm, and its `socket.ctrl` is the manager's. */
+/** Clients connect through this folder. `socket` belongs to swtpm, and `socket.ctrl` to the manager below. */
 const FRONT = `${TPM}/front`;
 
 /**
- * systemd leaves its sessions open, and a TPM has room for three. On a real host, the kernel's /dev/tpmrm0 closes them.
- * Here, each client begins on the control socket, and TPM2_FlushContext closes them then.
+ * systemd leaves its sessions open, and a TPM has room for only three. On a real host, the kernel's /dev/tpmrm0 closes
+ * them. Here, this manager closes them with TPM2_FlushContext whenever a client connects to the control socket, which
+ * every client does first.
  */
 const MANAGER = `const { connect, createServer } = require('node:net');
 process.on('uncaughtException', console.error);
@@ -27,7 +28,7 @@ createServer((client) => {
 }).listen('${FRONT}/socket.ctrl');
 `;
 
-/** Gives a host a new software TPM, for systemd and for commands over SSH. An earlier one is destroyed. */
+/** Gives a host a new software TPM for systemd and SSH commands to use, destroying any earlier one. */
 export async function giveTpm(host: Host): Promise<void> {
   await host.sh(`set -e
 [ ! -d ${TPM} ] || systemctl stop swtpm tpm-manager
@@ -47,13 +48,13 @@ grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(FRONT)}' >>/etc/
   );
 }
 
-/** Adds `root_key` with a TPM to the description. The recovery key is the file `recovery`. */
+/** Adds `root_key` with a TPM to `colonnade.yaml`. The recovery key goes in the file `recovery`. */
 async function describeTpm({ operator }: Site): Promise<void> {
   const recovery = await makeRecoveryKey(operator.at('recovery'));
   await appendFile(operator.at('colonnade.yaml'), `root_key: {recovery: [${recovery}], tpm: true}\n`);
 }
 
-/** Looks in the secrets, in other folders of the operator, and in the files and the journal of a host. */
+/** Searches for the key in the operator's secrets and other `folders`, and in a host's files and journal. */
 export async function assertNoCopy({ operator }: Site, host: Host, key: string, folders = ''): Promise<void> {
   const search = (places: string) => `grep -rlF -D skip -e ${key} ${places} || [ $? = 1 ]`;
   assert.equal(await operator.run(search(`secrets ${folders}`)), '');
@@ -61,7 +62,10 @@ export async function assertNoCopy({ operator }: Site, host: Host, key: string, 
   assert.ok(!(await host.sh('journalctl --no-pager -o verbose')).includes(key));
 }
 
-/** Moves the plain root key of an installation on one host under its TPM. The secret `password` must stay readable. */
+/**
+ * Protects a single-host installation's plain root key with the TPM, and checks that the secret `password` is still
+ * readable.
+ */
 export async function protectWithTpm(site: Site, host: Host): Promise<void> {
   const { operator } = site;
   const key = (await operator.run('cat secrets/root-key')).trim();

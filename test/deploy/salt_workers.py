@@ -1,8 +1,8 @@
 """
 Asks for one minion's pillar every second, like a Salt master whose workers each keep their connection to Redis.
 
-Prints one line of JSON for each request, until its input is closed. The first worker does nearly all the work. The
-others ask only at the start and at the end, so their connections lie idle in between.
+Prints one line of JSON per request until its input is closed. The first worker does nearly all the work. The
+others ask only at the start and at the end, so their connections sit idle in between.
 """
 
 import json

@@ -1,4 +1,4 @@
-// three-hosts.long.test.ts cuts off the first host. Here each host loses its network in turn, and comes back.
+// three-hosts.long.test.ts disconnects only the first host. Here, each host in turn loses its network and comes back.
 import { after, before, describe, test } from 'node:test';
 import { cutWhileSaltAsks } from './silent-host.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';

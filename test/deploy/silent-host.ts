@@ -10,22 +10,25 @@ import type { Host } from './hosts.ts';
 import { masterConfigOf } from './operator.ts';
 import { PATIENTLY, type Site } from './site.ts';
 
-/** What docs/operate/outages.md promises. */
+/** The recovery time that docs/operate/outages.md promises. */
 const RECOVERY_MS = 20_000;
 /** The long run shares its machine with other tests, so it leaves time for a second round of elections. */
 const LIMIT_MS = isSoakTest ? RECOVERY_MS : 2 * RECOVERY_MS;
 /** A busy machine can make a request miss Salt's budget at any time. */
 const STRAY_FAILURES = isSoakTest ? 0 : 3;
-/** This many requests in a row must succeed after the promised time. A lost crypto-kms would get a third of them. */
+/**
+ * This many consecutive requests must succeed after the promised time. If the lost crypto-kms were still in use, it
+ * would get a third of them.
+ */
 const LATER_REQUESTS = 8;
 
 type Answer = { atMs: number; password: string | null; errors: string[] };
 
 /**
- * Cuts a host's link while Salt asks for a secret every second, and asserts that requests succeed again by the promised
- * time. The link stays down.
- * @param meanwhile starts at the moment of the cut
- * @returns how long after the cut the last request failed, in milliseconds
+ * Cuts a host's link while Salt requests a secret every second, and asserts that requests succeed again within the
+ * promised time. The link stays down.
+ * @param meanwhile called at the moment the link is cut
+ * @returns the milliseconds from the cut to the last failed request
  */
 export async function cutWhileSaltAsks(
   { operator }: Site,

@@ -1,4 +1,5 @@
-// The proxy and the exchange, with the files that `deploy` writes, when the packets to one of three hosts vanish.
+// Tests how the proxy and the exchange, as configured by `deploy`, behave when packets to one of three hosts are
+// dropped.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
@@ -21,11 +22,11 @@ import { waitFor } from '../support/wait-for.ts';
 import { skipWithoutProxy } from './programs.ts';
 
 const PATIENTLY = { limitMs: 60_000, everyMs: 250 };
-/** What docs/operate/outages.md promises. */
+/** The recovery time that docs/operate/outages.md promises. */
 const IN_TIME = { limitMs: 20_000, everyMs: 250 };
 const OPTIONS = { skip: skipWithoutNodes() || skipWithoutProxy(), timeout: 300_000 };
 
-/** Stands in for a peer with an API. It answers with its address, and never ends an answer to /held. */
+/** A stand-in for a peer's API. It responds with its own address, and never finishes a response to /held. */
 const PEER = `const [, file, address, port] = process.argv;
 const pem = require('node:fs').readFileSync(file);
 require('node:https').createServer({ key: pem, cert: pem }, (request, response) => {
@@ -34,12 +35,12 @@ require('node:https').createServer({ key: pem, cert: pem }, (request, response) 
   else response.end(address);
 }).listen(port, address);`;
 
-/** An outside service that only stays connected. */
+/** An outside service that does nothing but stay connected. */
 const CLIENT = `const [, servers, caFile] = process.argv;
 require('@nats-io/transport-node').connect({ servers, tls: { caFile }, user: 'shop', pass: 'key' })
   .then(() => console.log('logged in'));`;
 
-/** Three network namespaces, numbered from 1. Only the last two have an API. */
+/** Creates three network namespaces, numbered from 1. Only the last two have an API. */
 async function startPeers(t: TestContext) {
   const owned = new AsyncDisposableStack();
   t.after(() => owned.disposeAsync());
@@ -58,7 +59,7 @@ async function startPeers(t: TestContext) {
     network,
     site,
     caFile: site.secrets.path('ca.crt'),
-    /** @returns the folder with the part's files */
+    /** @returns the folder that holds the component's files */
     async write(part: 'proxy' | 'exchange', number: number): Promise<string> {
       const folder = path.join(dir, String(number));
       await mkdir(folder);
@@ -68,7 +69,7 @@ async function startPeers(t: TestContext) {
       }
       return folder;
     },
-    /** @returns the file with its output */
+    /** @returns the path of the command's log file */
     async start(number: number, ...command: string[]): Promise<string> {
       const logFile = path.join(dir, `${crypto.randomUUID()}.log`);
       const args = ['netns', 'exec', network.namespace(number), ...command];
@@ -83,7 +84,7 @@ async function startPeers(t: TestContext) {
 }
 
 test(
-  'the proxy ends the requests to a silent peer, also uploads, and keeps those to the other',
+  'the proxy aborts requests to a silent peer, including uploads, and keeps those to the other peer',
   OPTIONS,
   async (t) => {
     const { owned, network, site, caFile, write, start } = await startPeers(t);
@@ -128,7 +129,7 @@ test(
     const others = [await holdOn('GET', 3), await holdOn('POST', 3)];
 
     await network.setLink(2, 'down');
-    // TCP sends no keepalive while data is unacknowledged.
+    // TCP does not send keepalives while data is unacknowledged.
     upload.request.write('second part');
     assert.deepEqual(await Promise.all([ask(), ask()]), Array(2).fill(network.address(3)));
     await Promise.all(
@@ -141,7 +142,7 @@ test(
 );
 
 test(
-  'the exchange works without a silent server, and drops the routes and clients of its host',
+  "the exchange keeps working when a server goes silent, and drops that host's routes and clients",
   OPTIONS,
   async (t) => {
     const { owned, network, site, caFile, write, start } = await startPeers(t);
@@ -149,7 +150,7 @@ test(
     for (const number of [1, 2, 3])
       await start(number, program, '-c', `${await write('exchange', number)}/nats.conf`);
     const [lost, survivor] = [network.address(1), `tls://${network.address(2)}:${site.ports.exchange}`];
-    // pillar-api's connections go to the server that will be lost.
+    // Connect pillar-api to the server that is about to be lost.
     const connectApi = () =>
       connectExchange({
         servers: natsUrl(site, 'exchange'),

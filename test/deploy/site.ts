@@ -1,4 +1,4 @@
-// Three empty hosts, and an operator who has the package and a hook for them.
+// Sets up three empty hosts, and an operator with the package and a hook to install on them.
 import assert from 'node:assert/strict';
 import { skipWithoutNodes, skipWithoutSystemd } from '../support/kube-nodes/network.ts';
 import { skipWithoutMongod } from '../support/mongo.ts';
@@ -8,7 +8,7 @@ import { type Host, startHosts } from './hosts.ts';
 import { compileInSalt, createOperator } from './operator.ts';
 import { skipWithoutProxy } from './programs.ts';
 
-/** Most looks start a program, and the hosts need the processor meanwhile. */
+/** Poll slowly, because most checks start a program and the hosts need the CPU. */
 export const PATIENTLY = { limitMs: 240_000, everyMs: 1000 };
 /** The hook adds a line for each changed pillar. */
 export const HOOK_LOG = '/var/lib/colonnade/hook-runner/ran';
@@ -16,18 +16,17 @@ const AUDIT = '/var/lib/colonnade/audit-sink';
 
 export type Site = Awaited<ReturnType<typeof startSite>>;
 
-/** What a restore must bring back. */
+/** The data that a restore must bring back. */
 export type Contents = { estate: string; audit: string; hooks: string };
 
-/** Why the hosts cannot run here, or false. */
+/** Returns the reason the hosts cannot run here, or false if they can. */
 export async function skipWithoutSite(): Promise<false | string> {
   return skipWithoutNodes() || skipWithoutSystemd() || skipWithoutProxy() || (await skipWithoutMongod());
 }
 
-/** The whole audit log of a host. */
 export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.log`);
 
-/** Empty on a host whose runner has not run the hook yet. */
+/** Returns an empty string if the host's hook-runner has not run the hook yet. */
 const hookLogOf = (host: Host) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
 
 /** Boots the hosts. Nothing is installed yet. */
@@ -54,13 +53,13 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
     const text = await operator.run(
       'colonnade pillar list --json; colonnade history password --root --json; colonnade master list --json',
     );
-    // A restored store has new ETags, so that no client writes over what it has not seen.
+    // A restored store has new ETags, so that clients cannot overwrite data they have not seen.
     return text.replaceAll(/"etag":"[^,}]+/gu, '');
   }
 
   async function assertRestored(first: Host, backedUp: Contents, password: string): Promise<void> {
     assert.equal(await readEstate(), backedUp.estate);
-    // One host has no Sentinels, so the configuration of Salt differs.
+    // A single host has no Sentinels, so Salt's configuration must be regenerated.
     await operator.run('colonnade deploy master salt-east');
     await untilSaltGets(password);
     const audit = new Set((await auditOf(first)).split('\n'));
@@ -75,7 +74,10 @@ colonnade audit verify --log log/audit.log`);
     assert.match(await untilRuns('colonnade doctor'), /^ok +proven backup +the last one .* 0 days old/mu);
   }
 
-  /** A change after a restore runs its hook once on the first of these hosts, and is in the audit log of each. */
+  /**
+   * Asserts that a change after a restore runs its hook once on the first of these hosts, and appears in the audit log
+   * of each.
+   */
   async function assertGoesOn(sinks: readonly [Host, ...Host[]], backedUp: Contents): Promise<void> {
     await operator.run('colonnade pillar create afterwards --root --value 1');
     const hasRunOnce = async () => (await sinks[0].sh(`cat ${HOOK_LOG}`)) === `${backedUp.hooks}ran\n`;

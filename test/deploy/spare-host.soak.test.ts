@@ -1,4 +1,5 @@
-// An installation without a standby loses its first host, and a spare takes its place. Each test continues the one before.
+// An installation without a standby loses its first host, and a spare takes its place. Each test builds on the previous
+// one.
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../support/wait-for.ts';
@@ -23,7 +24,7 @@ printf first | colonnade pillar create password --root --secret`);
   });
   after(() => site?.[Symbol.asyncDispose]());
 
-  test('a host without an API serves it through the others, and doctor recommends a standby', async () => {
+  test('a host without pillar-api forwards requests to the others, and doctor recommends a standby', async () => {
     await operator.run(`colonnade pillar list --url https://${c.address}:8443`);
     const report = await site.untilRuns('colonnade doctor');
     assert.match(report, new RegExp(`^ok +pillar-merger-2 on ${a.address} +ready`, 'mu'));
@@ -67,7 +68,7 @@ printf first | colonnade pillar create password --root --secret`);
     await operator.refused('colonnade deploy apply', /restart nats while a host is missing.*add --yes/u);
   });
 
-  test('the spare takes its place, and another host can then fail', async () => {
+  test('the spare replaces the first host, after which another host can fail', async () => {
     await a.destroy();
     await describeOn([b, c, d]);
     await operator.refused('colonnade deploy apply --yes', /put the spare at its position/u);
@@ -83,7 +84,7 @@ printf first | colonnade pillar create password --root --secret`);
     await site.untilSaltGets('second');
   });
 
-  test('the backup without the first host restores onto one host, with the earlier audit records', async () => {
+  test('a backup taken without the first host restores onto one host, with the earlier audit records', async () => {
     await Promise.all([c.destroy(), d.destroy(), b.boot()]);
     await describeOn([b]);
     await operator.run('colonnade backup restore degraded; . ./cli.env; colonnade deploy master salt-east');

@@ -1,5 +1,5 @@
-// The life of an installation, by the commands of docs/operate/install.md, docs/operate/backup.md and `--help`.
-// Each test goes on from the one before.
+// Follows an installation through the commands in docs/operate/install.md, docs/operate/backup.md and `--help`. Each
+// test builds on the previous one.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -16,7 +16,7 @@ import { checkout, type Operator, signAgain } from './operator.ts';
 import { cutWhileSaltAsks } from './silent-host.ts';
 import { auditOf, type Contents, PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
 
-/** In this release, the process of each service is called "second SERVICE". */
+/** Builds a second release, in which each service's process title is "second SERVICE". */
 const SECOND_RELEASE = `'${process.execPath}' '${checkout}/scripts/release.ts' --folder second/colonnade
 echo "if (require('node:worker_threads').isMainThread) process.title = 'second ' + require('node:path').basename(process.argv[1], '.cjs');" >>second/colonnade/lib/warm-start.cjs
 tar -C second -cf - colonnade | gzip -1 >second.tar.gz`;
@@ -58,7 +58,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
     await a.sh('/opt/colonnade/bin/colonnade audit tail --lines 1 --once');
     await runExample('deploy master salt-east');
-    // So each pillar below is sealed, also those after the failover of Redis.
+    // With this key set, every pillar below travels encrypted, even after the Redis failover.
     await operator.run('grep -F "bridge_key: " secrets/masters/salt-east/colonnade.conf');
     await operator.run('printf first | colonnade pillar create password --root --secret');
     await site.untilSaltGets('first');
@@ -73,7 +73,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
     );
   });
 
-  test('a compile of Salt is one trace, through crypto-kms to its audit record', async () => {
+  test('a Salt compile produces one trace, through crypto-kms to its audit record', async () => {
     await waitFor(
       'the trace of a merge',
       async () => {
@@ -94,7 +94,7 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
   });
 
   soakTest(
-    'doctor names a wrong clock, a small disk, a master without a user, and what ends soon',
+    'doctor reports a wrong clock, a small disk, a master without a user, and upcoming expirations',
     async () => {
       await c.sh('mount -t tmpfs -o size=1m tmpfs /var/lib/colonnade/proxy');
       await operator.run(`colonnade master create salt-west
@@ -126,7 +126,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
     },
   );
 
-  test('nothing replaces its keys, its servers or its data by mistake', async () => {
+  test('its keys, servers and data cannot be replaced by accident', async () => {
     await operator.refused(
       'mkdir other; cp colonnade.yaml other; colonnade deploy apply --file other/colonnade.yaml',
       /is installed, and .*root-key is missing/u,
@@ -155,7 +155,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
     await operator.run('mv kept secrets/masters');
   });
 
-  test('the first host is lost with its disk: the others go on, and an empty host takes its place', async (t) => {
+  test('when the first host and its disk are lost, the others keep working and an empty host replaces it', async (t) => {
     assert.equal(await findLeader([a, b]), a);
     const takeover = await prepareTakeover(site, b);
     const search = await beginAuditSearch(site, c);
@@ -173,7 +173,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
     await a.destroy();
     await takeover.assertNothingLost();
     await search.assertFinishes();
-    // A write that fails during the failover may have been stored, and a second one would add a version.
+    // A write that fails during the failover may still have been stored, and repeating it would add a version.
     await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
 case $shown in *second*) ;; *) printf second | colonnade pillar replace password --root ;; esac`);
     await waitFor('the copy of the audit log', async () => recorded.isSubsetOf(await idsOf(b)), PATIENTLY);
@@ -201,7 +201,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await waitFor('health to see the host again', async () => !(await isNamed()), PATIENTLY);
   });
 
-  test('instances adds a merger and moves crypto-kms, and nothing else restarts', async () => {
+  test('changing instances adds a merger and moves crypto-kms without restarting anything else', async () => {
     await site.describeAs(scaled());
     const applied = await operator.run('colonnade deploy apply 2>&1');
     assert.deepEqual(
@@ -219,7 +219,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     await site.untilSaltGets('second');
   });
 
-  test('an upgrade replaces every service, and the API answers meanwhile', async () => {
+  test('an upgrade replaces every service while the API keeps responding', async () => {
     await site.describeAs({ ...scaled(), release: 'second.tar.gz' });
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
@@ -234,7 +234,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       });
       statuses.push((await once(request, 'response'))[0].resume().statusCode);
     }
-    // A request that meets a stopping process is told to try again.
+    // A request that reaches a stopping process is told to retry.
     assert.match(`${statuses.join(' ')} `, /^((503 )?200 )+$/u);
     assert.doesNotMatch(await upgrade, /restarted (nats|mongodb|redis)/u);
     const everywhere = ['pillar-api', 'pillar-merger'];
@@ -252,12 +252,12 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     }
   });
 
-  test('a backup is proven, and is not restored by mistake', async () => {
+  test('a backup can be verified, and cannot be restored by accident', async () => {
     backedUp = await site.readContents(a, await findLeader([a, b]));
     await runExample('backup create backups/monday');
     await runExample('backup verify backups/monday');
     assert.match(await runExample('backup drill backups/monday'), /^decrypted +3$.*^sign_in +works/msu);
-    // Earlier releases wrote no counts of rows.
+    // Earlier releases did not write row counts.
     await operator.run('cp -r backups/monday plain; rm plain/estate-rows.json');
     await signAgain(operator, 'plain');
     assert.match(await operator.run('colonnade backup drill plain'), /^decrypted +3$/mu);
@@ -275,7 +275,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     );
   });
 
-  test('the backup and the root key restore onto one empty host, with SQLite and other ports', async () => {
+  test('the backup can be restored with the root key onto one empty host, with SQLite and different ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
     await site.describeAs({
       hosts: [b.address],
@@ -291,9 +291,9 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     assert.match(await auditOf(b), /"resource":"tokens".*"subresource":"bootstrap"/u);
   });
 
-  test('a restore over a running host keeps its data aside, and hooks and records go on', async () => {
+  test('a restore over a running host sets its data aside, and hooks and auditing continue', async () => {
     const told = await runExample('backup restore backups/monday --replace', '--yes --verify 2>&1');
-    // The test before has given the master a token that is newer than the backup.
+    // The previous test gave the master a token that is newer than the backup.
     assert.match(told, /the master salt-east may get no pillars/u);
     await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
@@ -301,7 +301,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   soakTest(
-    'a lost folder of secrets is rebuilt from the host, and the master goes on with its files',
+    'a lost secrets folder is rebuilt from the host, and the master keeps working with its existing files',
     async () => {
       await operator.run('rm -r lost; mv secrets lost; mv hooks.d lost');
       await operator.refused(
@@ -317,12 +317,12 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     },
   );
 
-  test('the remaining examples of --help work', async () => {
-    // assertRestored has run this one.
+  test('the remaining --help examples work', async () => {
+    // assertRestored has already run this example.
     untriedExamples.delete('doctor');
-    // A step of the soak run has this one.
+    // The soak run covers this example.
     untriedExamples.delete('deploy recover --yes');
-    // retired-token.long.test.ts runs it.
+    // retired-token.long.test.ts covers this example.
     untriedExamples.delete('deploy login --recovery-key recovery.txt');
     for (const example of untriedExamples) await runExample(example);
   });

@@ -1,4 +1,4 @@
-// This version takes over an installation of the last release. Each test goes on from the one before.
+// Upgrades an installation from the last release to this version. Each test builds on the previous one.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -10,7 +10,7 @@ import type { Host } from './hosts.ts';
 import type { Operator } from './operator.ts';
 import { type Site, skipWithoutSite, startSite } from './site.ts';
 
-describe('four hosts that the last release installed', {
+describe('four hosts installed by the last release', {
   skip: await skipWithoutSite(),
   timeout: 5_400_000,
 }, () => {
@@ -34,7 +34,7 @@ printf first | last pillar create password --root --secret`);
   });
   after(() => site?.[Symbol.asyncDispose]());
 
-  test('the package upgrades them, and the API answers meanwhile', async (t) => {
+  test('the package upgrades them while the API keeps responding', async (t) => {
     await describeAs();
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
@@ -53,12 +53,12 @@ printf first | last pillar create password --root --secret`);
     t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);
     assert.doesNotMatch(await upgrade, /restarted (mongodb|redis|sentinel)/u);
     await site.untilSaltGets('first');
-    // NATS and the proxies restart once, for the settings with which they notice a silent host.
+    // NATS and the proxies restart once, to pick up the settings that detect a silent host.
     assert.match(failed.join(' '), /^(?:(?:503|ECONNREFUSED|ECONNRESET) ?)*$/u);
     assert.ok(failed.length < statuses.length / 10);
   });
 
-  test('its master keeps its bridge key when its configuration is written again', async () => {
+  test('the master keeps its bridge key when its configuration is regenerated', async () => {
     const readKey = () => operator.run('grep bridge_key secrets/masters/salt-east/colonnade.conf');
     const key = await readKey();
     await operator.run('colonnade deploy master salt-east');
@@ -67,7 +67,7 @@ printf first | last pillar create password --root --secret`);
     await site.untilRuns('colonnade doctor');
   });
 
-  test('a host that leaves the description is stopped and wiped, after a question', async () => {
+  test('a host removed from colonnade.yaml is stopped and wiped after confirmation', async () => {
     await describeAs({ hosts: [a, b, c].map(({ address }) => address) });
     await operator.refused('colonnade deploy apply', new RegExp(`stop ${d.address} .*add --yes`, 'u'));
     assert.notEqual(await d.sh("pgrep -f '[l]ib/pillar-api'"), '');
@@ -81,7 +81,7 @@ printf first | last pillar create password --root --secret`);
     );
   });
 
-  test('the credentials that such a host had can be renewed', async () => {
+  test('the credentials that the removed host held can be renewed', async () => {
     const names = [
       'pillar-api.nk',
       'admin-token',
@@ -98,13 +98,13 @@ printf first | last pillar create password --root --secret`);
     await site.untilSaltGets('first');
   });
 
-  test('a lost folder of secrets is rebuilt', async () => {
+  test('a lost secrets folder is rebuilt', async () => {
     await operator.run('mv secrets lost; colonnade deploy recover --yes; cp -r lost/masters secrets');
     await site.untilSaltGets('first');
     await site.untilRuns('colonnade doctor');
   });
 
-  test('Redis gets no certificate of the new CA unasked, while its master has the old one', async () => {
+  test('Redis gets a certificate from the new CA only after confirmation while a master still has the old CA', async () => {
     await operator.run(`rm secrets/redis-${a.address}.crt`);
     await operator.refused('colonnade deploy apply', /salt-east cannot check .*add --yes/u);
     await site.untilSaltGets('first');
@@ -112,11 +112,11 @@ printf first | last pillar create password --root --secret`);
     await site.untilSaltGets('first');
   });
 
-  test('without any one file of secrets, apply names it, and the installation goes on', {
+  test('apply names any single missing secrets file, and the installation keeps running', {
     timeout: 3_000_000,
   }, async (t) => {
     const names = await operator.run('cd secrets; find . -type f ! -name .gitignore | cut -c 3- | sort');
-    // One test for each, because the runner ends a file that is silent for long.
+    // Use a subtest per file, because the runner kills a test file that is silent for too long.
     for (const name of names.trim().split('\n')) {
       await t.test(name, async () => {
         await operator.run(`mv secrets/${name} kept`);

@@ -19,7 +19,10 @@ import { canaryOf, REGISTERS, valueNamed } from './workload/estate.ts';
 import { createSender } from './workload/http.ts';
 import { askOnce } from './workload/master.ts';
 
-/** What the checks find in histories that are made up: each kind of violation is found out, and nothing is found in a whole one. */
+/**
+ * Runs the checks on made-up histories. They must detect each kind of violation, and report nothing for a correct
+ * history.
+ */
 
 const CANARY = canaryOf(7);
 const WEB = 'm1/web';
@@ -42,7 +45,7 @@ function writesFound(outcome: Operation['outcome'], versions: readonly Version[]
   return kindsOf(history);
 }
 
-test('writes: one that was refused and is there, and one that is there twice', () => {
+test('detects a write that was applied although refused, or applied twice', () => {
   assert.deepEqual(writesFound('ok', [version(1, 'a'), version(2, 'b')]), []);
   assert.deepEqual(writesFound('ok', [version(1, 'a'), version(3, 'b')]), ['lost write']);
   assert.deepEqual(writesFound('refused', [version(1, 'a')]), []);
@@ -50,7 +53,7 @@ test('writes: one that was refused and is there, and one that is there twice', (
   assert.deepEqual(writesFound('unknown', [version(2, 'b'), version(3, 'b')]), ['write applied twice']);
 });
 
-test('events: one of a change that never was', () => {
+test('detects an event for a change that never happened', () => {
   const found = (events: readonly StreamedEvent[]) => {
     const history = createHistory();
     checkEvents(history, new Map([['k', [version(1, 'a')]]]), events);
@@ -60,7 +63,7 @@ test('events: one of a change that never was', () => {
   assert.deepEqual(found([event(1), event(2)]), ['event of nothing']);
 });
 
-test('leaks: a secret in a file of any part, also in base64', async () => {
+test("detects a secret in any component's files, even in base64", async () => {
   await using dir = await tempDir('leaks');
   const found = async (text: string) => {
     await writeFile(path.join(dir.path, 'some.log'), text);
@@ -73,7 +76,7 @@ test('leaks: a secret in a file of any part, also in base64', async () => {
   assert.deepEqual(await found(`x ${Buffer.from(`y${CANARY}z`).toString('base64')}`), ['leak']);
 });
 
-test('answers over HTTP: a refusal that blames the caller, a fault that no retry would mend, and a secret in an error', async () => {
+test('detects HTTP errors that blame the caller, cannot be retried, or contain a secret', async () => {
   const found = async (
     status: number,
     problem: object,
@@ -130,7 +133,7 @@ const given = async (pillar: Record<string, Value>) => {
 const refusedWith = async (code: ErrorCode, message = '') =>
   kindsOf(await askedFor({ id: 'x', ok: false, error: { code, message } } as unknown as BridgeReply));
 
-test('merged pillars: a value that is not whole, a secret not opened, one of another minion', async () => {
+test("detects merged pillars with a torn value, an undecrypted secret, or another minion's value", async () => {
   const [plain, secret] = [own.find((one) => !one.isSecret), own.find((one) => one.isSecret)];
   assert.ok(plain && secret);
   assert.deepEqual(await given(whole()), []);
@@ -142,7 +145,7 @@ test('merged pillars: a value that is not whole, a secret not opened, one of ano
   assert.deepEqual(await given({ ...whole(), theirs: 1n }), ['foreign pillar']);
 });
 
-test('refused merges: what blames the master, what is no answer of ours, and a secret in an error', async () => {
+test('detects merge errors that blame the master, are malformed, or contain a secret', async () => {
   assert.deepEqual(await refusedWith('unavailable'), []);
   assert.deepEqual(await refusedWith('forbidden'), ['wrong refusal']);
   assert.deepEqual(await refusedWith('unavailable', `cannot open ${CANARY}`), ['leak']);
@@ -150,7 +153,7 @@ test('refused merges: what blames the master, what is no answer of ours, and a s
   assert.deepEqual(kindsOf(await askedFor(new TypeError('x is not a function'))), ['wrong reply']);
 });
 
-test('a process that ends by itself, and is started again', async () => {
+test('detects a process that exits on its own, and restarts it', async () => {
   const history = createHistory();
   const ended = [{ code: 1, signal: null }];
   let started = 0;

@@ -40,7 +40,7 @@ async function run(store: StoreKind): Promise<Outcome> {
   return outcome;
 }
 
-describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
+describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
   let outcome: Outcome;
   before(() => buildChecker());
 
@@ -53,8 +53,8 @@ describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
       await run('mongo');
     });
 
-  describe('what was recorded, with something wrong put into it, is found out:', () => {
-    /** The kinds of violations of an altered copy. */
+  describe('the checks, given a tampered copy of the history, report', () => {
+    /** Tampers with a copy of the run, and returns the kinds of violations found. */
     async function kindsAfter(change: (copy: Copy) => void): Promise<Set<string>> {
       const copy = copyOf(outcome);
       change(copy);
@@ -66,11 +66,11 @@ describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
       return new Set(history.violations.map(({ kind }) => kind));
     }
 
-    test('nothing, when nothing was changed', async () => {
+    test('nothing if nothing was changed', async () => {
       assert.deepEqual(await kindsAfter(() => {}), new Set());
     });
 
-    test('a merge that gives what was there before', async () => {
+    test('a merge that returns an outdated value', async () => {
       const kinds = await kindsAfter(({ history, truth }) => {
         const { merge, key, older } = findOlder(history, truth);
         (merge.seen as Map<string, string>).set(key, older);
@@ -78,7 +78,7 @@ describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
       assert.deepEqual(kinds, new Set(['stale or partial pillar', 'not linearizable']));
     });
 
-    test('a merge that leaves a pillar out', async () => {
+    test('a merge that omits a pillar', async () => {
       const kinds = await kindsAfter(({ history }) => {
         const merge = history.merges.at(-1) as Merge;
         (merge.seen as Map<string, string>).set('tree tuned', ABSENT);
@@ -86,14 +86,14 @@ describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
       assert.deepEqual(kinds, new Set(['stale or partial pillar', 'not linearizable']));
     });
 
-    test('a merge of an older clock', async () => {
+    test('a merge with an outdated clock', async () => {
       const kinds = await kindsAfter(({ history }) => {
         (history.merges.at(-1) as Merge).clock = 1;
       });
       assert.ok(kinds.has('stale pillar'));
     });
 
-    test('an acknowledged write that is not there', async () => {
+    test('an acknowledged write that is missing', async () => {
       const kinds = await kindsAfter(({ history }) => {
         const write = history.operations.findLast(
           (o) => o.kind === 'cas' && o.outcome === 'ok' && o.value !== ABSENT,
@@ -104,7 +104,7 @@ describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
       assert.ok(kinds.has('lost write'));
     });
 
-    test('a lost event, one that comes twice, and two in the wrong order', async () => {
+    test('a lost event, a duplicate event, and two events in the wrong order', async () => {
       const pillars = (events: StreamedEvent[]) =>
         events.findLastIndex(({ type }) => type === 'pillar.updated');
       const lost = await kindsAfter(({ events }) => void events.splice(pillars(events), 1));
@@ -120,7 +120,7 @@ describe(`faults of seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
   });
 });
 
-test('a record that is not in the audit log, one that is there twice, and a hole in the journal are found out', async () => {
+test('detects a missing audit record, a duplicate record, and a gap in the journal', async () => {
   await using dir = await tempDir('faults');
   const log = path.join(dir.path, 'audit.log');
   const stageTimestamp = '2026-01-31T12:00:00.000000Z';
@@ -144,7 +144,7 @@ test('a record that is not in the audit log, one that is there twice, and a hole
   );
 });
 
-test('a seed always gives the same faults, each kind for each target before one comes again', () => {
+test('a seed always produces the same faults, and covers every kind and target before repeating one', () => {
   const targets = { parts: ['a', 'b'], links: ['a-b'], lockable: ['file'] };
   const steps = planFaults(7, 50, targets);
   assert.deepEqual(planFaults(7, 50, targets), steps);
@@ -166,16 +166,16 @@ function copyOf({ evidence: { history, truth, events } }: Outcome): Copy {
   return { history: { ...history, merges, operations, violations: [] }, truth, events: [...events] };
 }
 
-/** A merge of a register that had another value before, long enough for nobody to have been writing it meanwhile. */
+/** Finds a merge that saw a register's newer value, and that started too late to overlap the write. */
 function findOlder(history: History, truth: Truth): { merge: Merge; key: string; older: string } {
   const key = 'tree tuned';
   const versions = truth.get(key) ?? [];
-  // The last value of all may have come after the last merge.
+  // The final value may have been written after the last merge.
   for (let at = versions.length - 1; at >= 1; at -= 1) {
     const id = versions[at]?.id;
     const known = history.operations.find((o) => o.key === key && o.outcome === 'ok' && o.value === id);
     if (known === undefined) continue;
-    // A merge that overlaps the write may rightly see the older version.
+    // A merge that overlaps the write may legitimately see the older version.
     const merge = history.merges.findLast(({ seen, call }) => call > known.return && seen.get(key) === id);
     const older = versions[at - 1]?.id;
     if (merge !== undefined && older !== undefined) return { merge, key, older };

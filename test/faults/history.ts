@@ -1,61 +1,60 @@
-/** What a value of the run is called; `''`: there is none. Every write writes another one. */
+/** Identifies a value within a run. Every write uses a new ID, and `''` means that there is no value. */
 export type ValueId = string;
 export const ABSENT: ValueId = '';
 
-/** One call of one client on one register, as the client saw it. Times are microseconds of one clock. */
+/** One call on one register, as the client saw it. All times are microseconds on the same clock. */
 export type Operation = {
   client: number;
-  /** The register: a pillar at its place, or the membership of a minion. */
+  /** The register: a pillar's target and name, or a minion's membership. */
   key: string;
-  /** A `cas` changes `expect` into `value`: creating expects nothing, deleting leaves nothing. */
+  /** A `cas` replaces `expect` with `value`. A create expects `ABSENT`, and a delete writes it. */
   kind: 'read' | 'cas' | 'set';
   expect: ValueId;
   value: ValueId;
-  /** `unknown`: no answer, or one that leaves it open. */
+  /** `unknown` means that there was no response, or that the response was inconclusive. */
   outcome: 'ok' | 'refused' | 'unknown';
   call: number;
   return: number;
-  /** The pillar's pid, where it is known. */
   pid?: string;
-  /** The clock the answer named. */
+  /** The estate's clock, as reported in the response. */
   tick?: number;
-  /** The id under which the request that had this outcome is on record. */
+  /** The audit ID of the request that produced this outcome. */
   auditId?: string;
 };
 
-/** A merged pillar as a master got it. */
+/** A merged pillar as a master received it. */
 export type Merge = {
   client: number;
   minion: string;
   call: number;
   return: number;
   clock: number;
-  /** By register, of all that the minion should see. */
+  /** The value of every register that the minion should see. */
   seen: ReadonlyMap<string, ValueId>;
 };
 
-/** An HTTP request whose answer promises that something of it is on record. */
+/** An HTTP request whose response guarantees that these stages are in the audit log. */
 export type Recorded = { auditId: string; stages: readonly string[]; what: string };
 
 export type Violation = {
-  /** Which promise: a constant word. */
+  /** A fixed label for the promise that was broken. */
   kind: string;
   detail: string;
 };
 
-/** Everything the clients of a run saw. */
+/** Everything that the clients saw during a run. */
 export type History = {
   operations: Operation[];
   merges: Merge[];
   recorded: Recorded[];
-  /** Answers that were errors, by code: a master's, and those of HTTP. */
+  /** The number of error responses by code, from both the bridge and HTTP. */
   refusals: Map<string, number>;
   violations: Violation[];
-  /** When NATS was ended, milliseconds since 1970. */
+  /** The times at which NATS was stopped, in milliseconds since the epoch. */
   natsEndedAtMs: number[];
-  /** Which secret a pid holds, where an answer showed it. */
+  /** The secret stored under each pid, if a response revealed it. */
   secretOf: Map<string, ValueId>;
-  /** Every pid any answer named, with its register. */
+  /** The register of every pid that appeared in a response. */
   keyOf: Map<string, string>;
 };
 
@@ -72,7 +71,7 @@ export function createHistory(): History {
   };
 }
 
-/** A moment, rounded so that an interval is never shorter than it was. */
+/** Call times round down and return times round up, so that an interval never appears shorter than it was. */
 export const callTime = (): number => Math.floor(performance.now() * 1000);
 export const returnTime = (): number => Math.ceil(performance.now() * 1000);
 
@@ -80,7 +79,6 @@ export function count(map: Map<string, number>, key: string): void {
   map.set(key, (map.get(key) ?? 0) + 1);
 }
 
-/** Notes what was wrong; one kind is told in full a few times only. */
 export function violate(history: History, kind: string, detail: string): void {
   history.violations.push({ kind, detail });
 }

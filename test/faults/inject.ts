@@ -12,7 +12,7 @@ const START_AGAIN_MS = 200;
 const NOTICE = { limitMs: 20_000, everyMs: 100 };
 const ELECTION = { limitMs: 60_000, everyMs: 250 };
 
-/** Does what a step says and returns when every fault of it is over: processes run again, connections may stand. */
+/** Injects a step's faults, and returns once they are over: processes are running again and links are restored. */
 export async function carryOut(step: Step, system: System, history: History): Promise<void> {
   await Promise.all(step.faults.map((fault) => carryOutOne(fault, system, history)));
 }
@@ -43,10 +43,10 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
   await bringBack(target, part, history);
 }
 
-/** Lets a link's packets vanish until its connections are given up. */
+/** Drops a link's packets until its connections are abandoned. */
 async function vanish(target: string, system: System, history: History): Promise<void> {
   const link = found(system.links, target);
-  // NATS must notice too, or it keeps sending requests to the lost client. Redis sends nothing unasked.
+  // NATS must notice too, or it keeps sending requests to the lost client. Redis only ever sends replies.
   const sockets = link.vanish().flatMap(({ near, far }) => (target.endsWith('-nats') ? [near, far] : [near]));
   const isNoticed = () => sockets.every(({ destroyed }) => destroyed);
   await waitFor(`the silence of ${target} to be noticed`, isNoticed, NOTICE).catch((error: Error) =>
@@ -54,7 +54,7 @@ async function vanish(target: string, system: System, history: History): Promise
   );
 }
 
-/** Takes the leader of a group away until another server has led for `ms`. */
+/** Kills or pauses a group's leader until another server has been leading for `ms`. */
 async function failOver({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
   const findLeader = found(system.leaders, target);
   const leader = await waitFor(`a leader of ${target}`, () => findLeader(), ELECTION);
@@ -69,7 +69,7 @@ async function failOver({ kind, target, ms }: Fault, system: System, history: Hi
   await (isKilled ? bringBack(target, leader, history) : leader.kill('SIGCONT'));
 }
 
-/** Starts a part again as a supervisor does, once more if it ends while it starts. */
+/** Restarts a component as a supervisor would, retrying if it exits during startup. */
 async function bringBack(name: string, part: RunningServer, history: History): Promise<void> {
   const untilMs = performance.now() + START_LIMIT_MS;
   for (;;) {
@@ -78,12 +78,12 @@ async function bringBack(name: string, part: RunningServer, history: History): P
       (error: Error) => error,
     );
     if (fault === undefined) return watchEnd(name, part, history);
-    if (performance.now() > untilMs) throw new Error(`${name} does not start again`, { cause: fault });
+    if (performance.now() > untilMs) throw new Error(`could not restart ${name}`, { cause: fault });
     await delay(START_AGAIN_MS);
   }
 }
 
-/** A process that ends without having been told to is a violation, and is started again. */
+/** Records a violation and restarts the process if it exits unexpectedly. */
 export function watchEnd(name: string, part: RunningServer, history: History): void {
   void part.endedByItself().then(({ code, signal }) => {
     violate(history, 'ended by itself', `${name}: ${signal ?? `exit code ${code}`}`);
@@ -91,7 +91,7 @@ export function watchEnd(name: string, part: RunningServer, history: History): v
   });
 }
 
-/** Another program holds the file's write lock, as a backup or a person with a shell might. */
+/** Holds the file's write lock, as a backup or someone in a SQLite shell might. */
 async function holdLock(file: string, ms: number): Promise<void> {
   const database = new DatabaseSync(file, { timeout: 5000 });
   try {
@@ -105,6 +105,6 @@ async function holdLock(file: string, ms: number): Promise<void> {
 
 function found<T>(map: ReadonlyMap<string, T>, name: string): T {
   const one = map.get(name);
-  if (one === undefined) throw new Error(`there is no ${name}`);
+  if (one === undefined) throw new Error(`unknown target: ${name}`);
   return one;
 }

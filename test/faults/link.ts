@@ -1,18 +1,18 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
-/** A connection between two parts that can be taken away: a TCP proxy on a port of its own. */
+/** A TCP proxy between two components, used to break their connections. */
 export type Link = AsyncDisposable & {
   readonly port: number;
-  /** Resets every connection, and those that come, until it is healed. */
+  /** Resets all current and new connections until `heal` is called. */
   cut(): void;
-  /** Lets nothing through, in either direction, and keeps the connections, until it is healed. */
+  /** Blocks traffic in both directions without closing connections, until `heal` is called. */
   stall(): void;
   heal(): void;
   /**
-   * Drops everything that the current connections carry from now on, and tells neither end when the other closes. New
+   * Drops all further traffic on the current connections, and does not tell either end when the other closes. New
    * connections work, as if they went to another host.
-   * @returns the sockets to both ends, which are destroyed once that end has given up
+   * @returns the sockets to both ends; each is destroyed once its end gives up
    */
   vanish(): readonly Pair[];
 };
@@ -20,7 +20,7 @@ export type Link = AsyncDisposable & {
 /** `near` leads to the client, and `far` to the server. */
 type Pair = { near: Socket; far: Socket; hasVanished?: true };
 
-/** @param toPort where the real one listens, on 127.0.0.1 */
+/** @param toPort the real server's port on 127.0.0.1 */
 export async function openLink(toPort: number): Promise<Link> {
   const pairs = new Set<Pair>();
   let state: 'open' | 'cut' | 'stalled' = 'open';
@@ -72,7 +72,7 @@ export async function openLink(toPort: number): Promise<Link> {
   };
 }
 
-/** When one side goes, so does the other; nothing here is worth an error. */
+/** Closes each side when the other closes. Socket errors are expected and ignored. */
 function joinEnds(pair: Pair, gone: () => void): void {
   const { near, far } = pair;
   for (const [one, other] of [

@@ -1,4 +1,4 @@
-// `npm run faults -- --seed N`: what Colonnade promises, held against a run full of faults.
+// `npm run faults -- --seed N` injects faults into a running Colonnade and checks that it keeps its promises.
 import { randomInt } from 'node:crypto';
 import path from 'node:path';
 import process from 'node:process';
@@ -7,7 +7,7 @@ import { toolsCache } from '@colonnade/embedded/servers';
 import { readFaultOptions, usage } from './options.ts';
 import { type Outcome, runFaults } from './run.ts';
 
-/** So many violations are told in full. */
+/** The maximum number of violations to print. */
 const TOLD = 40;
 
 function describe({ faults, faultsByKind, operations, checked, refusals, ...rest }: Outcome): string {
@@ -21,7 +21,7 @@ function describe({ faults, faultsByKind, operations, checked, refusals, ...rest
     `operations  ${list(operations)}`,
     `checked     ${list(checked)}`,
     `errors      ${list(refusals)}`,
-    `time        ${seconds} s; everything worked again after ${longestRecoveryMs} ms at most`,
+    `time        ${seconds} s; the longest recovery took ${longestRecoveryMs} ms`,
     `violations  ${violations.length}`,
     ...violations.slice(0, TOLD).map(({ kind, detail }) => `  ${kind}: ${detail}`),
   ].join('\n');
@@ -30,7 +30,7 @@ function describe({ faults, faultsByKind, operations, checked, refusals, ...rest
 async function main(args: readonly string[]): Promise<void> {
   const options = readFaultOptions(args, () => randomInt(1_000_000));
   if (options.help) return void process.stdout.write(usage);
-  // Services start again and again, and need not be compiled each time.
+  // Services restart many times, so cache their compiled code.
   process.env.NODE_COMPILE_CACHE ??= path.join(toolsCache(process.env), 'compiled');
   const startedMs = performance.now();
   const report = (text: string) =>
@@ -40,13 +40,13 @@ async function main(args: readonly string[]): Promise<void> {
   const keepLogsIn = path.join('.colonnade', `faults-${options.seed}`);
   report(`seed ${options.seed}`);
   const outcome = await runFaults({ ...options, report, keepLogsIn }).catch((thrown) => {
-    process.stderr.write(`again: ${again}\n`);
+    process.stderr.write(`to repeat this run: ${again}\n`);
     throw thrown;
   });
   const { evidence: _, ...told } = outcome;
   process.stdout.write(options.json ? `${JSON.stringify(told, undefined, 2)}\n` : `${describe(outcome)}\n`);
   if (outcome.violations.length === 0) return;
-  process.stderr.write(`again: ${again}\n`);
+  process.stderr.write(`to repeat this run: ${again}\n`);
   process.exitCode = 1;
 }
 

@@ -14,23 +14,24 @@ export type FaultOptions = {
 
 export const usage = `npm run faults -- [options]
 
-  --seed N        which faults, in which order; a number of its own each time unless given
-  --faults N      how many (200)
+  --seed N        determines the faults and their order (random by default)
+  --faults N      number of faults to inject (200)
   --store KIND    sqlite (default) or mongo
   --cluster       three each of MongoDB, NATS, Redis and Sentinel, and two of each service
-  --minutes N     no new fault after this (30)
-  --json          the outcome as JSON on standard output
+  --minutes N     stop injecting faults after this many minutes (30)
+  --json          print the result as JSON
 
-Exit code 0: no promise was broken. 1: one was, or the run could not be made. 2: wrong options.
+Exits with 0 if every promise held, 1 if one was broken or the run failed, and 2 for invalid options.
 `;
 
 /** @throws ColonnadeError `bad_request` */
 export function readFaultOptions(args: readonly string[], anySeed: () => number): FaultOptions {
   const { values } = parse(args);
   const { cluster = false, store = cluster ? 'mongo' : 'sqlite' } = values;
-  if (cluster && store !== 'mongo') throw new ColonnadeError('bad_request', '--cluster: its store is mongo');
+  if (cluster && store !== 'mongo')
+    throw new ColonnadeError('bad_request', '--cluster: requires the mongo store');
   if (store !== 'sqlite' && store !== 'mongo')
-    throw new ColonnadeError('bad_request', '--store: sqlite or mongo');
+    throw new ColonnadeError('bad_request', '--store: must be sqlite or mongo');
   return {
     seed: values.seed === undefined ? anySeed() : number('seed', values.seed, 0, 2 ** 31 - 1),
     faults: number('faults', values.faults ?? '200', 1, 100_000),
@@ -64,5 +65,5 @@ function parse(args: readonly string[]) {
 function number(name: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (/^[0-9]+$/u.test(text) && value >= min && value <= max) return value;
-  throw new ColonnadeError('bad_request', `--${name}: a whole number from ${min} to ${max}`);
+  throw new ColonnadeError('bad_request', `--${name}: must be a whole number from ${min} to ${max}`);
 }

@@ -24,10 +24,10 @@ export type RunOptions = {
   store: StoreKind;
   /** Three of each server and two of each service. The store is then MongoDB. */
   cluster?: boolean;
-  /** No new step begins after this, milliseconds. */
+  /** No new step starts after this many milliseconds. */
   limitMs: number;
   report: (text: string) => void;
-  /** A folder for all logs, should the run fail. */
+  /** The folder to copy all logs to if the run fails. */
   keepLogsIn?: string;
 };
 
@@ -37,26 +37,28 @@ export type Outcome = {
   faults: number;
   faultsByKind: Partial<Record<FaultKind, number>>;
   operations: Record<'ok' | 'refused' | 'unknown' | 'merges', number>;
-  /** Events, audit records, versions, registers that were looked at. */
+  /** The number of events, audit records, versions and registers checked. */
   checked: Record<string, number>;
-  /** Errors that clients were given meanwhile, by code: what failing closed looks like. */
+  /** The errors that clients received, counted by code. These are expected, because Colonnade fails closed. */
   refusals: Record<string, number>;
   longestRecoveryMs: number;
   seconds: number;
   violations: readonly Violation[];
-  /** What was held against what. */
+  /** The data that the checks compared. */
   evidence: { history: History; truth: Truth; events: readonly StreamedEvent[] };
 };
 
 const WRITERS = 3;
 const ASKERS_PER_MASTER = 2;
-/** The 22 processes of the cluster share this machine, so its clients pause up to this long between requests. */
+/** The cluster's 22 processes share this machine, so clients pause for up to this long between requests. */
 const CLUSTER_PAUSE_MS = 500;
 const RECOVERY_LIMIT_MS = 60_000;
-/** So often everything has to work again before the next step. */
+/** After this many steps, everything must recover before the run continues. */
 const RECOVER_EVERY = 8;
 
-/** One run: a fresh Colonnade, faults by a seed while clients work, and then every promise checked. */
+/**
+ * Starts a fresh Colonnade, injects a seeded series of faults while clients are working, and then checks every promise.
+ */
 export async function runFaults(options: RunOptions): Promise<Outcome> {
   const startedMs = performance.now();
   const { seed, store, report } = options;
@@ -97,10 +99,13 @@ async function keepLogs({ parts, auditLog }: System, { keepLogsIn, report }: Run
   if (keepLogsIn === undefined) return;
   for (const [name, { logFile }] of parts) await cp(logFile, path.join(keepLogsIn, `${name}.log`));
   await cp(path.dirname(auditLog), path.join(keepLogsIn, 'audit'), { recursive: true });
-  report(`the logs: ${keepLogsIn}`);
+  report(`logs saved to ${keepLogsIn}`);
 }
 
-/** Makes an estate, and lets operators and masters work on it until `stop`. They note what they see in `history`. */
+/**
+ * Creates an estate and runs operators and masters against it until `stop` is called. They record what they see in
+ * `history`.
+ */
 export async function startClients(
   system: Observed,
   history: History,
@@ -129,7 +134,7 @@ export async function startClients(
     options: asker(MASTERS.findIndex((id) => minion.startsWith(`${id}/`))),
   }));
   return {
-    /** Whether every minion gets its pillar and a request is answered. */
+    /** Returns true if every minion gets its pillar and the API responds. */
     async probe(): Promise<boolean> {
       const merged = await Promise.all(probes.map(({ minion, options }) => askOnce(options, minion)));
       return merged.every(Boolean) && (await send('GET', '/masters')).outcome === 'ok';
@@ -174,7 +179,10 @@ async function injectAll(
   return { faults, faultsByKind, longestRecoveryMs };
 }
 
-/** Everything is ready, and requests and merges are answered. @returns how long that took, milliseconds */
+/**
+ * Waits until every service is ready and both requests and merges succeed.
+ * @returns the milliseconds that this took
+ */
 async function untilRecovered(
   system: System,
   history: History,

@@ -1,12 +1,17 @@
 import { createRandom, type Random } from '../support/random.ts';
 
-/** The leader of a group stays away until another server leads. Other faults are mostly too short for that. */
+/**
+ * These faults keep a group's leader down until another server takes over. Most other faults are too short for that.
+ */
 const FAILOVERS = ['kill-leader', 'pause-leader'] as const;
 const FAILOVER_EVERY = 8;
 /** `vanish` lasts until both ends have noticed it, which takes about ten seconds. */
 const VANISH_EVERY = 16;
 
-/** `kill` and `restart` and `pause` are of a process, `cut`, `stall` and `vanish` of a link, `lock` of the store's file. */
+/**
+ * `kill`, `restart` and `pause` target a process; `cut`, `stall` and `vanish` target a link; `lock` targets the store's
+ * file.
+ */
 export type FaultKind =
   | 'kill'
   | 'restart'
@@ -18,25 +23,31 @@ export type FaultKind =
   | (typeof FAILOVERS)[number];
 export type Fault = {
   kind: FaultKind;
-  /** A part, a link or a group, by its name. */
+  /** The name of a component, link or group. */
   target: string;
-  /** How long the fault lasts, in milliseconds. For `kill`, how long the process stays away. `restart` and `vanish` ignore it. */
+  /**
+   * How long the fault lasts, in milliseconds. For `kill`, this is how long the process stays down. `restart` and
+   * `vanish` ignore it.
+   */
   ms: number;
 };
-/** Faults at the same time, and how long all is well afterwards, milliseconds. */
+/** A set of simultaneous faults, followed by `calmMs` without any. */
 export type Step = { faults: readonly Fault[]; calmMs: number };
 
 export type Targets = {
   parts: readonly string[];
   links: readonly string[];
   lockable: readonly string[];
-  /** Servers that elect a leader. */
+  /** Groups of servers that elect a leader. */
   groups?: readonly string[];
-  /** Links that must be found dead when their packets vanish. */
+  /** Links whose ends must notice when their packets vanish. */
   watchedLinks?: readonly string[];
 };
 
-/** Times up to these, milliseconds; one in eight lasts up to `LONG` times as long: leases and claims run out. */
+/**
+ * The usual maximum duration of each fault. One fault in eight lasts up to `LONG` times as long, so that leases and
+ * claims expire.
+ */
 const MOST_MS: Readonly<Record<FaultKind, number>> = {
   kill: 400,
   restart: 0,
@@ -52,9 +63,9 @@ const LONG = 5;
 const CALM_MS = 500;
 
 /**
- * Plans the faults, their targets and their times. The same seed gives the same plan. Every kind meets every target
- * before one repeats. One step in four has two faults at once, and one in sixteen has three, each on another target.
- * Every eighth step is a failover alone. Without groups, every sixteenth lets a link's packets vanish.
+ * Plans the faults, their targets and their durations. The same seed gives the same plan. Every combination of kind and
+ * target is used before any repeats. One step in four has two faults at once, and one in sixteen has three, each on a
+ * different target. Every eighth step is a single failover. If there are no groups, every sixteenth step is a `vanish`.
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);

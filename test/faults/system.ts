@@ -26,41 +26,44 @@ import { HTTP_LIMIT_MS } from './workload/http.ts';
 
 export type StoreKind = 'sqlite' | 'mongo';
 
-/** A whole Colonnade, as its clients and the checks see it. */
+/** A complete Colonnade, as its clients and the checks see it. */
 export type Observed = {
   auditLog: string;
-  /** As operators reach it, over a link. */
+  /** The API as operators reach it, through a breakable link. */
   api: Pick<ApiClient, 'send'>;
-  /** Past the link, for what is looked at afterwards. */
+  /** Bypasses the link, for setup and for the checks after the run. */
   directApi: ApiClient;
-  /** A master's side of the bridge, over a link. */
+  /** Registers a master and connects it to the bridge through a breakable link. */
   addMaster(id: string): Promise<BridgeClient>;
-  /** A connection to NATS that may do everything, past the links. */
+  /** A NATS connection with full permissions that bypasses the links. */
   witness: NatsConnection;
-  /** Every folder into which any part writes. */
+  /** Every folder that any component writes to. */
   folders: readonly string[];
 };
 
-/** A whole Colonnade whose processes and connections can be taken away. */
+/** A complete Colonnade whose processes can be killed and whose connections can be broken. */
 export type System = Observed & {
-  /** Has the logs of the services in `logs`, and the files of `targets.lockable`. */
+  /** Contains the services' logs in `logs`, and the files in `targets.lockable`. */
   dir: string;
   services: readonly ServiceProcess[];
   parts: ReadonlyMap<string, RunningServer>;
   links: ReadonlyMap<string, Link>;
   targets: Targets;
-  /** For each of `targets.groups`. */
+  /** Has one entry for each of `targets.groups`. */
   leaders: ReadonlyMap<string, FindLeader>;
 };
 
-/** Finds the server that leads a group now. The server that is `away` cannot be asked. */
+/** Finds a group's current leader without contacting the `away` server. */
 export type FindLeader = (away?: RunningServer) => Promise<RunningServer | undefined>;
 
 const MERGERS = 2;
 /** Short, so that many elections fit into a run. */
 export const ELECTION_TIMEOUT_MS = 2000;
 
-/** Starts one NATS, one Redis, two mergers and one of each other service. @param started owns everything, also what is opened later */
+/**
+ * Starts one NATS, one Redis, two mergers and one of each other service.
+ * @param started takes ownership of all resources, including those opened later
+ */
 export async function startSystem(store: StoreKind, started: AsyncDisposableStack): Promise<System> {
   const dir = started.use(await tempDir('faults')).path;
   const temporary = path.join(dir, 'tmp');
@@ -82,7 +85,8 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
     await startStack({
       dir: path.join(dir, 'stack'),
       report: () => {},
-      // As it is shipped: without it a killed nats-server loses what it has acknowledged and not yet written.
+      // This is the shipped default. Without it, a killed nats-server loses messages that it has acknowledged but not
+      // yet written.
       syncAlways: true,
       mergers: MERGERS,
       env,
@@ -125,7 +129,7 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
   };
 }
 
-/** The environment in which a service reaches each of its neighbours over a link of its own. */
+/** Builds each service's environment so that every one of its connections has a separate link. */
 function createEnv(
   temporary: string,
   mongo: ReplicaSet | undefined,
@@ -142,7 +146,7 @@ function createEnv(
       env.REDIS_URL = `redis://127.0.0.1:${(await link(`${own}-redis`, redis.port)).port}`;
     }
     if (name === 'pillar-api') env.RELAY_LEASE_MS = '2000';
-    // Over no link: the client learns the members' own addresses from the replica set.
+    // MongoDB cannot go through a link, because the client learns the members' real addresses from the replica set.
     if (storeUrl !== undefined && (name === 'pillar-api' || name === 'pillar-merger')) {
       env.STORE_URL = storeUrl;
     }
@@ -150,7 +154,7 @@ function createEnv(
   };
 }
 
-/** A short run has time for one link, and a lost crypto-kms does the most harm. */
+/** A short run only has time for one link, so start with crypto-kms, whose loss does the most harm. */
 function kmsFirst(a: string, b: string): number {
   return Number(b.startsWith('crypto-kms')) - Number(a.startsWith('crypto-kms')) || a.localeCompare(b);
 }

@@ -4,12 +4,18 @@ import { connect, type NatsConnection } from '@nats-io/transport-node';
 const user = 'witness-of-the-faults';
 const pass = randomUUID();
 
-/** Adds a user who may do everything to a NATS configuration. No user of Colonnade may read all streams. */
+/**
+ * Adds a user with full permissions to a NATS configuration, because none of Colonnade's own users can read every
+ * stream.
+ */
 export function withWitness(configText: string): string {
   return configText.replace('users: [', `users: [\n      { user: "${user}", password: "${pass}" }`);
 }
 
-/** Connects as that user. @param urls separated by commas */
+/**
+ * Connects as the user that `withWitness` adds.
+ * @param urls a comma-separated list
+ */
 export function connectWitness(urls: string): Promise<NatsConnection> {
   const forEver = { maxReconnectAttempts: -1, reconnectTimeWait: 100, ignoreAuthErrorAbort: true };
   return connect({ servers: urls.split(','), user, pass, ...forEver });

@@ -1,4 +1,4 @@
-"""An execution module of the tests: sends the test's own master requests that it must refuse."""
+"""An execution module for the tests that sends the test's own master requests that it must refuse."""
 
 import pathlib
 import runpy
@@ -8,7 +8,7 @@ from salt.exceptions import CommandExecutionError
 
 
 def run(other, folder):
-    """What each request is answered with. This minion shares the file ``certificate`` with ``other``."""
+    """Return the response to each request. This minion shares the file ``certificate`` with ``other``."""
     source = pathlib.Path(__file__).with_name("colonnade_files.py")
     files = runpy.run_path(str(source), {"__opts__": __opts__, "__salt__": __salt__})
     me, now_ms = __opts__["id"], time.time_ns() // 10**6

@@ -41,11 +41,14 @@ import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 const MASTER = 'm1';
 
 type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
-  /** `basics`: a pillar arrives, and a run without it is refused. `others`: more hosts, runners, syncs, more outages, the guard. */
+  /**
+   * `basics` checks that a pillar arrives and that a run without it is refused. `others` covers more hosts, runners,
+   * syncs, more outages and the guard.
+   */
   cases: readonly ('basics' | 'others')[];
 };
 
-/** A real Salt of one version, on a whole Colonnade. */
+/** Tests one version of real Salt against a complete Colonnade. */
 export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
   const skip = await reasonToSkip();
   describe(`Salt ${salt.version} on Colonnade, installed as ${salt.install}`, {
@@ -71,13 +74,13 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
     };
 
     if (cases.includes('basics')) {
-      test('show_pillar gives files and scopes merged', () => checkShowPillar(scene));
+      test('show_pillar returns the files and scopes merged', () => checkShowPillar(scene));
       test('sealed and plain requests get the same pillar', () =>
         checkPlainIsEqual(scene, () => countPlainRequests(stack)));
-      test('looking at a pillar registers no minion', () => checkLook(scene, listMinions));
+      test('viewing a pillar does not register a minion', () => checkLook(scene, listMinions));
       test('a state renders a secret into a file', () => checkApply(scene));
       test('the mine finds a minion by grain and by pillar', () => checkMine(scene));
-      test('an SSH key, a PEM chain and a file with CRLF go from the command to the minion byte for byte', async () => {
+      test('an SSH key, a PEM chain and a file with CRLF get from the CLI to the minion byte for byte', async () => {
         const texts = await makeExactTexts();
         await using pillars = new AsyncDisposableStack();
         for (const [name, text] of Object.entries(texts)) {
@@ -88,30 +91,31 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
         }
         await checkExactTexts(scene, texts);
       });
-      test('a foreign scope gives nothing and is on record', async () => {
+      test("a request for another minion's scope returns nothing and is audited", async () => {
         await checkForeignScope(scene, MASTER);
         await waitFor('the refusal in the audit log', () => isOnRecord(stack), { limitMs: 60_000 });
       });
-      test('no run without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
+      test('a run is refused without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
     }
     if (cases.includes('others')) {
       test("two sealed hosts of one master get the pillar, one with the last release's module", () =>
         checkTwoSealedHosts(scene));
       test("release 0.2's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
-      test('an orchestration registers no minion', () => checkOrchestration(scene, listMinions));
+      test('an orchestration does not register a minion', () => checkOrchestration(scene, listMinions));
       test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
       test('the module is still there after Salt has synced its modules and cleared its caches', () =>
         checkSync(scene, () => checkShowPillar(scene)));
-      test('so it is on a minion without a master', () => checkSyncWithoutMaster(scene));
+      test('the module also survives a sync on a masterless minion', () => checkSyncWithoutMaster(scene));
       test('the runner explains where each key came from', () => checkExplain(scene));
       test('the runner says when the pillar cannot be compiled', () =>
         checkExplainWithout(scene, partOf('kms', stack, scene)));
       for (const name of ['merger', 'redis', 'library'] as const)
-        test(`no run without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
+        test(`a run is refused without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
       test('the guard stops a run whose external pillar was skipped', () => checkGuard(scene));
     }
-    test('the runner previews an export, or says that single files cannot', () => checkExportPreview(scene));
-    test("Salt's logs hold no secret", () =>
+    test('the runner previews an export, or says that a single-file install cannot', () =>
+      checkExportPreview(scene));
+    test("Salt's logs contain no secrets", () =>
       checkLogs(scene, [SECRET, OTHER_SECRET, bridge.password, bridge.token]));
   });
 }
@@ -151,7 +155,10 @@ async function countPlainRequests({ stack }: TestStack): Promise<number> {
   return Number(/^colonnade_merger_plain_requests_total\{master="m1".*\} (\d+)$/mu.exec(metrics)?.[1] ?? 0);
 }
 
-/** Pipes a text into `colonnade pillar create`. @returns the pid */
+/**
+ * Pipes a value into `colonnade pillar create`.
+ * @returns the pid
+ */
 async function createSecret({ stack }: TestStack, name: string, stdin: string): Promise<string> {
   const env = {
     COLONNADE_URL: stack.api.url,
@@ -171,7 +178,7 @@ async function createSecret({ stack }: TestStack, name: string, stdin: string): 
 function partOf(name: 'merger' | 'kms' | 'redis' | 'library', { stack }: TestStack, scene: Scene): Part {
   const server = { merger: stack.mergers[0], kms: stack.kms, redis: stack.redis, library: undefined }[name];
   const codes = {
-    // A merger that was killed is missed when its sign of life runs out.
+    // A killed merger is only noticed once its heartbeat expires.
     merger: /COLONNADE_(NO_MERGER|TIMEOUT)/,
     kms: /COLONNADE_KMS_UNAVAILABLE/,
     redis: /COLONNADE_REDIS_UNAVAILABLE/,

@@ -12,14 +12,16 @@ import { stackForTests, type TestStack } from '../support/stack.ts';
 import { type TempDir, tempDir } from '../support/temp.ts';
 import { runInPipe } from '../support/terminal.ts';
 
-/** The page on moving a pillar tree, run as it stands; Salt says what its minions got before. */
+/**
+ * Runs the commands in the migration guide verbatim, and compares the results with what Salt gave its minions before.
+ */
 
 const run = promisify(execFile);
 const root = path.join(import.meta.dirname, '..', '..');
 const MASTER = 'salt-a';
 const TREE = path.join(root, 'docs', 'examples', 'pillar');
 
-/** What Salt gives a minion from a pillar root. */
+/** Returns the pillar that Salt compiles for a minion from a pillar root. */
 async function saltPillar(dir: string, tree: string, minion: string): Promise<unknown> {
   const requirements = await readRequirements(path.join(import.meta.dirname, 'requirements-3008.txt'));
   const python = await ensureVenv('salt-3008', requirements);
@@ -66,14 +68,14 @@ describe('moving a pillar tree', () => {
   });
 
   const colonnade = (...args: string[]) => runInPipe([process.execPath, bundle, ...args], { env, cwd: root });
-  /** Without the marker of the bridge. */
+  /** Returns a minion's merged pillar without the bridge's marker. */
   const merged = async (minionId: string) => {
     const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 5000 });
     assert.ok(reply.ok);
     return toPlain(reply.pillar);
   };
 
-  test('the commands of the page give each minion what Salt gave it', async () => {
+  test('the documented commands give each minion the same pillar that Salt gave it', async () => {
     const page = await readFile(path.join(root, 'docs', 'salt', 'migrate.md'), 'utf8');
     const blocks = [...page.matchAll(/^```sh\n(.*?)^```$/gmsu)].map(([, text]) => text ?? '');
     const lines = blocks.flatMap((text) => text.trim().split('\n'));
@@ -88,7 +90,7 @@ describe('moving a pillar tree', () => {
       assert.ok(!`${ended.stdout}${ended.stderr}`.includes('battery staple'));
       if (line.includes('--dry-run')) assert.match(ended.stderr, /pillars: \d+ new/u);
     }
-    // Nobody has registered web-2: it joins its collection by the rule.
+    // web-2 was never registered, so it joins its collection through the membership rule.
     for (const minion of ['web-1.example', 'web-2.example', 'db-1.example', 'db-2.example']) {
       assert.deepEqual(await merged(minion), await saltPillar(dir.path, TREE, minion), minion);
     }
@@ -118,7 +120,7 @@ describe('moving a pillar tree', () => {
     }
   });
 
-  test('what cannot be taken is named with its file and line, and nothing is sent', async () => {
+  test('unsupported input is reported with its file and line, and nothing is sent', async () => {
     const before = await colonnade('export', '--format', 'json');
     const tree = path.join(dir.path, 'bad');
     await mkdir(tree);

@@ -1,4 +1,4 @@
-// More Salt hosts of the scene's logical master, as in a failover group. Each only compiles a pillar.
+// Extra Salt hosts for the scene's logical master, as in a failover group. Each one only compiles a pillar.
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -21,7 +21,10 @@ async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Hos
   );
 }
 
-/** Both have the same token and the same `bridge_key`, and each agrees on keys of its own. One has the last release's module. */
+/**
+ * Both hosts share a token and a `bridge_key`, but each negotiates its own session keys. One runs the last release's
+ * module.
+ */
 export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
   const releases = { first: CHECKOUT, second: await installRelease(LAST_RELEASE) };
   const compiled = Object.entries(releases).map(([id, release]) =>
@@ -31,7 +34,9 @@ export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
     assert.equal(pillar.db_password, SECRET, String(pillar._errors));
 }
 
-/** The mergers have a key. The module of release 0.2 works as before, and never ignores `bridge_key`. */
+/**
+ * Checks that release 0.2's module still works when the mergers have a key, and never silently ignores `bridge_key`.
+ */
 export async function checkOldModule(scene: Scene): Promise<void> {
   const release = await installRelease(RELEASES['0.2']);
   const plain = await compileOn(scene, { id: 'old', release, isSealed: false });

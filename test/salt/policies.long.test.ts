@@ -28,7 +28,7 @@ describe(`policies and shared files on Salt ${version}`, {
   let salt: Salt;
   let sh: Shell;
   let home: string;
-  /** The first block of a page, with its files moved into the test's folder. */
+  /** Returns a page's first code block, with its paths redirected to the test's folder. */
   const example = async (page: string) =>
     (/^```\w+\n(.*?)^```$/msu.exec(await read('../../docs', page))?.[1] ?? '').replaceAll(
       /\/etc\/(?:\w+\/)?/gu,
@@ -89,7 +89,7 @@ describe(`policies and shared files on Salt ${version}`, {
   });
   after(() => owned.disposeAsync());
 
-  test('the example of the manual writes its files, and a second collection joins it', async () => {
+  test("the manual's example writes its files, and a second collection adds to it", async () => {
     await put('shop', 'directive/hours', {
       technique: 'banner/1.0',
       parameters: { line: 'Öffnet: "9" {{ h }}' },
@@ -100,7 +100,7 @@ describe(`policies and shared files on Salt ${version}`, {
     assert.equal(await read(home, 'issue'), 'Managed by Salt\n');
   });
 
-  test('policies run in their order, one instance runs once, and compliance says what happened', async () => {
+  test('policies run in order, a single-instance technique runs once, and compliance reports the results', async () => {
     await sh(`cd policies; for one in A:merged B:merged C:merged D:one; do
         at=techniques/test/\${one%:*}/1; mkdir -p $at; echo "instances: \${one#*:}" > $at/technique.yaml
         printf '%s\n' '{% for one in policy.directives %}' '{{ one.id }} log:' \
@@ -139,7 +139,7 @@ describe(`policies and shared files on Salt ${version}`, {
     assert.match(report, /R3\/D2 +applied.*\nR3\/D1 +discarded/);
   });
 
-  test('a reloaded resource arrives, also from a master that serves generations', async () => {
+  test('a reloaded resource arrives, even from a master that serves generations', async () => {
     await sh(`colonnade master set m1 --serve generation
       cd policies; git commit -qam header; colonnade technique reload --yes`);
     await waitFor(
@@ -151,10 +151,10 @@ describe(`policies and shared files on Salt ${version}`, {
     assert.equal(await read(home, 'issue'), 'Not loaded\n', text);
   });
 
-  test('a large file arrives once, and Salt and Colonnade keep nothing readable', async () => {
-    // Its length is a multiple of three, so that its base64 repeats too.
+  test('a large file arrives once, and neither Salt nor Colonnade keeps a readable copy', async () => {
+    // The word's length is a multiple of three, so that its base64 encoding repeats too.
     const word = randomBytes(12).toString('hex');
-    // Salt 3008 takes many minutes for the largest size, so it gets what just needs a second call.
+    // Salt 3008 takes many minutes at the maximum size, so give it a file just large enough to need a second call.
     const content = Buffer.alloc(
       version === '3008' ? 36 * LIMITS.sharedFilePieceBytes : LIMITS.sharedFileBytes,
       word,

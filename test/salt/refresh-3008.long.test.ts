@@ -15,7 +15,7 @@ const MASTER = 'm1';
 const WEB = 'web-1';
 const DB = 'db-1';
 
-/** A pillar file of both minions. A minion that has refreshed holds its newest text. */
+/** A pillar file for both minions. A minion has its latest text only if it has refreshed. */
 const witness = (text: string) => `witness: ${text}\n`;
 
 describe('the engines of a sealed master with an identity refresh pillars and deliver tokens', {
@@ -70,7 +70,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     await world?.[Symbol.asyncDispose]();
   });
 
-  /** What the running minion holds, without asking its master. */
+  /** Reads the value that the running minion has in memory, without fetching it from the master. */
   const held = async (minion: string, name: string) => {
     const { value } = await salt.saltTo(minion, 'pillar.raw', name);
     return (value as Record<string, unknown> | undefined)?.[minion];
@@ -83,7 +83,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
   const setWitness = (text: string) => writeFile(path.join(salt.dir, 'pillars', 'app.sls'), witness(text));
   const ofMinion = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
 
-  test('one pillar changes, and only its minion refreshes', async () => {
+  test('changing one pillar refreshes only its minion', async () => {
     motd = (await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello')).pid;
     for (const minion of [WEB, DB]) await holds(minion, 'motd', 'hello');
     await setWitness('second');
@@ -93,7 +93,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     assert.equal(await held(DB, 'witness'), 'first');
   });
 
-  test('a minion whose new policies a hook refuses is not refreshed, though its generation has others', async () => {
+  test('a minion whose new policies a hook rejects is not refreshed, although others in its generation are', async () => {
     const check = path.join(world.stack.hooksDir, 'policy-generation-node-ready', '10-check');
     await writeFile(check, `#!/bin/sh\n[ "$RUDDER_NODE_ID" != ${DB} ]\n`, { mode: 0o755 });
     await setWitness('third');
@@ -103,7 +103,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     assert.equal(await held(DB, 'motd'), 'hello');
   });
 
-  test('what was to be refreshed while Redis was away is refreshed afterwards', async () => {
+  test('a refresh that was due while Redis was down happens once it is back', async () => {
     const { redis } = world.stack;
     await redis.kill('SIGKILL');
     await estate.pillar(ofMinion(WEB), 'later', 'yes');
@@ -111,7 +111,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     await holds(WEB, 'later', 'yes');
   });
 
-  test('what the master does for a minion is one call, for it alone', async () => {
+  test("each of the master's refresh calls targets a single minion", async () => {
     const { value, text } = await salt.saltRun('jobs.list_jobs', 'search_function=saltutil.refresh_pillar');
     assert.ok(typeof value === 'object' && value !== null, text);
     const targets = Object.values(value as Record<string, { Target: unknown }>).map(({ Target }) => Target);
@@ -121,7 +121,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     ]);
   });
 
-  test('the token of a task is a private file on its minion, is renewed, and goes when the task ends', async () => {
+  test("a task's token is a private file on its minion that is renewed, and removed when the task ends", async () => {
     const until = <T>(what: string, look: () => Promise<T>) =>
       waitFor(what, look, { limitMs: 180_000, everyMs: 200 }).catch(async (cause) => {
         throw new Error((await readSaltLogs(salt)).match(/.*\[ERROR.*/gu)?.join('\n'), { cause });
@@ -164,7 +164,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     assert.ok(!`${text}${await readSaltLogs(salt)}`.includes(String(first)));
   });
 
-  test('the package outlasts a sync, on the master and on a minion without one', async () => {
+  test('the package survives a sync, on the master and on a masterless minion', async () => {
     await checkSync(salt, async () => {
       assert.match((await salt.saltCall('pillar.get', 'own', 'unmask=True')).text, /of web/u);
     });

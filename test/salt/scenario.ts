@@ -13,7 +13,7 @@ import {
 import { findTraces } from '../support/search-traces.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-/** Where a Salt master finds the bridge, and who it is there. */
+/** The bridge's address, and the credentials that a Salt master uses for it. */
 export type BridgeDescription = {
   redisHost: string;
   redisPort: number;
@@ -26,12 +26,12 @@ export type BridgeDescription = {
 
 export type ApiDescription = { url: string; token: string };
 
-/** A part that can be taken away, and what a minion is told then. */
+/** A component that can be stopped, and the error codes that a minion then sees. */
 export type Part = { takeAway(): Promise<void>; bringBack(): Promise<void>; codes: RegExp };
 
 export const MINION = 'web-1';
 export const OTHER_MINION = 'db-1';
-/** What the estate holds for the minion as the secret `db_password`, and for the other one as `db_root`. */
+/** The values of the minion's secret `db_password` and the other minion's secret `db_root`. */
 export const SECRET = 'plaintext-für-web "1"';
 export const OTHER_SECRET = 'plaintext-of-db-1-alone';
 
@@ -40,7 +40,7 @@ export type Scene = Salt & {
   target: string;
 };
 
-/** Starts Salt against a bridge. trace.long.test.ts has the third way to install, `module_dirs`. */
+/** Starts Salt against a bridge. trace.long.test.ts covers the third installation method, `module_dirs`. */
 export async function startScene(
   { version, install }: Pick<SaltOptions, 'version' | 'install'>,
   bridge: BridgeDescription,
@@ -82,7 +82,7 @@ function everywhere(...names: readonly string[]): string {
   return `base:\n  '*':\n${names.map((name) => `    - ${name}\n`).join('')}`;
 }
 
-/** Careless on purpose: without its pillar it renders all the same. */
+/** This state is deliberately careless: it renders even when its pillar is missing. */
 const appState = `
 app-config:
   file.managed:
@@ -91,7 +91,7 @@ app-config:
     - show_changes: False
 `;
 
-/** Salt's `contents` would change line ends, so the state decodes each text into its file. */
+/** Salt's `contents` would change line endings, so this state decodes each value into its file. */
 const exactState = `
 {% for name in pillar if name.startswith('exact_') %}
 {{ opts['root_dir'] }}/{{ name }}:
@@ -101,7 +101,7 @@ const exactState = `
 {% endfor %}
 `;
 
-/** The running minion writes each pillar `exact_NAME` into a file, with the bytes of the text NAME. */
+/** Checks that the running minion writes each pillar `exact_NAME` to a file with exactly the bytes of `texts[NAME]`. */
 export async function checkExactTexts(scene: Scene, texts: Readonly<Record<string, string>>): Promise<void> {
   const { code, text } = await scene.salt('state.apply', 'exact');
   assert.equal(code, 0, text);
@@ -109,7 +109,7 @@ export async function checkExactTexts(scene: Scene, texts: Readonly<Record<strin
     assert.equal(await readFile(path.join(scene.dir, `exact_${name}`), 'utf8'), wanted);
 }
 
-/** What the master compiles: files and scopes merged by Salt, the secret opened, the marker set. */
+/** Checks that the master merges files and scopes, decrypts the secret and sets the marker. */
 export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', MINION);
   const { colonnade, ...pillar } = object(value, text);
@@ -125,7 +125,10 @@ export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
   assert.ok(Number.isInteger(clock));
 }
 
-/** The master's configuration without `bridge_key` gives the same pillar, and only then do the mergers count a plain request. */
+/**
+ * Checks that the master gets the same pillar without `bridge_key`, and that the mergers count a plain request only in
+ * that case.
+ */
 export async function checkPlainIsEqual(scene: Scene, countPlain: () => Promise<number>): Promise<void> {
   const show = async () => {
     const { value, text } = await scene.saltRun('pillar.show_pillar', MINION);
@@ -135,7 +138,7 @@ export async function checkPlainIsEqual(scene: Scene, countPlain: () => Promise<
   };
   const sealed = await show();
   assert.equal(await countPlain(), 0);
-  // `salt-run` reads the file at each start, and the running master does not.
+  // `salt-run` rereads this file every time it starts, but the running master does not.
   const file = path.join(scene.dir, 'etc', 'master');
   const original = await readFile(file, 'utf8');
   const config = JSON.parse(original);
@@ -145,7 +148,7 @@ export async function checkPlainIsEqual(scene: Scene, countPlain: () => Promise<
   assert.ok((await countPlain()) > 0);
 }
 
-/** Looking registers nobody: a wrong id gets what all minions get, and leaves no minion behind. */
+/** Checks that viewing the pillar of a mistyped ID returns only the shared pillars and does not register a minion. */
 export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<string[]>): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', 'wbe-1');
   const { motd, colonnade } = object(value, text);
@@ -154,7 +157,7 @@ export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<s
   assert.deepEqual(await listMinions(), [OTHER_MINION, MINION]);
 }
 
-/** An orchestration gets the pillar that all minions get, and leaves no minion behind either. */
+/** Checks that an orchestration gets the shared pillars and does not register a minion. */
 export async function checkOrchestration(
   { saltRun }: Scene,
   listMinions: () => Promise<string[]>,
@@ -164,7 +167,7 @@ export async function checkOrchestration(
   assert.deepEqual(await listMinions(), [OTHER_MINION, MINION]);
 }
 
-/** Salt's own environment takes no pillar away, and `dev` adds its own. */
+/** Checks that setting Salt's environment removes no pillars, and that `dev` adds its own. */
 export async function checkEnvironments({ saltCall, dir, unmask }: Scene): Promise<void> {
   const check = async (argument: string, added?: string) => {
     const { value, text } = await saltCall('pillar.items', argument, ...unmask);
@@ -183,7 +186,7 @@ export async function checkEnvironments({ saltCall, dir, unmask }: Scene): Promi
   await check('saltenv=dev', 'of dev').finally(() => rm(file));
 }
 
-/** The manual's configuration leaves Salt its mine, and its targets by grain and pillar. */
+/** Checks that the mine, and targeting by grain and by pillar, still work with the documented configuration. */
 export async function checkMine({ salt, saltCall, saltRun }: Scene): Promise<void> {
   assert.equal((await salt('mine.send', 'greeting', 'mine_function=test.echo', 'hello')).code, 0);
   await waitFor('the mine', async () => {
@@ -194,7 +197,7 @@ export async function checkMine({ salt, saltCall, saltRun }: Scene): Promise<voi
   assert.equal(JSON.stringify(value), JSON.stringify({ [MINION]: 'hello' }), text);
 }
 
-/** The secret comes into the file by a run of the minion. */
+/** Checks that a state run on the minion writes the secret to the file. */
 export async function checkApply(scene: Scene, apply = scene.salt): Promise<void> {
   await rm(scene.target, { force: true });
   const result = await apply('state.apply');
@@ -203,12 +206,12 @@ export async function checkApply(scene: Scene, apply = scene.salt): Promise<void
   assert.equal((await readFile(scene.target, 'utf8')).trim(), SECRET);
 }
 
-/** Without the part the run is refused and nothing is written; with it the run is as before. */
+/** Checks that a run is refused and writes nothing while the component is down, and works again once it is back. */
 export async function checkPart(scene: Scene, part: Part): Promise<void> {
   await part.takeAway();
   try {
     await rm(scene.target, { force: true });
-    // No guard in it: Salt itself refuses, for the module's error.
+    // This state has no guard, so it is Salt itself that refuses the run because of the module's error.
     const refused = await scene.saltCall('state.apply', 'app');
     assert.notEqual(refused.code, 0, refused.text);
     assert.match(refused.text, part.codes);
@@ -223,7 +226,7 @@ export async function checkPart(scene: Scene, part: Part): Promise<void> {
   });
 }
 
-/** What Salt says of the external pillar is its code: no address, no text of a library. */
+/** Asserts that Salt reports only the error code, without any address or library message. */
 function assertTellsCodesOnly({ text }: SaltResult): void {
   const told = [...text.matchAll(/Failed to load ext_pillar colonnade: ([^"\n]*)/g)].map(([, what]) => what);
   assert.ok(told.length > 0, text);
@@ -231,8 +234,8 @@ function assertTellsCodesOnly({ text }: SaltResult): void {
 }
 
 /**
- * Salt skips a module that it cannot import, and runs green: what the guard is for.
- * The module breaks between two runs of the same master, as by a failed upgrade.
+ * Salt skips a module that it cannot import and reports success, which is why the guard exists. This check breaks the
+ * module between two runs of the same master, as a failed upgrade would.
  */
 export async function checkGuard(scene: Scene): Promise<void> {
   const mend = await breakFile(scene.moduleFile, 'import a_module_that_is_not_there\n');
@@ -248,13 +251,13 @@ export async function checkGuard(scene: Scene): Promise<void> {
   } finally {
     await mend();
   }
-  // How the README has an administrator try whether the guard is in the way.
+  // This is how the README tells administrators to test the guard.
   const tried = await scene.saltCall('state.apply', 'pillar={"colonnade": {"bridge": "no"}}');
   assert.match(tried.text, /the pillar did not come from Colonnade/);
   await checkApply(scene, scene.saltCall);
 }
 
-/** A minion that asks for another's scope gets none of it. */
+/** Checks that a minion that requests another minion's scope gets nothing from it. */
 export async function checkForeignScope(scene: Scene, master: string): Promise<void> {
   const scope = `minion_id:${OTHER_MINION};master:${master}`;
   const { value, text } = await scene.saltCall('pillar.items', `pillarenv=${scope}`, ...scene.unmask);
@@ -264,7 +267,7 @@ export async function checkForeignScope(scene: Scene, master: string): Promise<v
   assert.match(text, /COLONNADE_FORBIDDEN/);
 }
 
-/** The runner names the source of every key, and shows no secret. */
+/** Checks that the runner names the source of every key without showing any secret. */
 export async function checkExplain({ saltRun }: Scene): Promise<void> {
   const { value, text } = await saltRun('colonnade.explain', MINION);
   const { keys, errors } = object(value, text) as { keys: Record<string, Explained>; errors?: unknown };
@@ -289,12 +292,12 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
   const one = await saltRun('colonnade.explain', MINION, 'key=motd');
   const found = object(one.value, one.text);
   assert.deepEqual(Object.keys(object(found.keys, one.text)), ['motd']);
-  // Salt takes the outputter that the result names, unless --out names another one.
+  // Salt uses the outputter named in the result, unless --out overrides it.
   const tree = await saltRun('colonnade.explain', MINION, 'key=motd', `--out=${String(found.outputter)}`);
   assert.match(tree.text, /└─ motd = "of the collection"\n +├─ from colonnade\n +├─ won {2}collection:web /u);
 }
 
-/** The export renders the files with the grains of the running minion. */
+/** Checks that the export renders the files with the running minion's grains. */
 export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): Promise<void> {
   const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
   if (moduleFile.includes('extmods')) return assert.match(text, /single files cannot export/);
@@ -302,7 +305,7 @@ export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): P
   assert.equal(object(collections, text)['m1.sls.01-app'], 'minions: 1; pillars: from_files, nginx');
 }
 
-/** Where the pillar cannot be compiled, the runner says so and still names the scopes. */
+/** Checks that when the pillar cannot be compiled, the runner says so and still lists the scopes. */
 export async function checkExplainWithout({ saltRun }: Scene, part: Part): Promise<void> {
   await part.takeAway();
   try {
@@ -324,7 +327,7 @@ type Explained = {
   overrode?: { tgt_type: string }[];
 };
 
-/** Nothing that Salt's daemons wrote into their logs is a secret. */
+/** Checks that the logs of Salt's daemons contain no secrets. */
 export async function checkLogs(scene: Scene, secrets: readonly string[]): Promise<void> {
   assert.deepEqual(findTraces("Salt's logs", Buffer.from(await readSaltLogs(scene)), secrets), []);
 }

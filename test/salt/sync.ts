@@ -3,7 +3,10 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Salt } from '../support/salt.ts';
 
-/** What an administrator does every day takes no installed module away: Salt would go on with an empty pillar. */
+/**
+ * Checks that routine syncs and cache clears do not remove the installed modules, which would leave Salt running with
+ * an empty pillar.
+ */
 export async function checkSync(scene: Salt, checkPillar: () => Promise<void>): Promise<void> {
   for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${scene.minion}`]]) {
     const { code, text } = await scene.saltRun(...args);
@@ -14,7 +17,7 @@ export async function checkSync(scene: Salt, checkPillar: () => Promise<void>): 
   await checkPillar();
 }
 
-/** The same for a minion without a master, on which the module is installed as on the scene's master. */
+/** Like `checkSync`, but for a masterless minion with the module installed the same way as on the scene's master. */
 export async function checkSyncWithoutMaster({ dir, minion, moduleFile, saltCall }: Salt): Promise<void> {
   const { ext_pillar, file_roots, module_dirs } = JSON.parse(
     await readFile(path.join(dir, 'etc', 'master'), 'utf8'),
@@ -28,7 +31,7 @@ export async function checkSyncWithoutMaster({ dir, minion, moduleFile, saltCall
     ext_pillar,
     file_roots,
     module_dirs,
-    // As the README says for single files.
+    // The README requires this for a single-file install.
     ...(moduleFile.includes('extmods') ? { extension_modules: path.join(home, 'extmods') } : {}),
   };
   await mkdir(home);

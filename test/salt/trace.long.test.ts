@@ -9,7 +9,9 @@ import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 import { checkSync, checkSyncWithoutMaster } from './sync.ts';
 
-test("Salt's compile and its audit record are one trace", { skip: await reasonToSkip() }, async () => {
+test('a Salt compile and its audit record belong to the same trace', {
+  skip: await reasonToSkip(),
+}, async () => {
   using collector = await startSpanCollector();
   await using world = await stackForTests({ env: collector.env });
   const { redis, auditLog } = world.stack;
@@ -34,13 +36,13 @@ test("Salt's compile and its audit record are one trace", { skip: await reasonTo
   const tracing = { enabled: true, endpoint: `${collector.env.OTEL_EXPORTER_OTLP_ENDPOINT}/v1/traces` };
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, 'tracing.conf'), JSON.stringify({ tracing }));
-  // Tracing needs a restart, which also shows that modules in module_dirs outlast a sync.
+  // Tracing needs a restart, which also shows that modules in module_dirs survive a sync.
   await checkSync(salt, async () => {
     assert.match((await salt.saltCall('pillar.get', 'password', 'unmask=True')).text, /s3cret/u);
   });
   await checkSyncWithoutMaster(salt);
 
-  // Salt sends protobuf, which holds the id of a span as its bytes.
+  // Salt sends protobuf, which encodes a span ID as raw bytes.
   const isOfSalt = (spanId?: string) =>
     spanId !== undefined && Buffer.concat(collector.bodies).includes(spanId, 0, 'hex');
   const { traceId } = await waitFor(

@@ -6,14 +6,14 @@ import { spreadOf } from '../measure.ts';
 import { residentMiB } from '../parts/memory.ts';
 import { processorUs } from '../parts/processor.ts';
 
-/** The measured storm. Each master has this many workers. */
+/** The size of the measured storm. `workers` is per master. */
 export const STORM = { masters: 50, workers: 5, minions: 10_000 };
 
 const SINK_MS = 2000;
 
 /**
- * Begins to measure what a storm with one merger costs.
- * @returns a function to call at its end, with its seconds
+ * Starts measuring the cost of a storm against one merger.
+ * @returns a function to call with the storm's duration in seconds once it is over
  */
 export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (tookS: number) => Promise<Row[]> {
   const servers = {

@@ -1,4 +1,4 @@
-// Writes the tables of docs/operate/capacity.md from the figures that `npm run bench` kept: node main.ts [FILE]
+// Writes the tables in docs/operate/capacity.md from the figures that `npm run bench` saved. Usage: node main.ts [FILE]
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { renderCapacity } from './tables.ts';

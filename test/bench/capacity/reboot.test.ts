@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Reboot, simulateReboot } from './reboot.ts';
 
-test('a reboot takes as long as its narrowest part: processes, cores or Salt', () => {
+test('the duration of a reboot depends on its bottleneck: processes, cores or Salt', () => {
   const run = (changes: Partial<Reboot>) =>
     simulateReboot({
       minions: 1000,

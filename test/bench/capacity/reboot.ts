@@ -1,23 +1,23 @@
-/** A kind of process that every merge passes. Each of its `processes` does one merge at a time. */
+/** A kind of process that every merge passes through. Each of its `processes` handles one merge at a time. */
 export type Stage = { ms: number; processes: number };
 
 export type Reboot = {
   minions: number;
-  /** Workers of all Salt masters. Each asks for one minion at a time. */
+  /** The total number of workers on all Salt masters. Each requests one minion's pillar at a time. */
   workers: number;
-  /** Salt's own work for a minion, between two requests of a worker. */
+  /** The time that Salt itself spends on a minion between two of a worker's requests. */
   saltMs: number;
   stages: readonly Stage[];
-  /** The cores that all processes share, and the processor time of one merge on them. */
+  /** The cores that all processes share, and the CPU time that one merge needs on them. */
   machine: { cores: number; ms: number };
 };
 
-/** Follows every minion's request through the queues. No request gives up. */
+/** Follows every minion's request through the queues. Requests never time out. */
 export function simulateReboot({ minions, workers, saltMs, stages, machine }: Reboot) {
   const asksAt = new Float64Array(workers);
   const queues = stages.map(({ ms, processes }) => ({ ms, freeAt: new Float64Array(processes) }));
   let [coresFreeAt, now, longestWaitMs] = [0, 0, 0];
-  // All merges cost the same, so none overtakes another, and workers and processes take turns.
+  // All merges cost the same, so they finish in order, and workers and processes can be assigned round-robin.
   for (let minion = 0; minion < minions; minion++) {
     const asked = asksAt[minion % workers] ?? 0;
     now = asked;

@@ -4,7 +4,7 @@ import type { Results } from '../table.ts';
 import { STORM } from './costs.ts';
 import { type Reboot, simulateReboot } from './reboot.ts';
 
-// The assumptions that docs/operate/capacity.md states.
+// These assumptions are stated in docs/operate/capacity.md.
 const SIZES = [10_000, 100_000, 1_000_000];
 const MINIONS_PER_WORKER = 200;
 const SALT_MS = 100;
@@ -22,7 +22,10 @@ const msOf = (costs: Row, name: string) => (costs.parts?.[name] ?? Number.NaN) /
 const stagesOf = (costs: Row, counts: Record<string, number>): Reboot['stages'] =>
   PASSED.map((name) => ({ ms: msOf(costs, name), processes: counts[name] ?? 1 }));
 
-/** The tables of docs/operate/capacity.md. @throws Error if `storm` or `capacity` was not measured */
+/**
+ * Renders the tables in docs/operate/capacity.md.
+ * @throws Error if `storm` or `capacity` was not measured
+ */
 export function renderCapacity({ machine, figures }: Results): string {
   const find: Find = (what) => {
     const row = [...(figures.storm ?? []), ...(figures.capacity ?? [])].findLast((one) =>

@@ -9,19 +9,18 @@ import { waitFor } from '../../support/wait-for.ts';
 import { against, type Figure } from '../figure.ts';
 import { interleave } from '../measure.ts';
 
-/** So many that the last batch, which waits to be filled, is no share of the time. */
+/** Large enough that the time the last batch spends waiting to fill up is negligible. */
 const EVENTS = 40_000;
 const EVENT_BYTES = 2048;
 const BATCH = 500;
 const AT_ONCE = 128;
 const REASON =
-  'each record is parsed, compared with earlier ids, hashed and noted in a journal, with a second sync. The baseline does none of this';
+  'each record is parsed, checked against earlier IDs, hashed and written to a journal, which needs a second sync. The baseline does none of this';
 
-/** From the stream into the file, synced: what audit-sink does for each record, beside the least a consumer does. */
+/** Compares audit-sink with a minimal consumer at moving records from the stream into a synced file. */
 export const auditFile: Figure = {
   name: 'audit-file',
-  about:
-    'audit records a second from the stream into the file, beside a bare consumer that appends and syncs',
+  about: 'audit records per second from stream to file, compared with a bare consumer that appends and syncs',
   async measure({ repeats }) {
     await using sink = await prepareSink({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32 });
     const witness = await sink.bus.witness();
@@ -30,7 +29,7 @@ export const auditFile: Figure = {
       await many(() => publish(sink.publisher, eventOf(randomUUID(), { userAgent: padding })));
       const before = await sizeOf(sink.logPath);
       await using _running = await sink.start();
-      // Its start is not what is measured.
+      // Exclude the time that audit-sink takes to start.
       const [begun, beganMs] = [await untilLarger(sink.logPath, before), performance.now()];
       await waitFor('the file', () => isDrained(witness), { limitMs: 120_000, everyMs: 10 });
       const seconds = (performance.now() - beganMs) / 1000;
@@ -88,7 +87,7 @@ async function untilLarger(file: string, than: number): Promise<number> {
   return await waitFor('the first lines', larger, { limitMs: 60_000, everyMs: 1 });
 }
 
-/** The stream keeps what the file does not have yet. */
+/** The stream holds only the records that have not reached the file yet. */
 async function isDrained(witness: NatsConnection): Promise<boolean> {
   const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   return info.json<{ state: { messages: number } }>().state.messages === 0;

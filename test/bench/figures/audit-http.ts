@@ -9,10 +9,10 @@ import { drive, interleave } from '../measure.ts';
 const STAGES = 2;
 const RECORD_BYTES = 700;
 
-/** What the middleware costs a request that waits for its records. */
+/** Measures the latency that the audit middleware adds when a request waits for its records. */
 export const auditHttp: Figure = {
   name: 'audit-http',
-  about: 'what a request waits for its audit records in blocking-strict, beside bare publishes',
+  about: 'how long a request waits for its audit records in blocking-strict, compared with bare publishes',
   async measure({ repeats, trialMs }) {
     await using bus = await startRealBus({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32 });
     const publisher = await bus.as('pillar-api');
@@ -26,7 +26,7 @@ export const auditHttp: Figure = {
     await using batch = await start('batch');
     const ask = (url: string) => async () => {
       const response = await fetch(`${url}/thing`);
-      if (!response.ok) throw new Error(`answered ${response.status}`);
+      if (!response.ok) throw new Error(`the request returned status ${response.status}`);
       await response.arrayBuffer();
     };
     const payload = Buffer.alloc(RECORD_BYTES, 'x');

@@ -15,10 +15,10 @@ const USUAL = 100_000;
 const FIRST = 5000;
 const AT_ONCE = 256;
 
-/** audit-sink while its webhook is away and records pile up. */
+/** Measures audit-sink's memory while its webhook is down and records pile up. */
 export const auditMemory: Figure = {
   name: 'audit-memory',
-  about: 'memory of audit-sink with the webhook down and 100,000 records waiting (--large: 1,000,000)',
+  about: "audit-sink's memory with the webhook down and 100,000 records waiting (--large: 1,000,000)",
   async measure({ large, report }) {
     await using bus = await startRealBus({
       auditWebhook: true,
@@ -76,7 +76,7 @@ export const auditMemory: Figure = {
   },
 };
 
-/** Names a server that is not there. */
+/** Returns a kubeconfig that points at a port where nothing is listening. */
 function kubeconfig(port: number): string {
   return JSON.stringify({
     apiVersion: 'v1',

@@ -5,10 +5,10 @@ import { loop, spreadOf } from '../measure.ts';
 const RULES = 100;
 const GOAL = 200_000;
 
-/** A policy of 100 rules, none of which but the last is for the request. */
+/** Evaluates a policy of 100 rules in which only the last rule matches the request. */
 export const auditPolicy: Figure = {
   name: 'audit-policy',
-  about: 'evaluations a second of an audit policy of 100 rules, on one core',
+  about: 'evaluations per second of an audit policy with 100 rules, on one core',
   async measure({ repeats, trialMs }) {
     const rules = Array.from({ length: RULES - 1 }, (_, i) => ({
       level: 'Request',
@@ -33,7 +33,7 @@ export const auditPolicy: Figure = {
       namespace: 'root',
       name: 'another',
     };
-    if (evaluate(request).level !== 'Metadata') throw new Error('another rule matched');
+    if (evaluate(request).level !== 'Metadata') throw new Error('the wrong rule matched');
     const once = () => {
       for (let i = 0; i < 1000; i++) evaluate(request);
     };

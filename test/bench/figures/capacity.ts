@@ -13,7 +13,7 @@ const USUAL = 100_000;
 const MERGES_AT_ONCE = 16;
 const KIB = 1024;
 
-/** What an estate costs: disk, memory, and the time a service takes to start on it. */
+/** Measures the disk space and memory that an estate needs, and how long the services take to start with it. */
 export const capacity: Figure = {
   name: 'capacity',
   about: 'disk, memory and start time with 10⁵ pillars (--large: 10⁶), on SQLite and MongoDB',
@@ -41,7 +41,7 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
     await fillPillars(store, 'm1', 0, pillars, (text) => report(`${kind}: ${text}`));
   }
   const disk = (await sizeOf(bench.storeDir)) - before.disk;
-  report(`${kind}: a merge for each minion`);
+  report(`${kind}: merging every minion's pillar`);
   await mergeAll(bench, credentials, pillars / PILLARS_PER_MINION);
   const merged = await residentMiB(merger.pid);
   const per = pillars / USUAL;
@@ -57,13 +57,13 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
       'disk for each pillar',
       'KiB',
       disk / KIB / pillars,
-      'with its version in the history and indexes; values of 170 bytes',
+      'includes its version history and indexes; each value is 170 bytes',
     ),
     one(
       'pillar-api, memory for each 100,000',
       'MiB',
       ((await residentMiB(api.pid)) - before.api) / per,
-      'pillar-api keeps nothing of the store in memory. The figure is noise of its heap',
+      'pillar-api does not cache the store, so this figure is only heap noise',
     ),
     one(
       'pillar-merger after a merge for every minion, memory',
@@ -89,7 +89,7 @@ async function mergeAll(
   await Promise.all(Array.from({ length: MERGES_AT_ONCE }, one));
 }
 
-/** From its start until it is ready, with everything it reads at start. */
+/** Restarts a service and returns the milliseconds until it is ready, including everything it reads at startup. */
 async function startTime(server: RunningServer, url: string): Promise<number> {
   await server.kill('SIGTERM');
   const startedMs = performance.now();

@@ -4,10 +4,13 @@ import { stackForTests, type TestStack, writeEstate } from '../../support/stack.
 import type { Figure, Row } from '../figure.ts';
 import { spreadOf } from '../measure.ts';
 
-/** `isEveryRound`: the goal holds for the worst round, not for the median. */
+/** With `isEveryRound`, the goal applies to the worst round rather than the median. */
 type Trial = { what: string; goalMs: number; isEveryRound?: true; run: (round: number) => Promise<number> };
 
-/** Scrolls from the first key to the last, 200 px a frame. The browser blurs times by 0.1 ms, so it rounds them. */
+/**
+ * Scrolls from the first key to the last at 200 px per frame. The result is rounded because the browser's timestamps
+ * have 0.1 ms of jitter.
+ */
 const LONGEST_FRAME = `(async () => {
   const frame = () => new Promise(requestAnimationFrame);
   const list = document.querySelector('.list');
@@ -22,7 +25,7 @@ const LONGEST_FRAME = `(async () => {
   return Math.round(longest);
 })()`;
 
-/** How long a person waits for the console. */
+/** Measures the console's response times as a user experiences them. */
 export const webConsole: Figure = {
   name: 'console',
   about: 'the console in Chromium, with 50,000 minions and a minion with 3,000 keys',
@@ -103,7 +106,7 @@ function liveTrials(tab: Tab, world: TestStack): Trial[] {
   ];
 }
 
-/** Milliseconds from an act to the first frame that has a text, a minute at most. */
+/** Returns the milliseconds from `act` until the first frame that shows `text`. Gives up after a minute. */
 async function timeUntil({ page }: Tab, text: string, act: () => Promise<unknown>): Promise<number> {
   const startedMs = performance.now();
   await act();

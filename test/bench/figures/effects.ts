@@ -8,7 +8,7 @@ import { filledMinion, openFilled } from '../parts/fill.ts';
 const MINIONS = 100_000;
 const GOAL_MS = 3000;
 
-/** The check of writes in a large estate: one that it refuses, and one that passes for every minion. */
+/** Times the reference check in a large estate, for one write that is rejected and one that passes for every minion. */
 export const effects: Figure = {
   name: 'effects',
   about: 'writes of a pillar that 100,000 minions refer to',
@@ -31,7 +31,7 @@ export const effects: Figure = {
           body === undefined ? undefined : fromPlain(body),
           headers,
         );
-        if (status !== expected) throw new Error(`${method} answered ${status}`);
+        if (status !== expected) throw new Error(`${method} returned status ${status}`);
         if (round > 0) times.push(performance.now() - startMs);
       }
       return spreadOf(times);

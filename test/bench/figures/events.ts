@@ -11,11 +11,11 @@ const AT_ONCE = 64;
 const SUBJECT = 'colonnade.publish.v1.shop';
 const STREAM = 'INBOX_shop';
 
-/** What checking, storing and copying an event cost beyond JetStream itself. */
+/** Measures the overhead of validating, storing and copying an event, compared with JetStream alone. */
 export const events: Figure = {
   name: 'events',
   about:
-    'events from one service over NATS into one subscriber, beside a bare JetStream publisher and consumer',
+    'events from one service to one subscriber over NATS, compared with a bare JetStream publisher and consumer',
   async measure({ repeats, trialMs }) {
     await using owned = new AsyncDisposableStack();
     const { stack } = owned.use(
@@ -42,7 +42,7 @@ export const events: Figure = {
       unit: 'events/s',
       better: 'higher',
     } as const;
-    const floorIs = 'a bare JetStream work queue, synced alike';
+    const floorIs = 'a bare JetStream work queue with the same sync setting';
     const reason = 'pillar-api checks each event, two servers store it, and hook-runner reads it too';
     return [
       against({ ...row, ours: found.ours.rate, floor: found.floor.rate, floorIs, reason }, { atLeast: 0.6 }),
@@ -50,7 +50,7 @@ export const events: Figure = {
   },
 };
 
-/** Publishes for so long, and stops the clock when the last event has arrived. */
+/** Publishes for `forMs`, and stops the clock when the last event arrives. */
 async function pass(connection: NatsConnection, forMs: number): Promise<{ rate: number }> {
   const client = jetstream(connection);
   const messages = await (await client.consumers.get(STREAM, 'shop')).consume({ max_messages: 500 });

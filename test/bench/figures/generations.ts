@@ -22,12 +22,13 @@ const LONG = { limitMs: 300_000, everyMs: 50 };
 
 type Generation = { id: string; ended_at: string; updated_count: bigint | number };
 
-const ROOT_REASON = 'mergers, NATS and pillar-api share the two cores, which the baseline has for itself';
+const ROOT_REASON =
+  'the mergers, NATS and pillar-api share the two cores, while the baseline has them to itself';
 
-/** What a change costs until the policies of those it touches are in force. */
+/** Measures how long a change takes to reach the policies of the affected minions. */
 export const generations: Figure = {
   name: 'generations',
-  about: "one minion's change in an estate of 10,000, and a root change for all of them",
+  about: 'a change to one of 10,000 minions, and a root change that affects them all',
   async measure(options) {
     await using bench = await startBenchStack('sqlite', 2);
     const credentials = await bench.addMaster(MASTER);
@@ -35,7 +36,7 @@ export const generations: Figure = {
       await using store = await openFilled(bench.place);
       await fill(store);
     }
-    options.report(`${MINIONS} minions, ${ROOT_PILLARS} pillars for all and one of each`);
+    options.report(`${MINIONS} minions, with ${ROOT_PILLARS} shared pillars and one pillar each`);
     const write = writeEstate(bench.api);
     const { pid } = await write.pillar({ tgt_type: 'root' }, 'motd', 'round 0');
     await generationAfter(bench, '', MINIONS);
@@ -45,7 +46,7 @@ export const generations: Figure = {
   },
 };
 
-/** Past HTTP, which would take minutes; a change over HTTP afterwards has everything compiled. */
+/** Writes directly to the store, because HTTP would take minutes. A later change over HTTP makes everything compile. */
 async function fill(store: EstateStore): Promise<void> {
   const write = (mutations: readonly Mutation[]) =>
     store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
@@ -66,7 +67,7 @@ async function fill(store: EstateStore): Promise<void> {
   }
 }
 
-/** The first generation after another that updated so many. */
+/** Waits for a generation that is newer than `after` and updated exactly `count` minions. */
 async function generationAfter({ api }: BenchStack, after: string, count: number): Promise<Generation> {
   return await waitFor(
     'the generation',
@@ -109,12 +110,12 @@ async function measureOne(bench: BenchStack, bridge: BridgeClient, options: Benc
       floor: merge,
       floorIs: 'one merge of that minion over the bridge',
       goal: { text: '≤ 3 × + hooks', met: row.median <= 3 * merge.median + hook.median },
-      note: `from its beginning to its end; its hooks take ${hook.median.toFixed(0)} ms of that`,
+      note: `from start to finish, including ${hook.median.toFixed(0)} ms for its hooks`,
     },
   ];
 }
 
-/** The time of the hooks at the end of a generation, from the history. */
+/** Looks up how many milliseconds the hooks at the end of a generation took. */
 async function hookTime({ api }: BenchStack, generation: string): Promise<number> {
   const { value } = await api.call('GET', '/hooks/runs?limit=5&event=policy-generation-finished');
   type Run = { run: string; begun_at: string; ended_at: string };
@@ -124,7 +125,7 @@ async function hookTime({ api }: BenchStack, generation: string): Promise<number
 }
 
 async function measureAll(bench: BenchStack, pid: string, { repeats, report }: BenchOptions): Promise<Row[]> {
-  // Without hooks: what remains is ours.
+  // Remove the hooks so that only Colonnade's own time is measured.
   for (const event of ['policy-generation-finished', 'policy-generation-failed']) {
     await rm(path.join(bench.stack.hooksDir, event, '50-salt-refresh-pillar'), { force: true });
   }
@@ -173,7 +174,7 @@ async function policyText({ stack }: BenchStack): Promise<string> {
   return await handle.readFile('utf8');
 }
 
-/** @returns minions a second */
+/** @returns minions per second */
 async function bareLoop(dir: string, text: string, sync: boolean): Promise<number> {
   const names = Array.from({ length: MINIONS }, (_, i) => path.join(dir, `m-${i}`));
   const beganMs = performance.now();

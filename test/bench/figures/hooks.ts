@@ -10,10 +10,10 @@ import { interleave } from '../measure.ts';
 
 const HOOKS = 100;
 
-/** What running hooks costs beyond starting their processes. */
+/** Measures the overhead of running hooks, beyond the cost of spawning their processes. */
 export const hooks: Figure = {
   name: 'hooks',
-  about: 'a folder of 100 trivial hooks, beside a bare spawn with pipes of each, and run-parts',
+  about: 'a folder of 100 trivial hooks, compared with bare spawns and with run-parts',
   async measure({ repeats }) {
     await using folder = await hookFolder();
     await using dir = await tempDir('bench-hooks');
@@ -31,7 +31,7 @@ export const hooks: Figure = {
       floor: () => timed(() => bareSpawns(files, folder.path)),
       runParts: () => timed(() => promisify(execFile)('run-parts', ['--regex=.*', folder.path])),
     });
-    const common = { unit: 'ms a hook', better: 'lower' } as const;
+    const common = { unit: 'ms/hook', better: 'lower' } as const;
     return [
       against(
         {
@@ -39,7 +39,7 @@ export const hooks: Figure = {
           ...common,
           ours: found.ours.ms,
           floor: found.floor.ms,
-          floorIs: 'a bare spawn with pipes, and wait',
+          floorIs: 'spawning each hook with pipes and waiting for it',
         },
         { atMost: 1.3 },
       ),
@@ -48,7 +48,7 @@ export const hooks: Figure = {
         ...common,
         ours: found.noted.ms,
         floor: found.ours.ms,
-        floorIs: 'without the notes',
+        floorIs: 'the same without recording the runs',
         note: 'three SQLite transactions for each hook, two of them synced, so that none runs twice',
       },
       {
@@ -56,7 +56,7 @@ export const hooks: Figure = {
         ...common,
         ours: found.ours.ms,
         floor: found.runParts.ms,
-        floorIs: 'run-parts of Debian, a C program with vfork',
+        floorIs: "Debian's run-parts, a C program that uses vfork",
       },
     ];
   },

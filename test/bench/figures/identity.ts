@@ -22,13 +22,14 @@ const ISSUER = 'https://colonnade.example';
 const TASK = '0198f2d4-1c57';
 const TASKS = 10_000;
 
-/** More than a verifier remembers, so that each comes as a new one. */
+/** More tokens than a verifier caches, so that every one is a cache miss. */
 const TOKENS = 4000;
 
 /** The time to verify a token and its state, for new tokens and for a repeated one. */
 export const identity: Figure = {
   name: 'identity',
-  about: 'identities of tasks checked a second, signature and state, beside bare jose in the same process',
+  about:
+    'task identities verified per second (signature and state), compared with bare jose in the same process',
   async measure({ repeats, trialMs }) {
     await using stack = new AsyncDisposableStack();
     const { path: dir } = stack.use(await tempDir('bench-identity'));
@@ -58,7 +59,7 @@ export const identity: Figure = {
       again: async () => askStore(store, (await verify(again)).sub),
     });
     const row = { unit: 'tokens/s', better: 'higher', floor: found.bare } as const;
-    const floorIs = 'jose, the signature and the claims of RFC 7519 alone';
+    const floorIs = 'jose checking only the signature and the RFC 7519 claims';
     return [
       ['verify, the state by a view of 10,000 tasks', found.view] as const,
       ['verify, the state by the estate (SQLite)', found.store] as const,
@@ -69,7 +70,7 @@ export const identity: Figure = {
 
 async function askStore(store: Pick<EstateStore, 'getTask'>, sub: string): Promise<void> {
   const task = await store.getTask(sub.slice('task:'.length));
-  if (task?.state !== 'created') throw new Error('the task does not live');
+  if (task?.state !== 'created') throw new Error('the task is not active');
 }
 
 function sign(privateKey: ReturnType<typeof generateKeyPairSync>['privateKey']): Promise<string> {
@@ -85,7 +86,7 @@ function sign(privateKey: ReturnType<typeof generateKeyPairSync>['privateKey']):
     .sign(privateKey);
 }
 
-/** A view as crypto-kms has it, of a bucket that beats. */
+/** Opens a task view like the one in crypto-kms, backed by a simulated bucket with a heartbeat. */
 async function openView() {
   const payload = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: null });
   const tasks = Array.from({ length: TASKS }, (_, at) => (at === 0 ? TASK : `task-${at}`));

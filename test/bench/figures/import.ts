@@ -11,10 +11,10 @@ const PILLARS = MINIONS * PER_MINION;
 const SECRET_EVERY = 5;
 const COLLECTIONS = ['pillars', 'colonnade_versions'];
 
-/** One file of new pillars, from the request to its answer. */
+/** Times the import of one file of new pillars, from request to response. */
 export const importing: Figure = {
   name: 'import',
-  about: '10,000 pillars imported into MongoDB, beside a bare bulkWrite of the same documents',
+  about: '10,000 pillars imported into MongoDB, compared with a bare bulkWrite of the same documents',
   async measure({ repeats, report }) {
     await using bench = await startBenchStack('mongo');
     await bench.addMaster('m0');
@@ -83,13 +83,17 @@ async function copyIndexes(from: Db, to: Db): Promise<void> {
   }
 }
 
-/** The documents of the pillars whose names begin so, by collection. @throws when some are missing */
+/**
+ * Reads the documents of the pillars whose names start with `prefix`, grouped by MongoDB collection.
+ * @throws if any are missing
+ */
 async function readWritten(estate: Db, prefix: string): Promise<Map<string, Document[]>> {
   const written = new Map<string, Document[]>();
   for (const name of COLLECTIONS) {
     const cursor = estate.collection(name).find({ name: { $regex: `^${prefix}` } }, { promoteLongs: false });
     const documents = await cursor.toArray();
-    if (documents.length !== PILLARS) throw new Error(`the import left ${documents.length} in ${name}`);
+    if (documents.length !== PILLARS)
+      throw new Error(`found ${documents.length} documents in ${name} after the import`);
     written.set(name, documents);
   }
   return written;

@@ -22,13 +22,13 @@ const WORKERS = 25;
 const GOAL = 1.3;
 const WARMING_MERGES = 2000;
 const DAY_MS = 86_400_000;
-/** A prime: steps of this size visit all minions, far from each other. */
+/** The stride is prime, so it visits every minion while keeping consecutive ones far apart. */
 const STRIDE = 7919;
 
 type Estate = {
   bench: BenchStack;
   masters: readonly AskingMaster[];
-  /** Another minion at each call. */
+  /** Returns a different minion on each call. */
   next(): { master: string; id: string; bridge: BridgeClient };
 };
 type Work = { what: string; run: (estate: Estate) => Promise<unknown> };
@@ -51,7 +51,7 @@ function write(estate: Estate) {
   return post(estate, '/pillars', { ...someMinion(estate), name: randomUUID(), value: 'x', is_secret: true });
 }
 
-/** As the console's editor reads what a minion gets: all pages. */
+/** Reads every page of a minion's pillars, as the console's editor does. */
 async function searchScopes(estate: Estate): Promise<void> {
   const { master, id } = estate.next();
   const scopes = ['base', minionEnv(id, master)];
@@ -62,7 +62,7 @@ async function searchScopes(estate: Estate): Promise<void> {
   } while (cursor);
 }
 
-/** What the console's overview asks for an admin, without the search of the audit log. */
+/** The requests that the console's overview sends for an admin, except for the audit log search. */
 const OVERVIEW = [
   '/whoami',
   '/health',
@@ -76,7 +76,7 @@ function recentChanges(estate: Estate) {
   return get(estate, `/audit?kind=change&notes=show&limit=50&since=${since}`);
 }
 
-/** Writes come last: they would push the storm out of the audit log's newest records. */
+/** Writes come last, because they would displace the storm as the newest records in the audit log. */
 const WORK: readonly Work[] = [
   {
     what: 'first screen: health and what waits',
@@ -95,10 +95,10 @@ const WORK: readonly Work[] = [
   { what: "a write of a minion's pillar, then health", run: (e) => write(e).then(() => get(e, '/health')) },
 ];
 
-/** Two whole installations on MongoDB, which differ only in their number of minions. */
+/** Compares two complete installations on MongoDB that differ only in their number of minions. */
 export const largeEstate: Figure = {
   name: 'large-estate',
-  about: 'MongoDB with 10⁴ minions and 10⁵ pillars (--large: 10⁵ and 10⁶), beside 1,000 minions',
+  about: 'MongoDB with 10⁴ minions and 10⁵ pillars (--large: 10⁵ and 10⁶), compared with 1,000 minions',
   async measure(options) {
     const { large: isLarge, report } = options;
     const minions = isLarge ? MINIONS.large : MINIONS.usual;
@@ -107,15 +107,15 @@ export const largeEstate: Figure = {
     await askAll(small.masters);
     const [first] = small.masters as [AskingMaster];
     await warmMerges(first.bridges[0] as BridgeClient, WARMING_MERGES, first.minions);
-    // A request that is refused shows before the long fill.
+    // Try every request now, so that a failure shows up before the slow fill.
     for (const { run } of WORK) await run(small);
     report('the small estate is ready');
     await using largeBench = await startBenchStack('mongo');
     const large = await fillEstate(largeBench, minions, options);
     const rows: Row[] = [];
-    // A run takes minutes, so it tells each figure at once.
+    // A run takes minutes, so report each figure as soon as it is ready.
     const keep = (row: Row) => {
-      const beside = row.floor ? `, beside ${row.floor.median.toFixed(1)}` : '';
+      const beside = row.floor ? `, compared with ${row.floor.median.toFixed(1)}` : '';
       report(`${row.what}: ${row.ours.median.toFixed(1)} ${row.unit}${beside}. ${row.note ?? ''}`);
       rows.push({ ...row, what: titleOf(minions, row.what) });
     };
@@ -141,7 +141,7 @@ async function compare(
     const { all = 0 } = await withProcessorTime(Object.fromEntries(pidsOf(estate).entries()), load);
     return (all / 1000).toFixed(1);
   };
-  const note = `processor time ${await processorMs(large)} ms, beside ${await processorMs(small)} ms`;
+  const note = `processor time ${await processorMs(large)} ms, compared with ${await processorMs(small)} ms`;
   const floorIs = `the same with ${MINIONS.small.toLocaleString('en')} minions`;
   const times = { ours: toMs(found.ours), floor: toMs(found.floor) };
   return against({ what, unit: 'ms', better: 'lower', ...times, floorIs, note }, { atMost: GOAL });
@@ -158,7 +158,7 @@ async function fillEstate(bench: BenchStack, count: number, { report }: BenchOpt
     });
   }
   await fillBenchEstate(bench.api, 'm0');
-  // An export leaves references, and then writes and health have more to check.
+  // Estates exported from Salt contain references, which give writes and health checks more to do.
   const outline = { port: { '!ref': 'pillar_0_1:n' } };
   await bench.api.call('POST', '/pillars', { tgt_type: 'root', name: 'site', outline });
   const all = masters.flatMap(({ id: master, minions, bridges: [bridge] }) =>
@@ -166,13 +166,13 @@ async function fillEstate(bench: BenchStack, count: number, { report }: BenchOpt
   );
   const minions = all.map(({ master, id }) => ({ master, id, collections: ['role'] }));
   await fillMongo(bench.place, minions, report);
-  // The fill does not move the estate's clock. Without a change, health would keep what it found before.
+  // Filling the store does not advance the estate's clock, so make a change to invalidate the cached health check.
   await bench.addMaster('last');
   let calls = 0;
   return { bench, masters, next: () => all[(calls++ * STRIDE) % count] as (typeof all)[number] };
 }
 
-/** All servers and services of an installation. */
+/** Returns the process IDs of all the servers and services in an installation. */
 function pidsOf({ bench: { stack, storePids } }: Estate): number[] {
   const { api, mergers, kms, sink, hooks, nats, redis } = stack;
   return [...storePids, ...[api, ...mergers, kms, sink, hooks, nats, redis].map(({ pid }) => pid)];

@@ -11,18 +11,18 @@ const FLOOR_IS =
 const SECRET_BYTES = 200;
 const MANY = 64;
 const WARM_UP_MERGES = 20_000;
-/** What the floor leaves out, as it was measured: see docs/operate/performance.md. */
+/** Measured work that the baseline omits. See docs/operate/performance.md. */
 const ONE_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
 const SEALED_REASON =
-  '`node:crypto` makes a new native cipher and several buffers for each message, in the merger and in the client';
+  '`node:crypto` allocates a new native cipher and several buffers for each message, in both the merger and the client';
 const MANY_REASON =
   'each group of merges waits for a linearizable read, which three MongoDB members on the same two cores must confirm';
 
-/** The merge over the bridge: 20 pillars in 5 scopes, 5 secrets, a reply of 3 KB. */
+/** Measures a merge over the bridge with 20 pillars in 5 scopes, 5 secrets and a 3 KB reply. */
 export const merge: Figure = {
   name: 'merge',
-  about: 'one merge over the bridge, on SQLite and MongoDB, beside the least any such pair of processes does',
+  about: 'one merge over the bridge, on SQLite and MongoDB, compared with a minimal pair of processes',
   async measure(options) {
     const rows: Row[] = [];
     for (const store of ['sqlite', 'mongo'] as const)
@@ -39,7 +39,7 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<R
   const bridge = bench.connect(credentials);
   const sealed = bench.connectSealed(credentials);
   const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
-  report(`${store}: a reply has ${replyBytes} bytes`);
+  report(`${store}: each reply is ${replyBytes} bytes`);
   await using floor = await startMergeFloor(replyBytes - SECRET_BYTES);
   await using recorded = await startMergeFloor(replyBytes - SECRET_BYTES, { recorded: true });
   const pids = pidsOf(bench.stack);
@@ -69,7 +69,10 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<R
   ];
 }
 
-/** Masters seal in Python, which keeps its ciphers. The client of the other rows is in Node.js, and only tests use it. */
+/**
+ * Real masters encrypt in Python and reuse their ciphers. The other rows use a Node.js client that exists only for
+ * tests.
+ */
 async function measureSealWithSalt(
   stack: Stack,
   credentials: MasterCredentials,
@@ -88,7 +91,7 @@ async function measureSealWithSalt(
   };
 }
 
-/** Services run for weeks, and V8 compiles them for the first 20,000 merges. `storm` has the figures of a cold start. */
+/** V8 keeps optimizing for the first 20,000 merges, but real services run for weeks. `storm` covers the cold start. */
 async function warmUp(ask: () => Promise<unknown>): Promise<void> {
   let left = WARM_UP_MERGES;
   const askAll = async () => {

@@ -11,25 +11,28 @@ import { type BenchStack, startBenchStack } from '../parts/bench-stack.ts';
 import { startOpenBao } from '../parts/openbao.ts';
 
 const CONCURRENCY = 16;
-/** What a merge sends; what a large one may. */
+/** The batch sizes of a typical merge and of a large one. */
 const SMALL = 5;
 const LARGE = 100;
 const LOOP_IS = 'a bare `node:crypto` loop on one core, which parses nothing';
 const BAO_IS = 'OpenBao transit, decrypt';
-/** For a batch of a hundred, on one core. */
+/** Applies to batches of 100 on one core. */
 const BAO_REASON =
-  'OpenBao needs one AES-GCM operation for an item, and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each. More processes of crypto-kms use more cores';
+  'OpenBao needs one AES-GCM operation per item and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each one. Run more crypto-kms processes to use more cores';
 const BUNDLED_REASON = 'each batch waits for its synced audit record, and OpenBao writes none';
 const LOOP_REASON =
-  'strict parsing, the check of each item, the encrypted answer and the audit record take the rest';
+  'the remaining time goes to strict parsing, checking each item, encrypting the response and writing the audit record';
 const BUNDLE_BYTES = 1024 * 1024;
 const MINION = 'web-1.example';
 const SECRET = 'a password of forty characters, or nearly';
 
-/** Opening secrets as a merger does: from the bundle of their scope, or each at crypto-kms, as for a new bundle. */
+/**
+ * Decrypts secrets in both of the ways that a merger does: from their scope's bundle, and individually in crypto-kms,
+ * as for a new bundle.
+ */
 export const open: Figure = {
   name: 'open',
-  about: 'secrets opened a second, beside a bare loop on one core and OpenBao transit',
+  about: 'secrets decrypted per second, compared with a bare loop on one core and with OpenBao transit',
   async measure(options) {
     await using bench = await startBenchStack('sqlite');
     await using bao = await startOpenBao();
@@ -72,7 +75,7 @@ async function itemsPerSecond({ trialMs }: BenchOptions, size: number, work: () 
   return { perSecond: perSecond * size };
 }
 
-/** A merger's side of the KMS, with values the KMS has sealed. */
+/** Connects to crypto-kms as a merger would, and prepares encrypted values to decrypt. */
 async function prepareOurs(
   { stack, addMaster }: BenchStack,
   size: number,
@@ -115,13 +118,13 @@ async function prepareOurs(
     async openBundled() {
       const opened = await fromBundles(records, merge, startCall(10_000));
       if (opened?.get(records[size - 1] as PillarRecord) !== SECRET)
-        throw new Error('a bundle was not opened');
+        throw new Error('could not decrypt a bundle');
     },
     async open() {
       const message = { token, master, minion_id: MINION, items };
       const answer = await bus.request(kmsOpenForMerger, message, startCall(10_000));
       for (const item of answer.items)
-        if (!item.ok) throw new Error(`an item was not opened: ${item.error.code}`);
+        if (!item.ok) throw new Error(`could not decrypt an item: ${item.error.code}`);
     },
   };
 }

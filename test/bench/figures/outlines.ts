@@ -6,7 +6,7 @@ import { askForPillar, startBenchStack } from '../parts/bench-stack.ts';
 
 const SITES = 50;
 const REFERENCES_PER_SITE = 4;
-/** With its other fields, a site has 4 KiB. */
+/** Together with its other fields, this many settings bring a site to 4 KiB. */
 const SETTINGS = 58;
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);
@@ -28,7 +28,8 @@ function sitesWith(fieldsOf: (site: number) => object, upstreamOf: (host: string
 
 export const outlines: Figure = {
   name: 'outlines',
-  about: 'one merge of 200 KiB with 50 secret fields and 200 references, beside the same stored literally',
+  about:
+    'one merge of 200 KiB with 50 secret fields and 200 references, compared with the same data stored literally',
   async measure({ repeats, trialMs }) {
     await using bench = await startBenchStack('sqlite');
     const bridge = bench.connect(await bench.addMaster('m1'));

@@ -17,24 +17,24 @@ const salt = path.join(import.meta.dirname, '..', '..', 'salt');
 const modules = path.join(import.meta.dirname, '..', '..', '..', 'infra', 'salt', 'colonnade_salt');
 const LIBRARIES = ['saltext-redis==1.0.2', 'redis==8.1.0', 'saltext-vault==1.8.0', 'pymongo==4.20.0'];
 const ROUNDS = 5;
-/** Compiles of one module before it is another's turn. */
+/** The number of consecutive compiles before the next module gets its turn. */
 const ROW = 11;
 const PILLARS = 20;
 const GOAL_MS = 4;
-/** Within a tenth, as in `open`. */
+/** A result within 10% counts as a tie, as in `open`. */
 const LEVEL = 1.1;
 const FLOOR_REPLY_BYTES = 3000;
 const WARMING_MERGES = 20_000;
-/** As long as the modules of the others have their turns, milliseconds. */
+/** Roughly how long Colonnade sits idle while the other modules take their turns. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
-const REASON = 'ours waits for Redis, the merger and crypto-kms';
+const REASON = "Colonnade's module waits for Redis, the merger and crypto-kms";
 
-/** Our external pillar and Salt's own, for the same minion, through the same Salt. */
+/** Compares Colonnade's external pillar with Salt's own, using the same minion and the same Salt. */
 export const peers: Figure = {
   name: 'peers',
   about:
-    "time in ext_pillar for one compile: ours and Salt's stack, cmd_json, redis, mongo, gpg and vault, through the same Salt",
+    "time in ext_pillar for one compile, compared with Salt's stack, cmd_json, redis, mongo, gpg and vault",
   async measure({ repeats, report }) {
     await using bench = await startBenchStack('sqlite');
     const credentials = await bench.addMaster('m1');
@@ -76,13 +76,16 @@ export const peers: Figure = {
   },
 };
 
-/** Milliseconds for each round: every module in a row, and ours after a pause. */
+/**
+ * Each round's time in milliseconds: `inRow` for every module's consecutive compiles, and `first` for Colonnade's first
+ * compile after a pause.
+ */
 type Found = { inRow: Map<string, number[]>; first: number[] };
 
 function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
   const ours = spreadOf(inRow.get('colonnade') ?? []);
   const silent = Object.keys(others).filter((name) => !inRow.has(name));
-  const without = [...missing, ...silent.map((name) => `${name}: gave no pillar`)];
+  const without = [...missing, ...silent.map((name) => `${name}: returned no pillar`)];
   const row = { unit: 'ms', better: 'lower', ours } as const;
   const rows: Row[] = [
     {
@@ -90,7 +93,7 @@ function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
       what: 'time in ext_pillar, 20 pillars, 5 secrets opened',
       goal: { text: `≤ ${GOAL_MS} ms`, met: ours.median <= GOAL_MS },
       reason: REASON,
-      ...(without.length === 0 ? {} : { note: `not to be had here: ${without.join('; ')}` }),
+      ...(without.length === 0 ? {} : { note: `unavailable on this machine: ${without.join('; ')}` }),
     },
   ];
   for (const [name, { is: floorIs }] of Object.entries(others)) {
@@ -102,7 +105,9 @@ function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
   return rows;
 }
 
-/** What a machine makes of any service that has done nothing for seconds: least processes pay for it as ours do. */
+/**
+ * Any process responds slowly after a few idle seconds, so this row's baseline pauses for as long as Colonnade does.
+ */
 async function afterPause({ first }: Found, repeats: number): Promise<Row> {
   await using floor = await startMergeFloor(FLOOR_REPLY_BYTES);
   for (let i = 0; i < WARMING_MERGES; i++) await floor.ask();
@@ -124,11 +129,14 @@ async function afterPause({ first }: Found, repeats: number): Promise<Row> {
     ours: spreadOf(first),
     floor: spreadOf(medians),
     floorIs: 'without Salt: the two processes of `merge`, after three idle seconds',
-    note: 'on this machine, the first access to memory is slow after a second without one',
+    note: 'on this machine, the first memory access after an idle second is slow',
   };
 }
 
-/** @returns milliseconds: for each module the median of its compiles in a row, and for ours that of the first ones too */
+/**
+ * @returns the median milliseconds of each module's consecutive compiles, and of Colonnade's first compiles after a
+ * pause
+ */
 async function timeOnce(
   { command, env }: { command: string; env: NodeJS.ProcessEnv },
   dir: string,
@@ -156,8 +164,8 @@ async function timeOnce(
     failed: Record<string, string>;
   };
   if (failed.colonnade !== undefined) throw new Error(failed.colonnade);
-  // One of Salt's that does not work here takes nothing from the others.
-  for (const [name, why] of Object.entries(failed)) report(`${name} gives no pillar: ${why}`);
+  // If one of Salt's modules does not work here, still measure the others.
+  for (const [name, why] of Object.entries(failed)) report(`${name} returned no pillar: ${why}`);
   const working = Object.entries(times).filter(([name]) => failed[name] === undefined);
   return {
     inRow: working.map(([name, taken]) => [name, spreadOf(taken).median]),
@@ -169,17 +177,17 @@ async function prepareSalt(
   dir: string,
   report: (text: string) => void,
 ): Promise<{ command: string; env: NodeJS.ProcessEnv }> {
-  report('Salt 3008 with the extensions that hold modules it once had');
+  report('preparing Salt 3008 and the extensions that replace its former modules');
   const requirements = await readRequirements(path.join(salt, 'requirements-3008.txt'));
   const command = await ensureVenv('salt-3008', requirements);
   const lib = path.join(dir, 'lib');
-  // Beside Salt's own environment, which the tests use too; Salt itself is there.
+  // Install the libraries separately, because the tests share Salt's virtual environment.
   await run(command, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', lib, ...LIBRARIES]);
-  // Salt takes paths outside of its root folder for paths within.
+  // Salt treats paths outside its root directory as relative to it.
   await cp(modules, path.join(dir, 'extmods'), { recursive: true });
   const version = await run(command, ['-c', 'import salt.version; print(salt.version.__version__)']);
   report(`Salt ${version.stdout.trim()}`);
-  // Salt loads a module anew at each compile; like any master, this one may keep what it has compiled of it.
+  // Salt reloads a module on every compile, so let it cache bytecode as a real master would.
   const { PYTHONDONTWRITEBYTECODE: _, ...env } = process.env;
   return { command, env: { ...env, PYTHONPATH: lib, PYTHONWARNINGS: 'ignore' } };
 }

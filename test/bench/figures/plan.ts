@@ -14,10 +14,13 @@ const GOAL_MS = 2000;
 const GOAL_GROWTH = 12;
 const LONGEST_MS = 60_000;
 
-/** The plan of a repository that owns `base`. Each minion has its own layer of the pillar, so none shares a merge. */
+/**
+ * Times a plan for a repository that owns `base`. Each minion overrides part of the pillar, so no two can share a
+ * merge.
+ */
 export const plan: Figure = {
   name: 'plan',
-  about: 'the plan of one changed value in base',
+  about: 'planning a change to one value in base',
   async measure({ repeats }) {
     await using few = await startBenchStack('sqlite');
     await using many = await startBenchStack('sqlite');
@@ -52,7 +55,10 @@ export const plan: Figure = {
   },
 };
 
-/** Fills an estate. @returns how to time a plan in it, and how to merge a pillar */
+/**
+ * Fills an estate.
+ * @returns functions that time a plan and request a merge
+ */
 async function prepare(bench: BenchStack, minions: number) {
   const bridge = bench.connect(await bench.addMaster('m'));
   for (const [name, value] of Object.entries({ ...DEEP, ntp: { pool: 'a' } }))
@@ -80,13 +86,16 @@ async function prepare(bench: BenchStack, minions: number) {
       const [startMs, startUs] = [performance.now(), processorUs(pid)];
       const answer = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
       const { effects } = (await answer.json()) as Plan;
-      if (effects?.affected !== minions) throw new Error(`the plan reaches ${effects?.affected} minions`);
+      if (effects?.affected !== minions) throw new Error(`the plan affects ${effects?.affected} minions`);
       return { ms: performance.now() - startMs, processorMs: (processorUs(pid) - startUs) / 1000 };
     },
   };
 }
 
-/** One merge follows the other for as long as the plan takes. @throws if a merge fails */
+/**
+ * Runs merges back to back until the plan finishes.
+ * @throws if a merge fails
+ */
 async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepare>>) {
   await merge(0);
   const mergesMs: number[] = [];

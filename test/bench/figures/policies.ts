@@ -8,7 +8,7 @@ const APPLIED = 25;
 
 export const policies: Figure = {
   name: 'policies',
-  about: `one merge with ${DIRECTIVES} directives at the root, beside the same merge without any`,
+  about: `one merge with ${DIRECTIVES} directives at the root, compared with the same merge without any`,
   async measure({ repeats, trialMs }) {
     await using owned = new AsyncDisposableStack();
     const start = async () => {

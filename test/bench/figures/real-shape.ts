@@ -13,7 +13,7 @@ import { type SaltMaster, setUpSaltMaster } from '../parts/salt-master.ts';
 
 const SEED = 1;
 const MINIONS = minionsOfTree(8);
-/** Compiles of each minion in one round. */
+/** The number of times each minion is compiled per round. */
 const PASSES = 5;
 const WARMING_MERGES = 2000;
 const SCRIPT = path.join(import.meta.dirname, '..', 'parts', 'compile_pillars.py');
@@ -22,10 +22,10 @@ type Compiled = { ms: number; pillar: Record<string, unknown> };
 type Worker = Disposable & { compile(minion: string): Promise<Compiled> };
 type Pillars = ReadonlyMap<string, Compiled['pillar']>;
 
-/** What a master gains or loses by the move, with everything that Salt itself does for a pillar. */
+/** Shows what a master gains or loses by migrating, including all of Salt's own work on a pillar. */
 export const realShape: Figure = {
   name: 'real-shape',
-  about: "Salt's whole compile of a pillar of 100 KiB: from Colonnade, from its files, and from static JSON",
+  about: 'a full Salt compile of a 100 KiB pillar: from Colonnade, from SLS files, and from static JSON',
   async measure({ repeats, report }) {
     await using bench = await startBenchStack('sqlite');
     const credentials = await bench.addMaster('m1');
@@ -40,13 +40,13 @@ export const realShape: Figure = {
     await master.exportPillars();
     await warmMerges(bench.connectSealed(credentials), WARMING_MERGES, Object.keys(MINIONS));
 
-    report('compiles from the files');
+    report('compiling from the files');
     using files = await startWorker(master, path.join(dir, 'files'), {});
     const pillars = new Map<string, Compiled['pillar']>();
     for (const minion of Object.keys(MINIONS)) pillars.set(minion, (await files.compile(minion)).pillar);
     const slow = await timeInTurns({ files }, pillars, { repeats, passes: 1 });
 
-    report('compiles from Colonnade and from static JSON');
+    report('compiling from Colonnade and from static JSON');
     const json = await writeStatic(path.join(dir, 'static'), pillars);
     const noFiles = { pillar_roots: { base: [] } };
     const start = (name: string, own: object) => startWorker(master, path.join(dir, name), own);
@@ -78,7 +78,10 @@ function toRows(found: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pil
   ];
 }
 
-/** For each minion one JSON text, as a plain file and as an SLS that the top file gives to this minion alone. */
+/**
+ * Writes each minion's pillar as JSON twice: as a plain file, and as an SLS file that the top file assigns to that
+ * minion only.
+ */
 async function writeStatic(dir: string, pillars: Pillars): Promise<string> {
   await mkdir(dir);
   const top: Record<string, string[]> = {};
@@ -92,7 +95,7 @@ async function writeStatic(dir: string, pillars: Pillars): Promise<string> {
   return dir;
 }
 
-/** Each source has a process of its own, so that none collects the garbage of another. */
+/** Each source gets its own process, so that it does not pay for another source's garbage collection. */
 async function startWorker({ python, env, config }: SaltMaster, file: string, own: object): Promise<Worker> {
   await writeFile(file, JSON.stringify({ ...config, ...own }));
   const child = spawn(python, [SCRIPT, file], { env, stdio: ['pipe', 'pipe', 'inherit'] });
@@ -101,14 +104,17 @@ async function startWorker({ python, env, config }: SaltMaster, file: string, ow
     async compile(minion) {
       child.stdin.write(`${JSON.stringify([minion, MINIONS[minion]])}\n`);
       const { done, value } = await lines.next();
-      if (done) throw new Error(`Salt has ended with ${file}`);
+      if (done) throw new Error(`the Salt worker for ${file} exited`);
       return JSON.parse(value) as Compiled;
     },
     [Symbol.dispose]: () => void child.stdin.end(),
   };
 }
 
-/** The median milliseconds of each round. The workers take turns. @throws if a pillar differs from the wanted one */
+/**
+ * Times the workers in turn, taking the median milliseconds of each round.
+ * @throws if a pillar differs from the expected one
+ */
 async function timeInTurns<Name extends string>(
   workers: Readonly<Record<Name, Worker>>,
   pillars: Pillars,
@@ -123,14 +129,14 @@ async function timeInTurns<Name extends string>(
     for (const [minion, wanted] of pillars) {
       for (const { name, worker, rounds } of sides) {
         const { ms, pillar } = await worker.compile(minion);
-        // The module adds its marker.
+        // Ignore the marker that Colonnade's module adds.
         const { colonnade: _, ...given } = pillar;
-        assert.deepEqual(given, wanted, `${name} gives ${minion} another pillar: ${pillar._errors}`);
+        assert.deepEqual(given, wanted, `${name} returned the wrong pillar for ${minion}: ${pillar._errors}`);
         rounds[Math.floor(pass / passes)]?.push(ms);
       }
     }
   }
-  // Nothing is warm in the first round.
+  // Discard the warm-up round.
   const medians = (rounds: number[][]) => rounds.slice(1).map((times) => spreadOf(times).median);
   const spreads = sides.map(({ name, rounds }) => [name, spreadOf(medians(rounds))]);
   return Object.fromEntries(spreads) as Record<Name, Spread>;

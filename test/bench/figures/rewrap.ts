@@ -15,25 +15,25 @@ import {
 } from '../parts/bench-stack.ts';
 
 const VALUES = 100_000;
-/** Each round rewraps all of them, on both stores. */
+/** Each round rewraps this many values in each store. */
 const RATE_VALUES = 20_000;
-/** On MongoDB an import is one transaction, whose size is limited. */
+/** On MongoDB, an import is a single transaction, which limits its size. */
 const IMPORTED_AT_ONCE = 2500;
 const CONCURRENCY = 8;
 const KEY_ENV = { KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
 
 type Progress = { state: string; left: number; run: { rewrapped: number } | null };
 
-/** Keys followed by others while minions ask. */
+/** Measures key rotation and rewrapping while minions are requesting pillars. */
 export const rewrap: Figure = {
   name: 'rewrap',
-  about: 'stored values brought under another key: how fast, and what merges wait meanwhile',
+  about: 'rewrapping stored values under a new key: its speed, and its effect on merge latency',
   async measure(options) {
     return [...(await rates(options)), ...(await besideMerges(options))];
   },
 };
 
-/** As fast as it goes, and nothing else to do. */
+/** Measures an unthrottled rewrap with no other load. */
 async function rates({ repeats, report }: BenchOptions): Promise<Row[]> {
   await using sqlite = await startUnthrottled('sqlite');
   await using mongo = await startUnthrottled('mongo');
@@ -46,7 +46,7 @@ async function rates({ repeats, report }: BenchOptions): Promise<Row[]> {
     unit: 'values/s',
     better: 'higher',
     ours: found[store].perSecond,
-    note: 'each in a pillar and in its version',
+    note: 'each value is stored in both a pillar and its version',
   });
   const floor = { floor: found.sqlite.perSecond, floorIs: 'the same on SQLite' };
   return [row('sqlite'), against({ ...row('mongo'), ...floor }, { atLeast: 0.5 })];
@@ -60,7 +60,7 @@ async function startUnthrottled(store: BenchStore): Promise<BenchStack> {
   return bench;
 }
 
-/** The progress is read from the store, because each answer of the API counts all values that are left. */
+/** Reads progress directly from the store, because the API would count all remaining values on every request. */
 async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['report']) {
   await using store = await openEstateStore(parsePlace(place));
   await rotate(api);
@@ -76,7 +76,7 @@ async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['repo
   return { perSecond: run.rewrapped / seconds };
 }
 
-/** With the throttle as it is shipped. */
+/** Measures merge latency during a rewrap with the default throttle. */
 async function besideMerges({ repeats, trialMs, report }: BenchOptions): Promise<Row[]> {
   await using bench = await startBenchStack('sqlite', 1, KEY_ENV);
   const credentials = await bench.addMaster('m0');
@@ -98,7 +98,7 @@ async function besideMerges({ repeats, trialMs, report }: BenchOptions): Promise
   const now = await progressOf(bench);
   report(`${now.run?.rewrapped} rewrapped, ${now.left} left at the end of the merges`);
   if (now.state !== 'running')
-    throw new Error('the rewrap had ended before the merges did: more values are needed');
+    throw new Error('the rewrap finished before the merges did: increase the number of values');
   const row = { unit: 'ms', better: 'lower', floor: spreadOf(without ?? []), floorIs: 'without it' } as const;
   return [
     against(

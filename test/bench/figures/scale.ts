@@ -13,16 +13,16 @@ const GOALS = [
   { count: 4, atLeast: 3 },
 ] as const;
 const WARM_UP_TRIALS = 8;
-/** Below these shares, something other than the quota has set the pace. */
+/** Below these thresholds, the bottleneck was something other than the quota. */
 const MIN_THROTTLED = 0.9;
 const MIN_IDLE = 0.2;
 
-/** Four running instances of a service, and a request to the first `count` of them. */
+/** Four running instances of a service. `ask` sends a request to one of the first `count` instances. */
 type Subject = {
   what: string;
   instances: readonly ServiceProcess[];
   callersEach: number;
-  /** The metric in which an instance counts its requests. */
+  /** The name of the metric that counts an instance's requests. */
   counter: string;
   /** pillar-api shows its metrics only to a caller with a token. */
   token?: string;
@@ -78,7 +78,7 @@ async function measureReads(options: BenchOptions, { stack }: BenchStack): Promi
   });
 }
 
-/** Measures four instances, then stops them down to two and to one. */
+/** Measures four instances, then two, then one, stopping the extra ones along the way. */
 async function measureSubject(options: BenchOptions, subject: Subject): Promise<Row[]> {
   const { what, instances, callersEach, ask } = subject;
   const ms = WARM_UP_TRIALS * options.trialMs;
@@ -145,7 +145,7 @@ async function measureLimited(
   };
 }
 
-/** @returns a function that gives the share of the machine's processor time that has been idle since this call */
+/** @returns a function that reports the fraction of the machine's CPU time that has been idle since this call */
 function watchIdle(): () => number {
   const read = () => ({
     idle: sum(cpus().map(({ times }) => times.idle)),

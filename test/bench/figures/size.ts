@@ -3,7 +3,7 @@ import { drive, spreadOf } from '../measure.ts';
 import { askForPillar, fillBenchEstate, startBenchStack } from '../parts/bench-stack.ts';
 import { fillPillars, openFilled } from '../parts/fill.ts';
 
-/** The same merge in an estate that grows. */
+/** Repeats the same merge as the estate grows. */
 export const size: Figure = {
   name: 'size',
   about: 'one merge while the estate grows from 10² to 10⁵ pillars (--large: 10⁶)',
@@ -32,7 +32,7 @@ export const size: Figure = {
       if (first === undefined) rows.push(row);
       else {
         const growth = row.ours.median / first.ours.median;
-        const goal = { text: '≤ 1.2 × that among 100', met: growth <= 1.2 };
+        const goal = { text: '≤ 1.2 × the time with 100', met: growth <= 1.2 };
         rows.push({ ...row, floor: first.ours, floorIs: 'among 100 pillars', goal });
       }
     }

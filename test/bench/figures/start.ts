@@ -15,12 +15,13 @@ const IDLE_MS = 10_000;
 const COMMANDS = 10;
 const EARLIER = `\`npm start\` of commit ${RELEASES['0.2']}`;
 
-/** The installed package: its start, its idle services, and one command. */
+/** Measures the installed package: its startup time, the memory of its idle services, and one CLI command. */
 export const start: Figure = {
   name: 'start',
-  about: 'a warm start and idle memory beside release 0.2, and one command beside bare Node.js',
+  about:
+    'warm start time and idle memory compared with release 0.2, and one command compared with bare Node.js',
   async measure({ repeats }) {
-    // Both sides compile as they do for a user.
+    // Disable the shared compile cache, so that both releases start as they would for a user.
     delete process.env.NODE_COMPILE_CACHE;
     await using ours = await tempDir('start');
     await using earlier = await tempDir('start');
@@ -85,7 +86,7 @@ async function measureStart(program: string, dir: string) {
   return { ms, mib };
 }
 
-/** Each process counts with its share of the pages that several use, such as those of Node.js itself. */
+/** Sums proportional set sizes in MiB, so that shared pages, such as those of Node.js itself, count only once. */
 function memoryOfServices(root: number): number {
   const lines = execFileSync('ps', ['-eo', 'pid=,ppid=,args='], { encoding: 'utf8' }).split('\n');
   const processes = lines.map((line) => line.trim().split(/\s+/u));

@@ -13,11 +13,11 @@ const BATCH = 500;
 const REPLY_BYTES = 2500;
 const SETTLE_MS = 3000;
 const REASON =
-  'each merge also reads the store and is recorded, which the floor does not do. A second merger needs a core of its own';
+  'each merge also reads the store and writes an audit record, which the baseline does not. A second merger needs its own core';
 const COLD_REASON =
-  'a warm storm takes about that long already. In the first one, V8 still compiles every process, and each minion is read from the store';
+  'even a warm storm takes about that long. During the first one, V8 is still compiling in every process, and each minion must be read from the store';
 
-/** Every minion of an estate asks at once, as after a power cut. */
+/** Every minion in the estate requests its pillar at once, as after a power outage. */
 export const storm: Figure = {
   name: 'storm',
   about: 'a highstate storm: 50 masters × 5 workers, 10,000 minions, with one merger and with two',
@@ -53,7 +53,7 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
     await delay(SETTLE_MS);
     memory?.push(await resident());
     report(
-      `${mergers} merger(s): ${tookS.toFixed(1)} s, floor ${floorS.toFixed(1)} s, ${memory?.at(-1)?.toFixed(0)} MiB after`,
+      `${mergers} merger(s): ${tookS.toFixed(1)} s, baseline ${floorS.toFixed(1)} s, ${memory?.at(-1)?.toFixed(0)} MiB after`,
     );
     if (round === 0) {
       cold = { tookS, floorS };
@@ -62,7 +62,7 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
     times?.push(tookS);
     floorTimes?.push(floorS);
   }
-  // The round that does not count fills caches and heap.
+  // Skip the warm-up round, which fills the caches and the heap.
   const counted = memory?.slice(1) ?? [];
   const [first = 0] = counted;
   const after = spreadOf(counted);
@@ -71,7 +71,7 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
     unit: 's',
     better: 'lower',
     floor: spreadOf(floorTimes ?? []),
-    floorIs: 'as many requests to the two processes of `merge`, 250 at once',
+    floorIs: 'the same number of requests to the two baseline processes of `merge`, 250 at once',
     reason: REASON,
   } as const;
   const coldRow = {
@@ -79,7 +79,7 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
     what: `${what}, empty caches`,
     ours: spreadOf([cold.tookS]),
     reason: COLD_REASON,
-    note: `the first storm after the start; the floor's first took ${cold.floorS.toFixed(1)} s`,
+    note: `the first storm after startup; the baseline's first storm took ${cold.floorS.toFixed(1)} s`,
   };
   return [
     against(
@@ -100,7 +100,10 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
   ];
 }
 
-/** Past HTTP: registering is not what is measured. Each minion has its own pillar, by which a wrong answer shows. */
+/**
+ * Writes directly to the store, because registration is not being measured. Each minion gets a unique pillar, so that a
+ * wrong reply can be detected.
+ */
 async function putMinions(place: string, masters: readonly AskingMaster[]): Promise<void> {
   await using store = await openEstateStore(parsePlace(place));
   const write = (mutations: Parameters<typeof store.write>[0]['mutations']) =>

@@ -24,11 +24,11 @@ const WRITERS = 16;
 const QUIET_PASSES = 100;
 const SECRET = 'ingress-tls';
 
-/** What a pass over many namespaces costs beyond the requests it cannot do without. */
+/** Measures tls-rotator's overhead in a pass over many namespaces, beyond the unavoidable requests. */
 export const tls: Figure = {
   name: 'tls',
   about:
-    '1,000 Secrets brought to a new certificate, beside a bare loop of the same PATCHes; passes with nothing to do',
+    '1,000 Secrets updated with a new certificate, compared with a bare loop of the same PATCHes; also idle passes',
   async measure({ repeats, report }) {
     await using dir = await tempDir('bench-tls');
     await using kube = await startKube();
@@ -150,11 +150,11 @@ async function quietPasses(trial: ReturnType<typeof createTrial>, data: TargetDa
   const [before, writes] = [heapMb(), trial.writes()];
   const ms: number[] = [];
   for (let i = 0; i < QUIET_PASSES; i += 1) ms.push((await trial.sync(data)).ms);
-  if (trial.writes() !== writes) throw new Error('a pass with nothing to change has written');
+  if (trial.writes() !== writes) throw new Error('a pass wrote a Secret although nothing had changed');
   return { ms, growthMb: Math.max(0, heapMb() - before) };
 }
 
-/** What is still there after a collection. */
+/** Returns the heap size after a garbage collection. */
 function heapMb(): number {
   setFlagsFromString('--expose-gc');
   runInNewContext('gc')();

@@ -19,15 +19,19 @@ const GOALS = [
   { concurrency: 1, atLeast: 0.6 },
   { concurrency: MANY, atLeast: 1.2 },
 ];
-/** Services run for weeks, and V8 compiles them during the first thousands of writes. */
+/** V8 keeps optimizing for the first few thousand writes, but real services run for weeks. */
 const WARM_UP_MS = 10_000;
-/** One token writes for all. */
+/** All writers share one token, which would otherwise hit the rate limit. */
 const NO_RATE_LIMIT = { REQUESTS_PER_MINUTE: '100000000' };
 
-/** Writes over HTTP, each with its version, outbox row, event and audit records, until all of it is acknowledged. */
+/**
+ * Times writes over HTTP until everything is acknowledged: the version, the outbox row, the event and the audit
+ * records.
+ */
 export const writes: Figure = {
   name: 'writes',
-  about: 'pillars created over HTTP, beside a bare transaction and a bare publish; secrets, beside OpenBao',
+  about:
+    'pillars created over HTTP, compared with a bare transaction and publish; secrets, compared with OpenBao',
   async measure(options) {
     await using bench = await startBenchStack('sqlite', 1, NO_RATE_LIMIT);
     const secrets = await measureSecrets(bench, options);

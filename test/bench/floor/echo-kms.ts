@@ -1,4 +1,4 @@
-// Half of the floor of a merge: opens envelopes with bare node:crypto, asked over bare NATS.
+// One half of the merge baseline: takes requests over plain NATS and decrypts their envelopes with node:crypto.
 import process from 'node:process';
 import { connect } from '@nats-io/transport-node';
 import { type Envelope, kekOf, openEnvelope } from './envelope.ts';

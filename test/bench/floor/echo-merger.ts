@@ -1,4 +1,5 @@
-// The other half of the floor of a merge: takes requests from a Redis stream, asks over NATS, and puts the reply into Redis.
+// The other half of the merge baseline: reads requests from a Redis stream, calls echo-kms over NATS, and writes the
+// reply to Redis.
 import process from 'node:process';
 import { connect } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';

@@ -1,6 +1,6 @@
 import { createCipheriv, createDecipheriv, createSecretKey, type KeyObject, randomBytes } from 'node:crypto';
 
-/** What a sealed value is at least: a key of its own, wrapped, and the value under it; base64. */
+/** A minimal encrypted value: a wrapped data key and the ciphertext under that key, in base64. */
 export type Envelope = { aad: string; nonce: string; ct: string; wrapNonce: string; wrapped: string };
 
 const TAG = { authTagLength: 16 };
@@ -21,7 +21,7 @@ export function makeEnvelope(kek: KeyObject, aad: string, plaintext: string): En
   };
 }
 
-/** Two AES-256-GCM operations with `KeyObject`s, and nothing beside them. */
+/** Performs two AES-256-GCM operations with `KeyObject`s, and nothing else. */
 export function openEnvelope(kek: KeyObject, { aad, nonce, ct, wrapNonce, wrapped }: Envelope): Buffer {
   const dek = createSecretKey(decrypt(kek, wrapNonce, aad, wrapped));
   return decrypt(dek, nonce, aad, ct);

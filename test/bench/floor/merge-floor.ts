@@ -9,14 +9,14 @@ import { kekOf, makeEnvelope } from './envelope.ts';
 
 export type MergeFloor = AsyncDisposable & { ask(): Promise<void>; pids: Readonly<Record<string, number>> };
 
-/** Bytes of a request on our bridge, its token included. */
+/** The size of a real bridge request, including its token. */
 const REQUEST_BYTES = 900;
 const SECRETS = 5;
 
 /**
- * The least that any merge over this bridge does: two processes, one Redis Streams echo, one NATS echo, five opens with
- * bare node:crypto. No rights, no checks, no store, no merge.
- * @param recorded each merge also waits for one synced publish, which is what its audit record costs at least
+ * Starts the baseline for a merge: two processes that do one Redis Streams echo, one NATS echo and five decryptions
+ * with node:crypto. It does no authorization, validation, storage or merging.
+ * @param recorded makes each request also wait for one synced publish, the minimum cost of an audit record
  */
 export async function startMergeFloor(replyBytes: number, { recorded = false } = {}): Promise<MergeFloor> {
   const started = new AsyncDisposableStack();
@@ -59,7 +59,7 @@ export async function startMergeFloor(replyBytes: number, { recorded = false } =
         const redis = idle.pop() ?? open();
         const popped = await redis.blpop(`floor:rep:${id}`, 10);
         idle.push(redis);
-        if (JSON.parse(popped?.[1] ?? 'null')?.id !== id) throw new Error('the floor did not answer');
+        if (JSON.parse(popped?.[1] ?? 'null')?.id !== id) throw new Error('the baseline did not respond');
       },
       [Symbol.asyncDispose]: () => started.disposeAsync(),
     };

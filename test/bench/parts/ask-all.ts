@@ -2,13 +2,13 @@ import type { BridgeClient } from '@colonnade/embedded';
 import type { Value } from '@colonnade/value';
 import { askForPillar } from './bench-stack.ts';
 
-/** A master with a bridge for each of its workers. */
+/** A master with one bridge client per worker. */
 export type AskingMaster = { id: string; bridges: readonly BridgeClient[]; minions: readonly string[] };
 
 /**
- * Every minion asks once. Its pillar `own` must hold its id.
- * @returns seconds until the last minion has its pillar
- * @throws when one is not answered, or wrongly
+ * Requests every minion's pillar once, and checks that `own` holds the minion's ID.
+ * @returns the seconds until the last minion has its pillar
+ * @throws if a reply is missing or wrong
  */
 export async function askAll(masters: readonly AskingMaster[]): Promise<number> {
   const startedMs = performance.now();

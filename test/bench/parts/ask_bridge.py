@@ -1,7 +1,7 @@
-"""Workers that ask for a pillar as those of a Salt master do, with the module's own code and nothing else of Salt.
+"""Workers that request pillars like a Salt master's, using Colonnade's module but no other part of Salt.
 
-The first line of standard input has the set-up, as JSON. For each further line the workers ask for a while, and one
-line says what that has cost them.
+The first line of standard input holds the setup as JSON. For each further line, the workers send requests for the
+given time, and the program prints one line with the number of calls and their CPU time.
 """
 
 import json
@@ -28,7 +28,7 @@ def ask_until(options, minion, until):
 def main():
     setup = json.loads(sys.stdin.readline())
     workers, minion, forms = setup["workers"], setup["minion"], setup["forms"]
-    # Before the fork, so that the libraries are loaded once.
+    # Send one request before forking, so that the libraries are loaded only once.
     ask_until(forms["sealed"], minion, 0)
     with multiprocessing.get_context("fork").Pool(workers) as pool:
         for order in map(json.loads, sys.stdin):

@@ -19,25 +19,27 @@ import { tempDir } from '../../support/temp.ts';
 
 export type BenchStore = 'sqlite' | 'mongo';
 
-/** With the 256 MiB of the tests, MongoDB stalls for seconds once an estate has some 70,000 secrets. */
+/** With the 256 MiB cache that the tests use, MongoDB stalls for seconds once an estate has about 70,000 secrets. */
 const MONGO_CACHE_GIB = 2;
 
 export type BenchStack = AsyncDisposable & {
-  /** The store, as `openEstateStore` names it, and the folder it fills. */
+  /** The store's location in the form that `openEstateStore` takes. `storeDir` holds its files. */
   place: string;
   storeDir: string;
-  /** The processes of MongoDB. */
+  /** The IDs of MongoDB's processes. */
   storePids: readonly number[];
   stack: Stack;
   api: ApiClient;
   addMaster(id: string): Promise<MasterCredentials>;
-  /** @param sharedReader all replies over one connection */
+  /** @param sharedReader receive all replies over a single connection */
   connect(credentials: MasterCredentials, sharedReader?: boolean): BridgeClient;
-  /** The same as a master with `bridge_key`. */
+  /** Connects like a master that has `bridge_key` set. */
   connectSealed(credentials: MasterCredentials): BridgeClient;
 };
 
-/** A whole Colonnade as it is shipped: records and events are synced before they are acknowledged. */
+/**
+ * Starts a complete Colonnade with its default durability: records and events are synced before they are acknowledged.
+ */
 export async function startBenchStack(
   store: BenchStore,
   mergers = 1,
@@ -51,7 +53,7 @@ export async function startBenchStack(
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
       mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };
-    // The limit for one master is for strangers; here one asks for all.
+    // Lift the per-master rate limit, because a single master generates all of the load here.
     env.KMS_OPENS_PER_SECOND = '1000000';
     Object.assign(env, more);
     const stack = started.use(await startStack({ dir, report: () => {}, mergers, env }));
@@ -59,7 +61,7 @@ export async function startBenchStack(
     const connect = (credentials: MasterCredentials, more: Partial<BridgeClientOptions>) => {
       const { redisUser: username, redisPassword: password, master, token } = credentials;
       const { host, port } = stack.redis;
-      // A native parser, as Salt and the baseline's client have.
+      // Use a native JSON parser, as Salt and the baseline's client do.
       const readReply = JSON.parse;
       return started.use(
         connectBridge({ host, port, username, password, master, token, readReply, ...more }),
@@ -86,7 +88,10 @@ export async function startBenchStack(
   }
 }
 
-/** One import over HTTP. @throws when it is refused */
+/**
+ * Imports the records in one HTTP request.
+ * @throws if the import is rejected
+ */
 export async function importRecords(api: ApiClient, records: readonly object[]): Promise<void> {
   const body = new Blob([records.map((record) => JSON.stringify(record)).join('\n')]).stream();
   const headers = { 'content-type': 'application/x-ndjson' };
@@ -95,7 +100,10 @@ export async function importRecords(api: ApiClient, records: readonly object[]):
 
 export const BENCH_MINION = 'web-1.example';
 
-/** One merge over the bridge. @throws when it is refused: a figure of refusals is none */
+/**
+ * Requests one merge over the bridge.
+ * @throws if it fails, because timing failed merges would be meaningless
+ */
 export async function askForPillar(bridge: BridgeClient, minionId = BENCH_MINION) {
   const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
   if (!reply.ok) throw new Error(`${minionId}: ${reply.error.message}`);
@@ -104,7 +112,10 @@ export async function askForPillar(bridge: BridgeClient, minionId = BENCH_MINION
 
 const WARMING_AT_ONCE = 32;
 
-/** Asks for so many merges, of the minions in turn. Services run for months, so their code is compiled by then. */
+/**
+ * Requests `count` merges, cycling through the minions, so that V8 optimizes the code as it would in a long-running
+ * service.
+ */
 export async function warmMerges(
   bridge: BridgeClient,
   count: number,
@@ -117,11 +128,11 @@ export async function warmMerges(
   await Promise.all(Array.from({ length: WARMING_AT_ONCE }, askAll));
 }
 
-/** 20 pillars, four in each of five scopes; one of each four is a secret. */
+/** There are 20 pillars, four in each of five scopes. One pillar per scope is a secret. */
 const PER_SCOPE = 4;
 const PLAIN_BYTES = 150;
 
-/** The estate all figures of one merge are measured on; the reply has about 3 KB. */
+/** Creates the estate that all single-merge figures use. Its reply is about 3 KB. */
 export async function fillBenchEstate(api: ApiClient, master: string): Promise<void> {
   const write = writeEstate(api);
   const tree = ['site', 'rack', 'role'];

@@ -1,4 +1,4 @@
-"""A worker of a Salt master: for each line with a minion's id and grains, it compiles and times the whole pillar."""
+"""Acts as a Salt master's worker: compiles and times the full pillar for each input line's minion ID and grains."""
 
 import json
 import sys
@@ -11,7 +11,7 @@ opts = salt.config.master_config(sys.argv[1])
 for line in sys.stdin:
     minion, grains = json.loads(line)
     started = time.perf_counter()
-    # As salt.master.AESFuncs._pillar does.
+    # This mirrors salt.master.AESFuncs._pillar.
     pillar = salt.pillar.get_pillar(opts, grains, minion, None).compile_pillar()
     took = time.perf_counter() - started
     print(json.dumps({"ms": took * 1000, "pillar": pillar}), flush=True)

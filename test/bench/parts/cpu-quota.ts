@@ -9,19 +9,19 @@ const HIERARCHY = IS_V2 ? ROOT : path.join(ROOT, 'cpu');
 
 /** A cgroup for one process. Disposing of it moves the process back and removes the cgroup. */
 export type CpuQuota = AsyncDisposable & {
-  /** @param cores such as 0.1, which is 1 ms in every 10 ms */
+  /** @param cores for example, 0.1 allows 1 ms in every 10 ms */
   limitTo(cores: number): Promise<void>;
-  /** The periods in which the process ran so far, and those in which it used up its quota. */
+  /** Counts the periods in which the process has run, and those in which it used up its quota. */
   readPeriods(): { all: number; throttled: number };
 };
 
-/** @throws Error without root, or without the cgroup controller `cpu` */
+/** @throws Error if not run as root, or if the `cpu` cgroup controller is missing */
 export async function createCpuQuota(pid: number): Promise<CpuQuota> {
   await using created = new AsyncDisposableStack();
   const membership = await readFile(`/proc/${pid}/cgroup`, 'utf8');
   const [, own = '/'] = (IS_V2 ? /^0::(.*)$/mu : /^\d+:(?:\w+,)*cpu(?:,\w+)*:(.*)$/mu).exec(membership) ?? [];
   const home = path.join(HIERARCHY, own);
-  // In version 2, a cgroup that holds processes cannot give a controller to its children.
+  // In cgroup v2, a cgroup that contains processes cannot delegate a controller to its children.
   const dir = path.join(IS_V2 ? ROOT : home, `colonnade-bench-${pid}`);
   const moveTo = (cgroup: string) => writeFile(path.join(cgroup, 'cgroup.procs'), String(pid));
   await mkdir(dir).catch((cause: unknown) => {
@@ -29,7 +29,7 @@ export async function createCpuQuota(pid: number): Promise<CpuQuota> {
   });
   created.defer(() => rmdir(dir));
   await moveTo(dir);
-  // A process that has ended has left the cgroup already.
+  // If the process has exited, it has already left the cgroup.
   created.defer(() => moveTo(home).catch(() => {}));
   const owned = created.move();
   return {

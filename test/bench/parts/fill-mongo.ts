@@ -8,15 +8,15 @@ import { FILLED_VALUE } from './fill.ts';
 
 const MINIONS_AT_ONCE = 500;
 const NAMES = Array.from({ length: 9 }, (_, n) => `pillar_${n}`);
-/** One of them is `own`, which holds the minion's id. */
+/** The number of pillars per minion, including `own`, which holds the minion's ID. */
 export const OWN_PILLARS = NAMES.length + 1;
 
 type Filled = 'minions' | 'pillars' | 'versions';
 export type FilledMinion = { master: string; id: string; collections: readonly string[] };
 
 /**
- * Adds minions to an estate on MongoDB, each with pillars of its own and their first versions. The store's code makes
- * the documents, and MongoDB indexes them. They pass no transaction, and make no event.
+ * Adds minions to an estate on MongoDB, each with its own pillars and their first versions. The documents are built by
+ * the store's code and indexed as usual, but are inserted without transactions or events.
  */
 export async function fillMongo(
   place: string,
@@ -48,19 +48,25 @@ export async function fillMongo(
     const pillars = some.flatMap(pillarsOf);
     const versions = pillars.map((pillar) => ({ ...pillar, op: 'create', purged: false }));
     await Promise.all([insert('minions', records), insert('pillars', pillars), insert('versions', versions)]);
-    if ((at + MINIONS_AT_ONCE) % 10_000 === 0) report(`${at + some.length} minions are stored`);
+    if ((at + MINIONS_AT_ONCE) % 10_000 === 0) report(`stored ${at + some.length} minions`);
   }
   await Promise.all(rebuilds.map((rebuild) => rebuild()));
 }
 
-/** MongoDB builds an index at once much faster than entry by entry. @returns a function that builds them again */
+/**
+ * MongoDB builds an index much faster in one pass than entry by entry.
+ * @returns a function that rebuilds the indexes
+ */
 async function dropIndexes(collection: Collection): Promise<() => Promise<unknown>> {
   const indexes = (await collection.indexes()).filter(({ name }) => name !== '_id_');
   await collection.dropIndexes();
   return () => collection.createIndexes(indexes);
 }
 
-/** Bytes that the estate's documents and indexes take on one member's disk, without its oplog and journal. */
+/**
+ * Returns the bytes that the estate's documents and indexes occupy on one member's disk, excluding the oplog and
+ * journal.
+ */
 export async function diskOfMongo(place: string): Promise<number> {
   await using client = new MongoClient(place);
   await client.db('admin').command({ fsync: 1 });

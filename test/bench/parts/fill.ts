@@ -5,21 +5,21 @@ import { fromPlain } from '@colonnade/value';
 
 export const PILLARS_PER_MINION = 100;
 const BATCH = 500;
-/** As the plain values of a common estate are: short. */
+/** A short value, like most plain values in a typical estate. */
 export const FILLED_VALUE = fromPlain({
   port: 8080,
   hosts: ['a.example', 'b.example'],
   text: 'x'.repeat(120),
 });
 
-/** A store that is written to directly, past HTTP: a million pillars would take an hour otherwise. */
+/** Opens the store for direct writes, because a million pillars would take an hour over HTTP. */
 export function openFilled(place: string): Promise<EstateStore> {
   return openEstateStore(parsePlace(place));
 }
 
 /**
- * Gives a master's estate the pillars from one number to another, with the minions they belong to.
- * @param report told of every tenth of them: a store that is slow is not one that hangs
+ * Creates the pillars numbered `from` up to `to` for a master, along with the minions they belong to.
+ * @param report called after every 10%, so that a slow store does not look hung
  */
 export async function fillPillars(
   store: EstateStore,
@@ -46,7 +46,7 @@ export async function fillPillars(
     );
     if (at + BATCH < told) continue;
     told += step;
-    report(`${Math.min(at + BATCH, to)} of ${to} pillars are written`);
+    report(`wrote ${Math.min(at + BATCH, to)} of ${to} pillars`);
   }
 }
 

@@ -5,11 +5,14 @@ import { promisify } from 'node:util';
 const run = promisify(execFile);
 
 export type GpgKey = AsyncDisposable & {
-  /** An armoured message, as Salt's renderer `gpg` reads it. */
+  /** Returns an ASCII-armored message that Salt's `gpg` renderer can read. */
   encrypt(text: string): Promise<string>;
 };
 
-/** Creates the folder for Salt's `gpg_keydir`, with a key of gpg's default kind. Disposal ends the folder's gpg-agent. */
+/**
+ * Creates a folder for Salt's `gpg_keydir`, with a key of gpg's default type. Disposing of the result stops the
+ * folder's gpg-agent.
+ */
 export async function createGpgKey(home: string): Promise<GpgKey> {
   await mkdir(home, { mode: 0o700 });
   const gpg = (...args: string[]) => run('gpg', ['--homedir', home, '--batch', '--quiet', ...args]);

@@ -12,21 +12,21 @@ import { startOpenBao } from './openbao.ts';
 
 const run = promisify(execFile);
 const SECRETS = 5;
-/** Salt's last release with this module; it runs in later ones as a module of the master's own. */
+/** The last Salt release that includes the mongo module. Later releases can run it as a custom module. */
 const SALT_WITH_MONGO = 'salt==3007.17';
 
-/** One of Salt's external pillars, ready to be asked. */
+/** One of Salt's external pillars, set up and ready to query. */
 export type Peer = {
-  /** As in a master's `ext_pillar`; several are asked one after the other. */
+  /** Entries for the master's `ext_pillar` option, which Salt calls in order. */
   entries: readonly object[];
   is: string;
-  /** For the master's configuration. */
+  /** Extra options for the master's configuration. */
   config?: object;
 };
 
 export type Peers = AsyncDisposable & {
   peers: Readonly<Record<string, Peer>>;
-  /** Which could not be set up here, and why. */
+  /** The modules that could not be set up, each with the reason. */
   missing: readonly string[];
 };
 
@@ -34,9 +34,9 @@ type Pillars = Readonly<Record<string, unknown>>;
 type Setup = (owned: AsyncDisposableStack, dir: string, minion: string, pillars: Pillars) => Promise<Peer>;
 
 /**
- * Sets up Salt's external pillars with the same pillars each: in files, behind a program, in Redis, MongoDB and Vault; with
- * GPG five of them are secrets. One that cannot be had here is left out, and said.
- * @param python of Salt's environment
+ * Sets up Salt's external pillars with the same data in each: files, a command, Redis, MongoDB and Vault. With GPG,
+ * five of the values are encrypted. Any module that cannot be set up is reported and skipped.
+ * @param python the interpreter in Salt's virtual environment
  */
 export async function startPeers(
   dir: string,
@@ -61,7 +61,7 @@ export async function startPeers(
       peers[name] = await setUp(owned, dir, minion, pillars);
     } catch (error) {
       missing.push(`${name}: ${(error as Error).message.split('\n')[0]}`);
-      report(`without ${missing.at(-1)}`);
+      report(`skipping ${missing.at(-1)}`);
     }
   }
   return { peers, missing, [Symbol.asyncDispose]: () => owned.disposeAsync() };
@@ -82,7 +82,7 @@ const setUpRedis: Setup = async (owned, _, minion, pillars) => {
   const server = owned.use(await redisForTests());
   const { host, port, adminUser: username, adminPassword: password } = server;
   const redis = new Redis({ host, port, username, password });
-  // The module knows no user names, so it comes as the nameless one.
+  // The module does not support user names, so it connects as the default user.
   await redis.call('ACL', 'SETUSER', 'default', 'on', 'nopass', '~*', '&*', '+@all');
   await redis.set(minion, JSON.stringify(pillars));
   redis.disconnect();
@@ -120,7 +120,7 @@ async function setUpMongo(
   const { hostname, port } = new URL(mongo.url);
   return {
     entries: [{ mongo: { collection: 'pillar', id_field: '_id' } }],
-    is: 'mongo (of Salt 3007): one document, nothing decrypted',
+    is: 'mongo (from Salt 3007): one document, nothing decrypted',
     config: { 'mongo.host': hostname, 'mongo.port': Number(port), 'mongo.db': database },
   };
 }
@@ -140,7 +140,7 @@ const setUpGpg: Setup = async (owned, dir, _, pillars) => {
 };
 
 const setUpVault: Setup = async (owned, dir, _, pillars) => {
-  // The module signs with the master's own key, and checks that itself.
+  // The module signs its requests with the master's key, and verifies the signature itself.
   await mkdir(path.join(dir, 'pki'), { recursive: true });
   await mkdir(path.join(dir, 'cache', 'proc'), { recursive: true });
   const [pem, pub] = [path.join(dir, 'pki', 'master.pem'), path.join(dir, 'pki', 'master.pub')];
@@ -148,17 +148,17 @@ const setUpVault: Setup = async (owned, dir, _, pillars) => {
   await run('openssl', ['rsa', '-in', pem, '-pubout', '-out', pub]);
   const bao = owned.use(await startOpenBao());
   await bao.call('secret/data/salt', { data: pillars });
-  // The master gives each minion a token of its own, and keeps it: with this policy.
+  // The master issues each minion a token with this policy, and caches it.
   await bao.call('sys/policies/acl/bench', { policy: 'path "secret/*" { capabilities = ["read"] }' });
   return {
     entries: [{ vault: 'secret/salt' }],
-    is: 'vault (saltext-vault): one read of OpenBao, its token at hand',
+    is: 'vault (saltext-vault): one read from OpenBao, with a cached token',
     config: {
       vault: {
         auth: { method: 'token', token: bao.token },
         server: { url: bao.url },
         policies: { assign: ['bench'] },
-        // As shipped, a token is good for one read and is kept by nobody: each compile waits two seconds for another.
+        // By default, a token allows one read and is not cached, so every compile would wait two seconds for a new one.
         cache: { backend: 'disk' },
         issue: { token: { params: { num_uses: 0 } } },
       },

@@ -1,4 +1,5 @@
-// A pillar tree with the shape of public ones: common files, a file for each role, Jinja over grains and data, gpg values.
+// Generates a pillar tree modeled on public ones: common files, a file per role, Jinja that reads grains and data
+// files, and gpg values.
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import path from 'node:path';
@@ -12,9 +13,9 @@ const FAMILIES = ['Debian', 'RedHat'];
 const GROUPS = ['ops', 'dev', 'dba', 'audit', 'backup'];
 const LETTERS = [...'abcdefghijklmnopqrstuvwxyz'];
 const BASE64 = [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/'];
-/** The gpg values of a minion. */
+/** The number of gpg values per minion. */
 export const SECRETS = { common: 8, role: 12 };
-/** With these numbers, a minion's pillar has 100 KiB as JSON. */
+/** These counts make a minion's pillar 100 KiB as JSON. */
 const COUNTS = { users: 60, packages: 150, networks: 40, checks: 80, settings: 60, services: 36 };
 
 const TOP = `base:
@@ -77,7 +78,7 @@ firewall:
     ${role}: {source: 0.0.0.0/0, port: 443, protocol: tcp, action: accept}
 `;
 
-/** The grains of minions of all roles, sites and systems. */
+/** Returns grains by minion ID, covering every role, site and operating system. */
 export function minionsOfTree(count: number): Record<string, object> {
   const minions = Array.from({ length: count }, (_, n) => {
     const turn = Math.floor(n / ROLES.length);
@@ -89,7 +90,7 @@ export function minionsOfTree(count: number): Record<string, object> {
   return Object.fromEntries(minions);
 }
 
-/** Writes the tree. The same seed gives the same pillars. */
+/** The same seed always produces the same pillars. */
 export async function writePillarTree(dir: string, seed: number, gpg: GpgKey): Promise<void> {
   const random = createRandom(seed);
   const files: Record<string, string> = {

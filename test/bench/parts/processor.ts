@@ -5,7 +5,7 @@ import type { Load } from '../measure.ts';
 /** Linux counts in hundredths of a second. */
 const TICK_US = 10_000;
 
-/** Processor time that a process has used, user and system, microseconds. Linux. */
+/** Returns the user and system CPU time that a process has used, in microseconds. Works on Linux only. */
 export function processorUs(pid: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
     .replace(/^.*\) /su, '')
@@ -13,7 +13,7 @@ export function processorUs(pid: number): number {
   return (Number(fields[11]) + Number(fields[12])) * TICK_US;
 }
 
-/** What a load leaves behind, such as audit records, is its own cost and not that of the next trial. */
+/** Waits for leftover work, such as writing audit records, so that it is not charged to the next trial. */
 async function untilIdle(pids: readonly number[]): Promise<void> {
   const used = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
   for (let tries = 0, last = 0; tries < 50 && used() - last > 2 * TICK_US; tries++) {
@@ -22,7 +22,7 @@ async function untilIdle(pids: readonly number[]): Promise<void> {
   }
 }
 
-/** A load, and the microseconds of processor time that one call cost each named process, and `all` of them. */
+/** Runs a load, and adds the CPU microseconds per call of each named process to its result. `all` is their total. */
 export async function withProcessorTime<Name extends string, Found extends Pick<Load, 'perSecond'>>(
   pids: Readonly<Record<Name, number>>,
   run: () => Promise<Found>,

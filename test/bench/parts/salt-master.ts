@@ -9,7 +9,7 @@ import { copyLibrary } from '../../support/salt.ts';
 const run = promisify(execFile);
 const root = path.join(import.meta.dirname, '..', '..', '..');
 
-/** Accepted keys and cached grains, as a master has them. */
+/** Gives the master accepted keys and cached grains for its minions. */
 const ADD_MINIONS = `
 import json, pathlib, sys, salt.cache, salt.config
 opts = salt.config.master_config(sys.argv[1])
@@ -21,27 +21,30 @@ for minion, grains in json.loads(pathlib.Path(sys.argv[2]).read_text()).items():
     cache.store("grains", minion, grains)
 `;
 
-/** A master of Salt 3008 without its daemons. */
+/** A Salt 3008 master without its daemons. */
 export type SaltMaster = {
   python: string;
   env: NodeJS.ProcessEnv;
   config: object;
-  /** Runs `salt-run colonnade.export`. @throws unless every minion then gets the same pillar as from the files */
+  /**
+   * Runs `salt-run colonnade.export`.
+   * @throws if any minion then gets a different pillar than it did from the files
+   */
   exportPillars(): Promise<void>;
 };
 
 export type SaltMasterOptions = {
-  /** Everything of the master lies below it. Its pillar tree is the folder `pillars`. */
+  /** The folder for all of the master's files. The pillar tree is in its `pillars` subfolder. */
   dir: string;
   /** The grains of each minion. */
   minions: Readonly<Record<string, object>>;
   /** The grains that the tree reads, beyond the standard ones. */
   grains: readonly string[];
-  /** More of the master's configuration. */
+  /** Extra options for the master's configuration. */
   config: object;
 };
 
-/** Sets up a master as the manual does before an export: with the sealed bridge and with inventories. */
+/** Sets up a master for an export as the manual describes, with the sealed bridge and inventories. */
 export async function setUpSaltMaster(
   { api, redis, secrets }: Stack,
   { master, redisUser, redisPassword, token }: MasterCredentials,
@@ -76,7 +79,7 @@ export async function setUpSaltMaster(
   await writeFile(file('minions.json'), JSON.stringify(minions));
   const requirements = await readRequirements(path.join(root, 'test/salt/requirements-3008.txt'));
   const python = await ensureVenv('salt-3008', requirements);
-  // Salt loads its modules anew at each compile. Like any master, this one may keep their bytecode.
+  // Salt reloads its modules on every compile, so let it cache bytecode as a real master would.
   const env = { ...process.env, PYTHONPATH: file('lib'), PYTHONDONTWRITEBYTECODE: '' };
   await run(python, ['-c', ADD_MINIONS, file('master'), file('minions.json')], { env });
   return {

@@ -11,11 +11,17 @@ const root = path.join(import.meta.dirname, '..', '..', '..');
 export type Form = 'plain' | 'sealed';
 
 export type SaltWorkers = AsyncDisposable & {
-  /** All workers ask for so long. `workersUs` is their own processor time for one request. @throws if one fails */
+  /**
+   * Has all workers send requests for `ms` milliseconds. `workersUs` is their own CPU time per request.
+   * @throws if a request fails
+   */
   ask(form: Form, ms: number): Promise<{ perSecond: number; workersUs: number }>;
 };
 
-/** Processes that ask over the bridge with the code of Salt's module. They keep their connections and their seals. */
+/**
+ * Starts processes that send bridge requests using the Salt module's own code. They reuse their connections and session
+ * keys.
+ */
 export async function startSaltWorkers(
   { redis, secrets }: Stack,
   { master, redisUser, redisPassword, token }: MasterCredentials,
@@ -39,7 +45,7 @@ export async function startSaltWorkers(
       const startedMs = performance.now();
       send({ form, ms });
       const { value, done } = await answers.next();
-      if (done) throw new Error('the workers in Python have ended');
+      if (done) throw new Error('the Python workers exited');
       const { calls, processorUs } = JSON.parse(value) as { calls: number; processorUs: number };
       return { perSecond: (1000 * calls) / (performance.now() - startedMs), workersUs: processorUs / calls };
     },

@@ -1,8 +1,8 @@
-"""Times Salt's external pillars side by side: one line of JSON in, one out.
+"""Times Salt's external pillars side by side. Reads one line of JSON and prints one.
 
-Each compile is as Salt does it: a Pillar of its own, whose loader reads the module's file anew. Timed is what Salt
-spends in ext_pillar, of the modules in turn, so that whatever else the machine does meets all of them alike. Each has
-some compiles in a row: its first one comes after a pause, in which its servers did nothing, and is told apart.
+As in Salt, each compile creates a new Pillar, whose loader rereads the module's file. Only the time in ext_pillar is
+measured. The modules take turns, so that background load affects them equally. Each turn has several compiles in a
+row, and the first is reported separately because the module's servers were idle before it.
 """
 
 import json

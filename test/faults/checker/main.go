@@ -1,4 +1,4 @@
-// Reads histories of registers from standard input, one JSON document, and says of each whether it is linearizable.
+// Reads register histories as one JSON document on standard input, and reports whether each is linearizable.
 package main
 
 import (
@@ -13,15 +13,15 @@ import (
 // absent is the value of a register that does not exist.
 const absent = ""
 
-// operation is one call of one client. A cas changes Expect into Value: a create expects absent, a delete leaves absent.
+// operation is one call by one client. A cas replaces Expect with Value: a create expects absent, and a delete writes it.
 type operation struct {
 	Client  int    `json:"client"`
 	Kind    string `json:"kind"`    // read, cas, set
-	Expect  string `json:"expect"`  // of a cas
-	Value   string `json:"value"`   // read, or written
+	Expect  string `json:"expect"`  // only for a cas
+	Value   string `json:"value"`   // the value read or written
 	Outcome string `json:"outcome"` // ok, refused, maybe
 	Call    int64  `json:"call"`
-	Return  int64  `json:"return"` // of maybe: the end of the run
+	Return  int64  `json:"return"` // the end of the run if the outcome is maybe
 }
 
 type register struct {
@@ -32,9 +32,9 @@ type register struct {
 
 type verdict struct {
 	Key string `json:"key"`
-	// Result is ok, illegal, or undecided when the time was over.
+	// Result is ok, illegal, or undecided if the check timed out.
 	Result string `json:"result"`
-	// Stuck is an operation that no order of the longest prefix leaves room for.
+	// Stuck is an operation that does not fit into the longest partial linearization.
 	Stuck *operation `json:"stuck,omitempty"`
 }
 
@@ -53,7 +53,7 @@ func model(init string) porcupine.Model {
 	return nondeterministic.ToModel()
 }
 
-// step gives the states an operation may leave behind; none: it cannot have happened here.
+// step returns the states that an operation can lead to, or nil if it is impossible in this state.
 func step(state string, op operation) []interface{} {
 	applies := op.Kind == "set" || state == op.Expect
 	switch {
@@ -88,7 +88,7 @@ func check(one register, limit time.Duration) verdict {
 	return verdict{Key: one.Key, Result: "illegal", Stuck: firstStuck(one.Operations, info)}
 }
 
-// firstStuck gives the operation that ended first among those that the longest linearization could not take in.
+// firstStuck returns the earliest-finishing operation that is missing from the longest partial linearization.
 func firstStuck(operations []operation, info porcupine.LinearizationInfo) *operation {
 	var longest []int
 	for _, partition := range info.PartialLinearizations() {

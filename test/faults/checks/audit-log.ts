@@ -9,9 +9,10 @@ import { readAnchors, readStreamInfo } from './streams.ts';
 const DRAIN_LIMIT_MS = 60_000;
 
 /**
- * What the stream acknowledged stands in the file exactly once: each of its sequences has its place in the chain, the
- * chain fits file and anchors, and every request whose answer promised it is on record, once.
- * @returns how many lines there are
+ * Checks that every record the stream acknowledged is in the file exactly once: each sequence number appears in the
+ * chain, the chain matches the file and the anchors, and every request whose response promised a record has exactly
+ * one.
+ * @returns the number of lines in the log
  */
 export async function checkAuditLog(
   history: History,
@@ -19,7 +20,8 @@ export async function checkAuditLog(
   logPath: string,
 ): Promise<number> {
   const readState = async () => (await readStreamInfo(witness, AUDIT_STREAM)).state;
-  // The hooks of the last generations are still being recorded. A look counts only if no record came during it.
+  // The hooks of the last generations may still be producing records, so an attempt counts only if none arrived during
+  // it.
   const look = async () => {
     const { messages, last_seq } = await readState();
     if (messages > 0) return undefined;
@@ -37,21 +39,22 @@ export async function checkAuditLog(
   return lines;
 }
 
-/** Every sequence of the stream once, without a hole. */
+/** Checks that the journal has every sequence number in the stream exactly once, with no gaps. */
 export async function checkJournal(history: History, file: string, lastSeq: number): Promise<void> {
   const [, ...lines] = (await readFile(file, 'utf8')).trimEnd().split('\n');
   let seq = 0;
   for (const line of lines) {
     const [kind, at] = line.split(' ');
-    // One that is followed by more of the same message, or a record that only opens a file.
+    // Skip a partial entry whose message continues on later lines, and a record that only starts a file.
     if (kind === 'p' || Number(at) === 0) continue;
     if (Number(at) !== seq + 1) violate(history, 'audit log', `sequence ${at} after ${seq}`);
     seq = Number(at);
   }
-  if (seq !== lastSeq) violate(history, 'audit log', `it ends at ${seq}, the stream at ${lastSeq}`);
+  if (seq !== lastSeq)
+    violate(history, 'audit log', `the journal ends at ${seq}, but the stream ends at ${lastSeq}`);
 }
 
-/** A record waits for its acknowledgement so long, and is stored again so long after NATS is back, milliseconds. */
+/** A record waits up to this long for its acknowledgment, and may be resent this long after NATS is back. */
 const AROUND_MS = 10_000;
 
 type Line = {
@@ -63,7 +66,7 @@ type Line = {
   annotations?: Record<string, string>;
 };
 
-/** @returns how many lines the log has */
+/** @returns the number of lines in the log */
 export async function checkRecords(history: History, logPath: string): Promise<number> {
   const lines = (await readFile(logPath, 'utf8'))
     .trimEnd()
@@ -71,7 +74,7 @@ export async function checkRecords(history: History, logPath: string): Promise<n
     .map((line) => JSON.parse(line) as Line);
   const times = new Map<string, number[]>();
   for (const { auditID, stage, requestURI, requestReceivedTimestamp, stageTimestamp } of lines) {
-    // What the KMS records of a request bears the id of that request, which may ask it twice.
+    // crypto-kms records carry the ID of the original request, which may call crypto-kms twice.
     const record = `${auditID} ${stage} ${requestURI} ${requestReceivedTimestamp}`;
     times.set(record, [...(times.get(record) ?? []), Date.parse(stageTimestamp)]);
   }
@@ -90,7 +93,7 @@ export async function checkRecords(history: History, logPath: string): Promise<n
   return lines.length;
 }
 
-/** Each pillar that a master got has a record of its own, with the minion and the clock. */
+/** Checks that each pillar a master received has its own record, with the minion and the clock. */
 function checkMergeRecords(history: History, lines: readonly Line[]): void {
   const records = Map.groupBy(
     lines,
@@ -103,7 +106,10 @@ function checkMergeRecords(history: History, lines: readonly Line[]): void {
   }
 }
 
-/** A NATS that starts knows only the ids of the messages it still has, and AUDIT lets go of those that are in the file. */
+/**
+ * Duplicates are expected around a NATS restart. NATS then remembers only the IDs of messages that it still holds, and
+ * AUDIT drops messages once they are in the file.
+ */
 function wasForgotten({ natsEndedAtMs }: History, at: readonly number[]): boolean {
   const [from, to] = [Math.min(...at) - AROUND_MS, Math.max(...at) + AROUND_MS];
   return natsEndedAtMs.some((ms) => ms >= from && ms <= to);

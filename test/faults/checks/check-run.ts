@@ -12,9 +12,9 @@ import { checkEvents, checkWrites } from './writes.ts';
 const RELAY_LIMIT_MS = 30_000;
 
 /**
- * Holds a run against what Colonnade promises: what was acknowledged is there, what was shown was true, what must not
- * be written down is nowhere. What is wrong goes into the history's violations.
- * @returns how much of what was looked at, and what the estate said of itself
+ * Checks a run against Colonnade's promises: acknowledged writes were stored, reads were correct, and no secret reached
+ * a file. Failures are added to the history's violations.
+ * @returns counts of the items checked, with the estate's stored versions and events
  */
 export async function checkRun(
   system: Observed,
@@ -28,17 +28,17 @@ export async function checkRun(
     versions: [...truth.values()].flat().length,
     events: checkEvents(history, truth, events),
   };
-  report(`${checked.versions} versions and ${checked.events} events are checked; the audit log`);
+  report(`checked ${checked.versions} versions and ${checked.events} events; checking the audit log`);
   checked.records = await checkAuditLog(history, system.witness, system.auditLog);
-  report(`${checked.records} records are checked; linearizability`);
+  report(`checked ${checked.records} records; checking linearizability`);
   checked.registers = await checkLinearizability(history, truth);
   checked.files = await checkLeaks(history, system.folders, canary);
   return { checked, truth, events };
 }
 
 /**
- * The events and the estate, once the relay has come to its last write: one that nobody was answered may be newer than every
- * acknowledged one.
+ * Reads the events and the estate once the relay has published the last write. That write may be an unanswered one that
+ * is newer than every acknowledged write.
  */
 async function readAll(
   system: Observed,
@@ -66,7 +66,10 @@ async function readEventsUpTo(last: number, system: Observed, history: History):
   return events;
 }
 
-/** Every file below these folders. @returns how many were looked at */
+/**
+ * Searches every file under these folders for the canary.
+ * @returns the number of files searched
+ */
 export async function checkLeaks(
   history: History,
   folders: readonly string[],

@@ -12,15 +12,15 @@ type Verdict = { key: string; result: 'ok' | 'illegal' | 'undecided'; stuck?: Ch
 
 const LIMIT_MS = 60_000;
 
-/** The program that decides, built when needed. */
+/** Builds the linearizability checker if necessary, and returns its path. */
 export function buildChecker(): Promise<string> {
   return buildGo(path.join(import.meta.dirname, '..', 'checker'));
 }
 
 /**
- * Asks for each register whether what its clients saw, over HTTP and merged, fits one order of all calls in which each
- * takes effect between its beginning and its end.
- * @returns how many registers were looked at
+ * Checks, for each register, that everything clients saw over HTTP and in merges fits a single order in which every
+ * call takes effect between its start and its end.
+ * @returns the number of registers checked
  */
 export async function checkLinearizability(history: History, truth: Truth): Promise<number> {
   const end = history.operations.concat().reduce((most, o) => Math.max(most, o.return), 0) + 1e9;
@@ -41,7 +41,7 @@ export async function checkLinearizability(history: History, truth: Truth): Prom
   const registers = [...byKey].map(([key, operations]) => ({ key, init: startOf(key), operations }));
   for (const { key, result, stuck } of await ask(registers)) {
     if (result === 'ok') continue;
-    const what = stuck === undefined ? '' : `; no place for ${JSON.stringify(stuck)}`;
+    const what = stuck === undefined ? '' : `; no valid order includes ${JSON.stringify(stuck)}`;
     violate(
       history,
       result === 'illegal' ? 'not linearizable' : 'linearizability undecided',
@@ -51,7 +51,7 @@ export async function checkLinearizability(history: History, truth: Truth): Prom
   return registers.length;
 }
 
-/** An open outcome is settled by what the estate says of itself, where that is certain. */
+/** Resolves an unknown outcome from the estate's stored versions, if they leave no doubt. */
 function settle(
   operation: Operation,
   versions: readonly Version[],

@@ -1,7 +1,7 @@
 import { type History, type Merge, type ValueId, violate } from '../history.ts';
 import { startOf, type Truth, UNKNOWN_SECRET, type Version } from './truth.ts';
 
-/** Every merged pillar is the estate of one moment, whole, and that moment is not older than what was acknowledged. */
+/** Checks that every merged pillar is a complete snapshot of the estate, no older than the last acknowledged write. */
 export function checkMerges(history: History, truth: Truth): void {
   for (const merge of history.merges) checkMoment(history, merge, truth);
   checkFreshness(history);
@@ -29,7 +29,7 @@ function stateAt(key: string, versions: readonly Version[], tick: number): Value
   return state;
 }
 
-/** A merge that began after a write's answer has a clock no older than that write's. */
+/** A merge that starts after a write is acknowledged must have at least that write's clock. */
 function checkFreshness(history: History): void {
   const writes = history.operations
     .filter(({ kind, outcome, tick }) => kind !== 'read' && outcome === 'ok' && tick !== undefined)

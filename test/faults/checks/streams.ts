@@ -7,10 +7,10 @@ import {
 } from '@colonnade/contracts';
 import type { NatsConnection } from '@nats-io/transport-node';
 
-/** An event of the estate, as it stands in the stream. */
+/** An estate event as stored in the stream. */
 export type StreamedEvent = {
   id: string;
-  /** `pillar.updated` */
+  /** For example, `pillar.updated`. */
   type: string;
   tick: number;
   data: Readonly<Record<string, unknown>>;
@@ -26,7 +26,7 @@ export async function readStreamInfo(witness: NatsConnection, stream: string): P
   return (await witness.request(`$JS.API.STREAM.INFO.${stream}`, '', { timeout: 5000 })).json<StreamInfo>();
 }
 
-/** Every message of a stream that is still there, in its order. */
+/** Reads all the messages that a stream still holds, in order. */
 async function readStream(witness: NatsConnection, stream: string): Promise<Buffer[]> {
   const { first_seq, last_seq } = (await readStreamInfo(witness, stream)).state;
   const messages: Buffer[] = [];
@@ -52,7 +52,7 @@ export async function readEvents(witness: NatsConnection): Promise<StreamedEvent
       data: StreamedEvent['data'];
     };
     const type = /^colonnade\.(.+)\.v1$/u.exec(event.type)?.[1] ?? event.type;
-    // Generations have no place in the order of the estate's changes.
+    // Generation events are not ordered with the estate's changes.
     if (type.startsWith('generation.')) return [];
     return { id: event.id, type, tick: Number(event.clock), data: event.data };
   });

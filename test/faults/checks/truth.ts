@@ -4,10 +4,10 @@ import { ABSENT, type History, type ValueId, violate } from '../history.ts';
 import { FIXED_START, MEMBERSHIP, ROAM, ROAMER, readValue } from '../workload/estate.ts';
 import type { StreamedEvent } from './streams.ts';
 
-/** Nobody who saw it said which of the secrets this is. */
+/** Marks a secret whose value no client reported. */
 export const UNKNOWN_SECRET = '?';
 
-/** What a register was from this tick on. */
+/** A register's value from `tick` onward. */
 export type Version = {
   tick: number;
   id: ValueId;
@@ -15,16 +15,16 @@ export type Version = {
   op: 'create' | 'update' | 'delete' | 'set';
 };
 
-/** What the estate says of itself: every version of every register, by tick. */
+/** The estate's own history: every version of every register, sorted by tick. */
 export type Truth = ReadonlyMap<string, readonly Version[]>;
 
-/** What a register is before anything is written to it in a run. */
+/** Returns a register's value before the run's first write. */
 export function startOf(key: string): ValueId {
   if (key === MEMBERSHIP) return ROAM[0];
   return key === 'tree tuned' ? FIXED_START : ABSENT;
 }
 
-/** Reads the history of every pillar that an answer, an event or the list has named. */
+/** Reads the history of every pillar that appears in a response, an event or the pillar list. */
 export async function readTruth(
   api: ApiClient,
   history: History,
@@ -49,7 +49,7 @@ export async function readTruth(
   return truth;
 }
 
-/** The register of a pillar's place; undefined for those that never change. */
+/** Returns the register for a pillar's environment and name, or undefined for pillars that never change. */
 function keyOfPlace(pillarenv: unknown, name: unknown): string | undefined {
   const env = String(pillarenv);
   if (env === 'base') return `root ${name}`;
@@ -81,7 +81,7 @@ async function readVersions(api: ApiClient, pid: string, history: History): Prom
   }
 }
 
-/** Minions have no history of versions; their events hold the memberships. */
+/** Minions have no version history, so their memberships are reconstructed from events. */
 function membershipOf(events: readonly StreamedEvent[]): Version[] {
   const [master, minion] = ROAMER.split('/');
   const own = events.filter(

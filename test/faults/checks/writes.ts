@@ -2,7 +2,7 @@ import { ABSENT, type History, type Operation, violate } from '../history.ts';
 import type { StreamedEvent } from './streams.ts';
 import type { Truth, Version } from './truth.ts';
 
-/** Every acknowledged write is there, as it was acknowledged, once; a refused one is not. */
+/** Checks that every acknowledged write was stored exactly once and unchanged, and that no refused write was stored. */
 export function checkWrites(history: History, truth: Truth): void {
   for (const operation of history.operations) {
     if (operation.kind === 'read') continue;
@@ -32,7 +32,10 @@ function isThere({ value, tick, pid }: Operation, versions: readonly Version[]):
   return versions.some((version) => version.id === value && version.tick === tick);
 }
 
-/** The outbox' promise: one event for each version, in the order of the clock, none for what never was, none twice. */
+/**
+ * Checks the outbox's promise: exactly one event per version, in clock order, and none for a change that never
+ * happened.
+ */
 export function checkEvents(history: History, truth: Truth, events: readonly StreamedEvent[]): number {
   const ids = new Set<string>();
   const found = new Set<string>();

@@ -1,11 +1,11 @@
 import type { ApiClient } from '@colonnade/embedded';
 
 export type Balancer = Pick<ApiClient, 'send'> & {
-  /** Sends one process no more requests, waits for its answers, and takes it back after `work`. */
+  /** Drains one process, runs `work`, and then puts the process back into rotation. */
   without(id: string, work: () => Promise<void>): Promise<void>;
 };
 
-/** Sends requests to several pillar-api in turn, as a load balancer does. It repeats no request. */
+/** Distributes requests round-robin across pillar-api processes, like a load balancer. It never retries. */
 export function createBalancer(clients: ReadonlyMap<string, ApiClient>): Balancer {
   const open = new Set<Promise<unknown>>();
   let drained: string | undefined;

@@ -6,7 +6,7 @@ import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { readStreamInfo } from '../checks/streams.ts';
 import { connectWitness } from '../witness.ts';
 
-/** The server that leads AUDIT, which every write and merge needs. It does not ask the server that is `away`. */
+/** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting the `away` server. */
 export async function findNatsLeader(
   nats: NatsCluster,
   away?: RunningServer,
@@ -17,7 +17,7 @@ export async function findNatsLeader(
   return cluster?.leader ? nats.named(cluster.leader) : undefined;
 }
 
-/** The Redis that all Sentinels name as the primary. */
+/** Finds the Redis server that all Sentinels agree is the primary. */
 export async function findRedisPrimary({
   servers,
   sentinels,

@@ -5,12 +5,11 @@ import { runCommand } from '@colonnade/embedded/servers';
 import { PROGRAMS, type ProgramName, programOf } from '../../../packages/service-kit/src/programs.ts';
 import { waitFor } from '../../support/wait-for.ts';
 
-/** The folder of this version of Colonnade. */
 export const CHECKOUT = path.resolve(import.meta.dirname, '../../..');
 
-/** In the order of docs/operate/upgrade.md. */
+/** Listed in the upgrade order from docs/operate/upgrade.md. */
 export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'] as const;
-/** These services have one process that works, and one that waits and is not ready. */
+/** These services have one active process and one standby, which reports that it is not ready. */
 const WITH_STANDBY: ReadonlySet<string> = new Set(['audit-sink', 'hook-runner']);
 
 type Env = Record<string, string>;
@@ -18,9 +17,9 @@ type Env = Record<string, string>;
 type ReplicaOptions = {
   dir: string;
   secrets: InstallationSecrets;
-  /** The file that starts a service; that of this checkout unless given. */
+  /** Returns a service's entry point. Defaults to the one in this checkout. */
   program?: (name: ProgramName) => string;
-  /** Where a process finds NATS, Redis and the store. `id` is such as `pillar-api-2`. */
+  /** Returns the variables that point a process at NATS, Redis and the store. `id` looks like `pillar-api-2`. */
   env(id: string): Env;
 };
 
@@ -70,7 +69,7 @@ function commonEnv(dir: string, secrets: InstallationSecrets): Env {
   };
 }
 
-/** @throws Error that names a process that is not ready, unless it stands by for one that is */
+/** @throws Error naming any process that is not ready, unless it is the standby for one that is */
 export async function checkReady(services: readonly ServiceProcess[]): Promise<true> {
   const states = await Promise.all(
     services.map(async ({ name, url }) => {
@@ -90,7 +89,7 @@ export async function untilReady(services: readonly ServiceProcess[]): Promise<v
   await waitFor('the services to be ready', () => checkReady(services), { limitMs: 60_000, everyMs: 200 });
 }
 
-/** Runs `scripts/provision.ts streams` of the Colonnade in `root`. */
+/** Runs `scripts/provision.ts streams` from the Colonnade checkout in `root`. */
 export async function provision(root: string, secrets: InstallationSecrets, env: Env): Promise<void> {
   await runCommand(process.execPath, [programIn(root, 'provision'), 'streams'], {
     env: { NATS_NKEY_SEED_FILE: secrets.busNkeyFiles.provisioner, ...env },

@@ -3,20 +3,23 @@ import { fromPlain, type Value, valuesEqual } from '@colonnade/value';
 import { writeEstate } from '../../support/stack.ts';
 import type { ValueId } from '../history.ts';
 
-/** A place where one pillar can be, and who sees it. */
+/** A slot for one pillar, and the minions that can see it. */
 export type Register = {
   key: string;
   name: string;
   target: Record<string, string>;
   isSecret: boolean;
-  /** Never deleted, so that it can be found by its pid alone: the list leaves pillars of collections out. */
+  /**
+   * A fixed pillar is never deleted, so it can always be found by its pid. This is needed because the list omits
+   * collections' pillars.
+   */
   fixed: boolean;
-  /** `master/minion`. */
+  /** Each entry has the form `master/minion`. */
   seenBy: readonly string[];
 };
 
 export const MASTERS = ['m1', 'm2'] as const;
-/** Stands in no other place than the values of secrets. */
+/** A marker that appears only in secret values, so finding it anywhere else proves a leak. */
 export const canaryOf = (seed: number): string => `plaintext-canary-${seed.toString(36)}-äß`;
 
 const WEB1 = 'm1/web';
@@ -57,26 +60,31 @@ export const REGISTERS: readonly Register[] = [
 
 export const FIXED_START: ValueId = 'start';
 
-/** The value that goes by this name: every kind of JSON in it, and its name twice, so that a torn one shows. */
+/**
+ * Builds the value for an ID. It contains every JSON type, and has the ID twice so that a torn value can be detected.
+ */
 export function valueNamed(id: ValueId, canary: string | undefined): Value {
   const rest = { id, text: 'дежурный "24/7"\n', list: [null, true, { again: id }] };
   return {
     ...(fromPlain(rest) as Record<string, Value>),
-    // As a Value the first is the float 1.0, the second an integer.
+    // In a Value, the first is the float 1.0 and the second is an integer.
     float: 1.0,
     whole: 1n,
     ...(canary === undefined ? {} : { secret: `${canary} ${id}` }),
   };
 }
 
-/** @returns the name of a value; undefined when it is none of ours, or not whole */
+/** @returns the value's ID, or undefined if the value is torn or was not written by this run */
 export function readValue(value: Value | undefined, canary: string | undefined): ValueId | undefined {
   const id = (value as Record<string, Value> | null | undefined)?.id;
   if (typeof id !== 'string' || value === undefined) return undefined;
   return valuesEqual(value, valueNamed(id, canary)) ? id : undefined;
 }
 
-/** Makes what the run stands on. @returns the pid of each fixed register */
+/**
+ * Creates the run's initial estate.
+ * @returns the pid of each fixed register
+ */
 export async function makeEstate(api: ApiClient): Promise<ReadonlyMap<string, string>> {
   const write = writeEstate(api);
   await write.collection('tree');

@@ -3,7 +3,7 @@ import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
 import { findTraces } from '../../support/search-traces.ts';
 import { callTime, count, type History, returnTime, violate } from '../history.ts';
 
-/** What became of a request: done, certainly not done, or nobody knows. */
+/** The outcome of a request: applied, definitely not applied, or unknown. */
 export type Sent = { call: number; return: number; auditId: string } & (
   | { outcome: 'ok'; answer: ApiAnswer }
   | { outcome: 'refused'; status: number; code: string }
@@ -17,15 +17,19 @@ export type Send = (
   headers?: Record<string, string>,
 ) => Promise<Sent>;
 
-/** A request hangs if it takes longer: twice its own five seconds and the longest pause together. */
+/**
+ * A request counts as hung after this long, which is twice the sum of its five-second deadline and the longest pause.
+ */
 const HANGS_MS = 20_000;
-/** Clients wait until they know that a request hangs. */
+/** Clients wait just long enough to detect a hung request. */
 export const HTTP_LIMIT_MS = HANGS_MS + 1000;
 
-/** Statuses that say: it is not as you think. Any other refusal would blame the caller for a fault of ours. */
+/**
+ * These statuses mean that the client's view was out of date. Any other 4xx would blame the caller for a server fault.
+ */
 const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
 
-/** pillar-api as a client under faults sees it. Every request has an Audit-ID of its own. */
+/** Returns a function that calls pillar-api and classifies the outcome. Every request gets its own Audit-ID. */
 export function createSender(api: Pick<ApiClient, 'send'>, history: History, canary: string): Send {
   return async (method, where, body, headers = {}) => {
     const auditId = randomUUID();
@@ -46,7 +50,7 @@ export function createSender(api: Pick<ApiClient, 'send'>, history: History, can
     const text = JSON.stringify(answer.value, (_, v) => (typeof v === 'bigint' ? String(v) : v)) ?? '';
     for (const trace of findTraces('an HTTP error', Buffer.from(text), [canary]))
       violate(history, 'leak', trace);
-    // A fault that passes by itself is a 503 that says when to try again.
+    // A temporary fault must be reported as a 503 with Retry-After.
     if (answer.status >= 500 && (answer.status !== 503 || !answer.headers.has('retry-after'))) {
       violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${code}, Audit-ID ${auditId}`);
     }

@@ -15,23 +15,23 @@ export type MasterOptions = {
   history: History;
   canary: string;
   stop: AbortSignal;
-  /** The longest pause between two requests, milliseconds. */
+  /** The longest pause between two requests. */
   pauseMs?: number | undefined;
-  /** How long it waits for a pillar, milliseconds. */
+  /** How long the master waits for a pillar. */
   ttlMs: number;
 };
 
 const PAUSE_MS = 120;
-/** A connection that lets nothing through must not hold the master for ever. */
+/** A stalled connection must not block the master forever. */
 const GRACE_MS = 3000;
-/** Errors that say "not now". Any other would blame the master for a fault of ours. */
+/** These errors mean "try again later". Any other would blame the master for a server fault. */
 const NOT_NOW: ReadonlySet<string> = new Set([
   ...['unavailable', 'kms_unavailable', 'overloaded', 'expired', 'redis_unavailable'],
-  // After two mergers died over it, which a fault can look like.
+  // Returned after two mergers have died while handling the request, which injected faults can cause.
   'internal',
 ]);
 
-/** A Salt master that asks for one pillar after the other. */
+/** Simulates a Salt master that requests one pillar after another. */
 export async function runMaster(options: MasterOptions): Promise<void> {
   const { random, stop, master } = options;
   const own = MINIONS.filter((name) => name.startsWith(`${master}/`));
@@ -41,7 +41,7 @@ export async function runMaster(options: MasterOptions): Promise<void> {
   }
 }
 
-/** @returns whether the pillar came */
+/** @returns whether the pillar arrived */
 export async function askOnce(options: MasterOptions, minion: string): Promise<boolean> {
   const { history, canary, ask, ttlMs } = options;
   const minionId = minion.slice(minion.indexOf('/') + 1);
@@ -72,12 +72,12 @@ function refused(
   canary: string,
 ): void {
   count(history.refusals, `bridge: ${code}`);
-  if (!NOT_NOW.has(code)) violate(history, 'wrong refusal', `a merge was answered ${code}: ${message}`);
+  if (!NOT_NOW.has(code)) violate(history, 'wrong refusal', `a merge failed with ${code}: ${message}`);
   for (const trace of findTraces('a bridge error', Buffer.from(message), [canary]))
     violate(history, 'leak', trace);
 }
 
-/** What each register was in this pillar; a name that is none of the minion's is a violation. */
+/** Reads each register's value from a merged pillar. Any name that the minion should not see is a violation. */
 function readPillar(
   history: History,
   minion: string,
@@ -98,7 +98,7 @@ function readPillar(
     names.add('from');
     const from = pillar.from;
     if (typeof from !== 'string' || !(ROAM as readonly string[]).includes(from)) {
-      violate(history, 'partial pillar', `a pillar of ${minion} comes from no collection`);
+      violate(history, 'partial pillar', `the pillar of ${minion} has no value from any collection`);
     } else seen.set(MEMBERSHIP, from);
   }
   for (const name of Object.keys(pillar)) {
@@ -110,7 +110,7 @@ function readPillar(
 async function withinLimit<T>(promise: Promise<T>, limitMs: number): Promise<T> {
   const over = new AbortController();
   const late = delay(limitMs, undefined, { signal: over.signal }).then(() => {
-    throw new ColonnadeError('unavailable', 'the bridge kept silent');
+    throw new ColonnadeError('unavailable', 'the bridge did not respond');
   });
   late.catch(() => {});
   promise.catch(() => {});

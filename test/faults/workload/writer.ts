@@ -16,18 +16,21 @@ export type WriterOptions = {
   /** The pid of each fixed register. */
   fixed: ReadonlyMap<string, string>;
   stop: AbortSignal;
-  /** The longest pause between two requests, milliseconds. */
+  /** The longest pause between two requests. */
   pauseMs?: number | undefined;
 };
 
-/** What is at a place now. */
+/** The pillar that a register currently holds. */
 type Found = { pid: string; etag: string; id: ValueId };
 type Ok = Extract<Sent, { outcome: 'ok' }>;
 
 const PAUSE_MS = 15;
 const RETRIES = 3;
 
-/** An operator who never stops: reads, creates, updates, deletes, reveals and moves a minion, in the order of a seed. */
+/**
+ * Simulates a busy operator who reads, creates, updates, deletes and reveals pillars and moves a minion, in a seeded
+ * random order.
+ */
 export async function runWriter(options: WriterOptions): Promise<void> {
   const { random, stop } = options;
   const act = createActs(options);
@@ -62,7 +65,8 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
       ...(tick === undefined ? {} : { tick }),
     });
     if (sent.outcome !== 'ok' || change.kind === 'read') return;
-    // The end of a write is tried again if it cannot be stored; a kill may lose it.
+    // Only the first stage is guaranteed. A write's final record is retried if it cannot be stored, so a kill can lose
+    // it.
     history.recorded.push({ auditId: sent.auditId, stages: ['RequestReceived'], what: `a write of ${key}` });
   };
 
@@ -98,7 +102,7 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
     const headers: Record<string, string> = random.chance(0.5) ? { 'idempotency-key': randomUUID() } : {};
     let sent = await send('POST', '/pillars', body, headers);
     const { call } = sent;
-    // The same key again gives the answer of the first time, whether that arrived or not.
+    // A retry with the same key returns the first attempt's response, whether or not that response arrived.
     for (let i = 0; i < RETRIES && sent.outcome === 'unknown' && headers['idempotency-key']; i++) {
       await delay(50);
       sent = await send('POST', '/pillars', body, headers);
@@ -123,7 +127,7 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
     note(register.key, sent, { kind: 'cas', expect: found.id, value: ABSENT }, found.pid);
   };
 
-  /** Shows a secret's value, and so says what is there. */
+  /** Reveals a secret, which is the only way to read its register. */
   const reveal = async (register: Register, found: Found): Promise<Found | undefined> => {
     const sent = await send('POST', `/pillars/${found.pid}/reveal`);
     if (sent.outcome !== 'ok') return undefined;
@@ -153,7 +157,7 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
       } else if (!register.fixed && random.chance(0.25)) await remove(register, now);
       else if (random.chance(0.8)) await update(register, now);
     },
-    /** Puts the roaming minion into another collection. */
+    /** Moves the roaming minion to another collection. */
     async move(): Promise<void> {
       const [master, minion] = ROAMER.split('/');
       const where = `/masters/${master}/minions/${minion}`;
@@ -168,7 +172,7 @@ function createActs({ client, random, send, history, canary, fixed }: WriterOpti
   };
 }
 
-/** Answers name the clock of what they show; a delete shows nothing. */
+/** A response includes the clock of the record it returns. A delete returns no record. */
 function tickOf(sent: Ok): number | undefined {
   const { clock } = (sent.answer.value ?? {}) as { clock?: bigint };
   return clock === undefined ? undefined : Number(clock);

@@ -3,7 +3,7 @@
 import json
 
 KINDS, ROLES = ("web", "db", "mail"), ("app", "cache", "queue")
-# Today's minions have only the first two values. Inventories lack the grain rack.
+# Existing minions use only the first two values. Inventories do not include the rack grain.
 GRAINS = {
     "os": ("Debian", "Rocky", "Alma"),
     "virtual": ("kvm", "physical", "xen"),
@@ -31,14 +31,14 @@ _TEXTS = (
 
 
 def minion(dice, number, is_new=False):
-    """An id and its grains."""
+    """Return a minion ID and its grains."""
     grains = {name: dice.choice(values if is_new else values[:2]) for name, values in GRAINS.items()}
     roles = dice.sample(ROLES, dice.randint(0, 2))
     return f"{dice.choice(KINDS)}{number}.example", {**grains, **({"roles": roles} if roles else {})}
 
 
 def tree(dice, hosts):
-    """The files by name. ``hosts``: the ids that the top file may know."""
+    """Return the tree's files by name. ``hosts`` lists the IDs that the top file may mention."""
     files = {"common.sls": _sls(dice, 0) + "include: [part]\n", "part.sls": _sls(dice, 1)}
     top = ["base:", "  '*':", "    - common"]
     for number, target in enumerate(dice.sample(TARGETS, 3)):
@@ -53,7 +53,7 @@ def tree(dice, hosts):
 
 
 def placed(files, number):
-    """The files in their folders, the master's sources, and the ``pillarenv`` of its minions."""
+    """Return the files by path, the master's sources, and the ``pillarenv`` of its minions."""
     files = {f"base/{name}": text for name, text in files.items()}
     files.update({"dev/top.sls": "dev: {'*': [trial]}", "dev/trial.sls": "only0: testing\napp: {a: testing}"})
     in_git = {"roots": {"base": "empty"}, "repositories": {"base": "base", "dev": "dev"}}

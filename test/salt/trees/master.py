@@ -24,13 +24,13 @@ report = export_estate(opts, sys.argv[3], keep=None, skip=None, cached=True, wor
 assert report["summary"].startswith("Imported. All"), report
 """
 
-# Salt takes longer to start than a small tree takes to render.
+# Render in this process, because Salt takes longer to start than a small tree takes to render.
 render.run_worker = lambda order: (json.loads(json.dumps(one)) for one in worker.work(json.loads(json.dumps(order))))
 
 
 class Master:
     def __init__(self, settings, files, minions, roots=None, repositories=None, **config):
-        """``roots``: a folder of the files for each environment. ``repositories``: an environment for each folder."""
+        """``roots`` maps environments to folders, and ``repositories`` maps folders to environments."""
         self._settings, self._token = settings, pathlib.Path(settings["token_file"]).read_text().strip()
         inventories = {"inventory_grains": ["area"], "inventory_token_file": settings["token_file"]}
         self._options = {**settings["masters"].pop(), **inventories}
@@ -74,7 +74,7 @@ class Master:
             file.write_text(text)
 
     def export(self, **arguments):
-        """The report, with collections' ids that lack the master."""
+        """Run the export and return its report, without the master's prefix on collection IDs."""
         arguments = {"keep": None, "skip": None, "cached": True, "workers": 1, "apply": True, **arguments}
         with contextlib.redirect_stderr(io.StringIO()):
             report = move.export_estate(self.opts, self._settings["token_file"], **arguments)
@@ -93,7 +93,7 @@ class Master:
         return call_api(self._options, self._token, method, route, body, **how)
 
     def stored(self):
-        """This master's pillars that reach a minion, by scope and name."""
+        """Return this master's pillars that apply to any minion, by scope and name."""
         minions = self.call("GET", f"/masters/{self.id}/minions")["items"]
         joined = {one for minion in minions for one in minion["collections"] + minion.get("rule_collections", [])}
         own = {"scopes": [f"minion_id:{minion['id']};master:{self.id}" for minion in minions]}

@@ -22,12 +22,12 @@ from master import Master
 SETTINGS = json.load(sys.stdin)
 NORTH = {"os": "Debian", "area": "north", "virtual": "physical", "cpus": 2}
 SOUTH = {"os": "Debian", "area": "south", "virtual": "kvm", "cpus": 2}
-# Ends a warned path that excuses only the order of keys.
+# As the last element of a warned path, this excuses only a difference in key order.
 ORDER = object()
 
 
 def differences(given, wanted, path=()):
-    """Yield the paths that differ. A mapping with another order ends in ``*``."""
+    """Yield the paths that differ. A path ends in ``*`` if a mapping's keys are in a different order."""
     if not (isinstance(given, dict) and isinstance(wanted, dict)):
         yield from [path] * (json.dumps(given) != json.dumps(wanted))
         return
@@ -58,7 +58,7 @@ def warned_paths(warnings, grains):
 
 
 def is_warned(path, warned):
-    """A warning of one key excuses no more than that key and its place among the others."""
+    """A warning about one key excuses only that key and its position among the others."""
     if path[-1] == "*" and [path[0], ORDER] in warned:
         return True
     above = (one for one in warned if len(one) <= len(path))
@@ -122,7 +122,7 @@ login: {user: {{ grains.host }}, password: of-{{ grains.host }}}
             "own.sls": "orchestrate: true",
         }
         master = Master(SETTINGS, files, {"mail.example": NORTH, "a1": NORTH, "b1": SOUTH})
-        # With these grains, the master's own id does not render. That stops nothing.
+        # With these grains, the pillar for the master's own ID fails to render, which must not stop the export.
         master.opts["grains"] = {"os": "Debian"}
         self.assertRegex(master.export(keep="*")["problems"][0], "^the files give no minion a pillar")
         master.write({"top.sls": "base: {'G@cpus:2': [own]}"})
