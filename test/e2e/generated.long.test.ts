@@ -447,7 +447,7 @@ test("exposure, explain and history know a minion's former collections, even aft
   assert.deepEqual([then.scopes, then.gaps], [scopes, []]);
   assert.match(
     String((await send('GET', `/explain?${asked}&at=1`)).gaps),
-    /minion east\/taken is not known/u,
+    /minion east\/taken has no history/u,
   );
   const history = (await send('GET', `${minion}/history`)).items as Record<string, unknown>[];
   assert.deepEqual(

@@ -150,7 +150,7 @@ test('an exchange that lost its disk is refilled, and expired events are reporte
   await publish('meanwhile');
   assert.equal((await host.call('POST /events/next')).status, 503);
   await eventually('readiness without the exchange', async () => (await admin('GET /readyz')).status === 200);
-  assert.match((await admin('GET /health')).text, /The exchange cannot be asked/u);
+  assert.match((await admin('GET /health')).text, /The exchange is unreachable/u);
   await assert.rejects(
     run(process.execPath, [CLI, 'status', '--json'], { env: { ...environmentOf(world), HOME: stack.dir } }),
     { code: 8, stdout: /the exchange is down/u },

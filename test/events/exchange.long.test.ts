@@ -494,7 +494,7 @@ test("an admin can rerun the hooks for a service's event, even after it has left
     (await readFile(world.stack.hooks.logFile, 'utf8')).includes('dead letter'),
   );
   await eventually('its problem', async () =>
-    /has given up the hooks of 1 event/u.test((await admin('GET /health')).text),
+    /has given up on the hooks of 1 event/u.test((await admin('GET /health')).text),
   );
   await writeFile(failing.flag, '');
   const [{ number }] = (await admin('GET /events?match=hooked:*')).items;

@@ -125,10 +125,10 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
   await publish(2, 'small');
   for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
   await using _full = await squeeze('EVENTS_EXTERNAL', 0.9);
-  await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events that wait for the inbox of away/u);
+  await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events waiting for the inbox of away/u);
   await stack.exchange?.kill('SIGKILL');
-  await untilNamed('service', /The exchange cannot be asked/u);
-  await untilNamed('stream', /EVENTS_EXTERNAL is \d+ % full of events that wait for the exchange/u);
+  await untilNamed('service', /The exchange is unreachable/u);
+  await untilNamed('stream', /EVENTS_EXTERNAL is \d+ % full of events waiting for the exchange/u);
   await stack.exchange?.restart();
   await untilGone(/exchange/u);
   await admin('DELETE /services/away/subscription', undefined, ANY);
@@ -139,7 +139,7 @@ test('an event whose hook fails, while it is retried', async () => {
   await mkdir(path.dirname(hook), { recursive: true });
   await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
   await publish(1, 'small');
-  await untilNamed('failed_events', /hook-runner retries the failed hooks of \d+ event/u);
+  await untilNamed('failed_events', /hook-runner is retrying the failed hooks of \d+ event/u);
   await untilNamed('hook', /The hook 10-fails failed/u);
   await rm(hook);
 });
@@ -164,20 +164,20 @@ test('certificates, tokens and a backup that are about to expire, and a master t
   });
   await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
   await provisioner.provisionStreams({});
-  await untilNamed('own_certificate', /The certificate of ingest ends within 3 days/u);
-  await untilNamed('own_certificate', /The certificate of routes-ca has ended\. It is a CA/u);
-  await untilNamed('token', /The token \w+ ends within 14 days/u);
-  await untilNamed('master_token', /of the master salt ends within a day/u);
+  await untilNamed('own_certificate', /The certificate of ingest expires within 3 days/u);
+  await untilNamed('own_certificate', /The certificate of routes-ca has expired\. It is a CA/u);
+  await untilNamed('token', /The token \w+ expires within 14 days/u);
+  await untilNamed('master_token', /of the master salt expires within a day/u);
   await untilNamed('backup', /The last backup is 9 days old/u);
   await provisioner.writeDeployNotes({ backupAt: inDays(0), certificates: [] });
   await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
   await writeFile(ingest.certFile, ingest.cert);
   await untilGone(/backup|certificate/u);
 
-  await untilNamed('silent_master', /The master salt has got no pillar since 20/u);
+  await untilNamed('silent_master', /The master salt has not received a pillar since 20/u);
   await until('the master to count as asking', async () => {
     await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
-    assert.doesNotMatch(await lines(), /has got no pillar/u);
+    assert.doesNotMatch(await lines(), /has not received a pillar/u);
   });
 });
 
@@ -273,7 +273,7 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   await untilStatusSays(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await stack.nats.restart();
   await until('a write', async () => assert.equal((await write()).status, 201));
-  await untilGone(/stores nothing|disk|cannot be asked|does not answer/u);
+  await untilGone(/stores nothing|disk|is unreachable|does not answer/u);
 });
 
 test('the reader of the second audit log, and every stream that refuses messages when it is full', async () => {

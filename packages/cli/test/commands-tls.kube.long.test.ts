@@ -91,8 +91,11 @@ describe('commands that query tls-rotator', { skip }, () => {
     const sourceSecretRef = { namespace: 'bare', name: 'ingress-tls' };
     await cluster.apply('refused', { sourceSecretRef, namespaces: ['default'] });
     await using health = await startHealthApi(bus);
-    await health.untilNamed('ingress_certificate', /The certificate common ends within 10 days/u);
-    await health.untilNamed('rotation', /The rotation of refused needs you: NotAllowed\. .*kubectl edit/u);
+    await health.untilNamed('ingress_certificate', /The certificate common expires within 10 days/u);
+    await health.untilNamed(
+      'rotation',
+      /The rotation of refused needs attention: NotAllowed\. .*kubectl edit/u,
+    );
   });
 
   test('an unknown IngressTLS exits with 3', async () => {

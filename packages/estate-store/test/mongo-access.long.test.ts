@@ -153,7 +153,7 @@ describe('access to the database', { skip: await skipWithoutMongod() }, () => {
     await using health = await startHealthApi(bus, { STORE_URL: url.href, STORE_CA_FILE: tls.caFile });
     await health.untilNamed(
       'own_certificate',
-      new RegExp(`of MongoDB at ${url.host} ends within 2 days`, 'u'),
+      new RegExp(`of MongoDB at ${url.host} expires within 2 days`, 'u'),
     );
     if (disk === undefined) return t.diagnostic('no disk is filled: that needs the right to mount');
     assert.doesNotMatch(await health.lines(), /disk of MongoDB/u);

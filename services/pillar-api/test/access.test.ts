@@ -13,8 +13,8 @@ const ROLES = ['viewer', 'editor', 'secret-reader', 'auditor', 'admin'] as const
 type Role = (typeof ROLES)[number];
 
 /**
- * Every role may GET, and only an admin may do anything else, except for these. They are written out by hand, so that they
- * cannot follow a mistake in the permissions that they check.
+ * By default, every role may GET and only admins may do anything else. The exceptions are listed by hand, so that they
+ * cannot inherit a mistake from the permissions under test.
  */
 const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars': ['editor', 'admin'],
@@ -24,7 +24,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'POST /pillars/list': ROLES,
   'POST /pillars/search': ROLES,
   'POST /import': ['editor', 'admin'],
-  // Without `secrets=omit`, as the test asks.
+  // The test requests this without `secrets=omit`.
   'GET /export': ['secret-reader', 'admin'],
   'POST /pillars/:pid/reveal': ['secret-reader', 'admin'],
   'POST /pillars/:pid/seal': ['editor', 'admin'],
@@ -82,10 +82,10 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
   'GET /exposure': ['auditor', 'admin'],
   'POST /explain/preview': ROLES,
   'POST /collections/:id/rule/preview': ROLES,
-  // The rights depend on the repository that the body names: test/review checks them.
+  // Permissions depend on the repository named in the body, and are covered in test/review.
   'POST /estate-files/plan': ROLES,
   'POST /estate-files/apply': ROLES,
-  // A protection names its approvers, whatever their roles: test/review checks them.
+  // A protection lists its approvers regardless of their roles. This is covered in test/review.
   'POST /proposals/:id/approve': ROLES,
   'POST /proposals/:id/apply': ROLES,
   'POST /proposals/:id/close': ROLES,
@@ -94,7 +94,7 @@ const EXCEPTIONS: Readonly<Record<string, readonly Role[]>> = {
 
 const OPEN = ['GET /sign-in', 'POST /sign-in', 'POST /sign-in/device'];
 
-describe('who may do what', () => {
+describe('access control', () => {
   let world: ApiWorld;
   const clients = new Map<Role, ApiClient>();
 
@@ -139,7 +139,7 @@ describe('who may do what', () => {
     });
   }
 
-  test('nothing but liveness and readiness is open, and unknown paths are not told to strangers', async () => {
+  test('only liveness and readiness are public, and anonymous callers cannot discover which paths exist', async () => {
     const status = async (path: string) => (await fetch(new URL(path, world.api.url))).status;
     assert.deepEqual(
       [await status('/healthz'), await status('/readyz'), await status('/metrics'), await status('/nowhere')],
@@ -147,7 +147,7 @@ describe('who may do what', () => {
     );
   });
 
-  test('roles of one token add up: an editor who reads secrets may bring a sealed value', async () => {
+  test("a token's roles add up, so an editor who can read secrets may submit an encrypted value", async () => {
     const both = await world.as(['editor', 'secret-reader']);
     const made = await sendPlain(both, 'POST', '/pillars', {
       tgt_type: 'root',
@@ -160,7 +160,7 @@ describe('who may do what', () => {
     assert.equal(plain(revealed).value, 'x');
   });
 
-  test('only an admin names the owner of a collection', async () => {
+  test("only an admin can set a collection's owner", async () => {
     const body = { name: 'c', owner: 'somebody' };
     assertProblem(
       await sendPlain(await world.as(['editor']), 'POST', '/collections', body),
@@ -170,7 +170,7 @@ describe('who may do what', () => {
     assert.equal(plain(await sendPlain(world.admin, 'POST', '/collections', body)).owner, 'somebody');
   });
 
-  test('a token of the right form with another secret, an unknown id or a past end is refused', async () => {
+  test('rejects a well-formed token that has the wrong secret, has an unknown ID or has expired', async () => {
     const { id, token } = await world.tokenOf(['viewer']);
     const other = randomBytes(32).toString('base64url');
     const expired = `col_${'e'.repeat(16)}_${other}`;
@@ -199,7 +199,7 @@ describe('who may do what', () => {
     assert.equal((await createApiClient(world.api.url, token).send('GET', '/masters')).status, 200);
   });
 
-  test('a token is shown once, is listed without its secret, and is gone at once when deleted', async () => {
+  test('a token is shown once, is listed without its secret, and stops working as soon as it is deleted', async () => {
     const { id, token } = await world.tokenOf(['secret-reader'], 'ann');
     const secret = plain(
       await sendPlain(world.admin, 'POST', '/pillars', {
@@ -233,7 +233,7 @@ describe('who may do what', () => {
     assert.equal((await next.send('GET', '/masters')).status, 200);
   });
 
-  test('denials, tokens, masters, reveals and writes are on record, with who, what and how it ended', async () => {
+  test('denials, tokens, masters, reveals and writes are audited with the user, action and outcome', async () => {
     const viewer = await world.as(['viewer'], 'vera');
     const denied = await viewer.send('POST', '/pillars/some/reveal');
     await fetch(new URL('/masters', world.api.url));
@@ -280,7 +280,7 @@ describe('who may do what', () => {
       assert.ok(!text.includes(secret));
   });
 
-  test('denials beyond the limit leave one record together, whatever they ask for, and bother nobody else', async () => {
+  test('denials over the limit share one audit record and do not affect other callers', async () => {
     await using own = await startWorld({ env: { DENIALS_PER_MINUTE: '3' } });
     const viewer = await own.as(['viewer'], 'vera');
     const strangers = () => fetch(new URL('/tokens', own.api.url), { method: 'POST' });

@@ -1,4 +1,4 @@
-// import-kill.long.test.ts has the same on SQLite, where it can see the staged rows.
+// import-kill.long.test.ts runs the same test on SQLite, where it can inspect the staged rows.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';

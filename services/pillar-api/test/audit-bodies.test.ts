@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { allRoutes } from '../src/routes/index.generated.ts';
 
 /**
- * Fields of bodies that hold whatever somebody puts there, and are recorded at Request and RequestResponse: none of them is where a
- * secret belongs. A new one has to be marked as secret, or listed here with the reason.
+ * Free-form body fields that are recorded at the Request and RequestResponse levels. None of them is meant for secrets.
+ * A new free-form field must be marked as secret, or listed here with a reason.
  */
 const OPEN: Readonly<Record<string, string>> = {
   schema: "a template's schema is shown to everybody who may read",
@@ -22,7 +22,7 @@ const OPEN: Readonly<Record<string, string>> = {
 
 type Found = { open: string[]; secret: string[] };
 
-/** Every field of any form under a schema, by its name. */
+/** Collects the names of all free-form and secret fields in a schema. */
 function look(schema: z.ZodType, name: string, found: Found, seen = new Set<z.ZodType>()): void {
   if (secretFields.get(schema) !== undefined) return void found.secret.push(name);
   if (seen.has(schema)) return;
@@ -43,14 +43,14 @@ function look(schema: z.ZodType, name: string, found: Found, seen = new Set<z.Zo
     );
 }
 
-/** Numbers by name. */
+/** Matches a record that maps names to numbers. */
 function isCount(schema: z.ZodType): boolean {
   return schema instanceof z.ZodRecord && schema.valueType instanceof z.ZodPipe;
 }
 
 const LEAVES = [z.ZodString, z.ZodStringFormat, z.ZodBoolean, z.ZodEnum, z.ZodLiteral, z.ZodPipe, z.ZodNull];
 
-test('whatever a body may hold that has no form of its own is a secret, or said to be none', () => {
+test('every free-form body field is either marked as secret or listed as safe', () => {
   const open = new Set<string>();
   let secrets = 0;
   for (const { operation, audit } of allRoutes({} as never)) {
@@ -66,7 +66,7 @@ test('whatever a body may hold that has no form of its own is a secret, or said 
   assert.ok(secrets > 30, `${secrets}`);
 });
 
-test('of a refusal only what somebody else wrote has no form', () => {
+test('the only free-form field in an error is third-party output, which is marked as secret', () => {
   const found: Found = { open: [], secret: [] };
   look(zProblem, '', found);
   assert.deepEqual(found, { open: [], secret: ['said'] });

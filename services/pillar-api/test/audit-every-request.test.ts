@@ -4,14 +4,14 @@ import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, auditRecords, startWorld } from './support.ts';
 
-describe('whatever is HTTP', () => {
+describe('every HTTP request', () => {
   let world: ApiWorld;
   before(async () => {
     world = await startWorld();
   });
   after(() => world[Symbol.asyncDispose]());
 
-  /** The head and body of what comes back for these bytes, to the end of the connection. */
+  /** Sends raw bytes and returns the response's head and body, read until the connection closes. */
   function exchange(head: string, body = ''): Promise<string> {
     const { hostname, port } = new URL(world.api.url);
     return new Promise((resolve, reject) => {
@@ -25,7 +25,7 @@ describe('whatever is HTTP', () => {
     });
   }
 
-  /** Method, path and further headers; what is on record of it then, as status, verb, URI and user. */
+  /** Each case has a method, a path and extra headers, followed by the expected status and error code. */
   const CASES = [
     ['GET', '/masters/%zz', '', 400, 'bad_request'],
     ['GET', '/%', '', 400, 'bad_request'],
@@ -42,7 +42,7 @@ describe('whatever is HTTP', () => {
   for (const [index, [method, uri, more, status, code]] of CASES.entries()) {
     for (const known of [true, false]) {
       const name = `${method} ${uri.slice(0, 40)}${more.trim()} of ${known ? 'somebody' : 'a stranger'}`;
-      test(`is on record: ${name}`, async () => {
+      test(`is audited: ${name}`, async () => {
         const id = `every-${index}-${known}`;
         const who = known ? `\r\nAuthorization: Bearer ${world.adminToken}` : '';
         const close = more.includes('Connection') ? '' : '\r\nConnection: close';
@@ -65,14 +65,14 @@ describe('whatever is HTTP', () => {
     }
   }
 
-  test('is on record without a Host, and refused', async () => {
+  test('is audited and rejected if it has no Host header', async () => {
     const who = `Audit-ID: no-host\r\nAuthorization: Bearer ${world.adminToken}\r\nConnection: close`;
     assert.match(await exchange(`GET /masters HTTP/1.1\r\n${who}`), /^HTTP\/1\.1 400 .*"field":"Host"/su);
     const found = async () => (await auditRecords(world.bus)).find(({ auditID }) => auditID === 'no-host');
     assert.equal((await waitFor('the record', found)).responseStatus?.code, 400);
   });
 
-  test('is on record when its body never comes to its end', async () => {
+  test('is audited even if its body is never completed', async () => {
     const { hostname, port } = new URL(world.api.url);
     const head = `POST /pillars HTTP/1.1\r\nHost: x\r\nAudit-ID: half\r\nAuthorization: Bearer ${world.adminToken}`;
     const rest = '\r\nContent-Type: application/json\r\nContent-Length: 100\r\n\r\n{"name":';

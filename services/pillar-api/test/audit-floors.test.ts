@@ -23,7 +23,7 @@ rules:
 - level: None
 `;
 
-describe('with a policy that wants nothing on record', () => {
+describe('with a policy that records nothing', () => {
   let world: ApiWorld;
   const dir = tempDir('audit-floors');
   let asked = 0;
@@ -38,7 +38,7 @@ describe('with a policy that wants nothing on record', () => {
     await (await dir)[Symbol.asyncDispose]();
   });
 
-  /** Sends it, and finds both of its records. */
+  /** Sends a request and finds both of its audit records. */
   async function onRecord(
     method: string,
     url: string,
@@ -62,7 +62,7 @@ describe('with a policy that wants nothing on record', () => {
     return answer;
   }
 
-  test('who makes, replaces or removes a secret is', async () => {
+  test('creating, replacing or deleting a secret is still audited', async () => {
     const secret = { name: 's', value: 'x', is_secret: true };
     const made = await onRecord('POST', '/pillars', { tgt_type: 'root', ...secret });
     const url = `/pillars/${plain(made).pid}`;
@@ -81,7 +81,7 @@ describe('with a policy that wants nothing on record', () => {
     await onRecord('DELETE', '/tasks/templates/t', undefined, { 'if-match': etagOfAnswer(answer) });
   });
 
-  test('a forbidden reveal is, under the name of the pillar, which its caller does not learn', async () => {
+  test("a forbidden reveal is still audited under the pillar's name, which the caller does not learn", async () => {
     const secret = { tgt_type: 'root', name: 'not_for_viewers', value: 'x', is_secret: true };
     const { pid } = plain(await sendPlain(world.admin, 'POST', '/pillars', secret));
     const viewer = await world.as(['viewer'], 'vera');
@@ -94,7 +94,7 @@ describe('with a policy that wants nothing on record', () => {
     assert.deepEqual([record?.objectRef?.name, record?.responseStatus?.code], [secret.name, 403]);
   });
 
-  test('and who changes which masters and minions get it', async () => {
+  test('changes to masters and minions are still audited', async () => {
     for (const [method, url] of [
       ['PUT', '/masters/m'],
       ['PUT', '/masters/m/minions/i'],
@@ -112,7 +112,7 @@ describe('with a policy that wants nothing on record', () => {
     }
   });
 
-  test('who makes an owner, what places a secret, and what runs code', async () => {
+  test('creating an owner, placing a secret and running code are still audited', async () => {
     const made = await onRecord('POST', '/collections', { id: 'mine', name: 'mine' });
     assert.equal(made.status, 201, JSON.stringify(plain(made)));
     const template = await onRecord('POST', '/tasks/templates', { id: 'u', name: 'u', schema: true });
@@ -123,7 +123,7 @@ describe('with a policy that wants nothing on record', () => {
     await onRecord('POST', '/hooks/policy-generation-started/run', { dry_run: true });
   });
 
-  test('what crypto-kms sealed says for whom', async () => {
+  test("crypto-kms's audit record names the user for whom it encrypted", async () => {
     const user = 'jürgen %0a';
     const client = await world.as(['editor'], user);
     const body = { tgt_type: 'root', name: 'mine', value: 'x', is_secret: true };

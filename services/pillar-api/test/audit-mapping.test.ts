@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS, type Operation } from '@colonnade/contracts';
 
-/** What concerns nothing of the estate: policies match the URL. */
+/** Routes that involve no estate resource. Policies match them by URL. */
 const NO_RESOURCE = new Set(['GET /whoami', 'GET /limits']);
 
 const routes: readonly Operation[] = OPERATIONS;
 
-test('every route is a request for a resource, but for those that concern nobody', () => {
+test('every route maps to a resource, apart from the listed exceptions', () => {
   const without = routes.filter(
     ({ method, path: url }) =>
       describeRequest({ method, route: url, params: {}, query: {} }).objectRef === undefined,
@@ -16,7 +16,7 @@ test('every route is a request for a resource, but for those that concern nobody
   assert.deepEqual(new Set(without.map(({ method, path: url }) => `${method} ${url}`)), NO_RESOURCE);
 });
 
-/** Questions with a body: they change nothing. */
+/** Read-only requests that have a body. */
 const QUESTIONS = [
   'POST /pillars/list',
   'POST /pillars/search',
@@ -26,13 +26,13 @@ const QUESTIONS = [
 ];
 /** A subscriber reads its own inbox. */
 const PULLS = ['POST /events/next', 'POST /events/ack'];
-/** What reads, and shows a secret, a credential, who has one, or the whole estate. */
+/** Reads that expose a secret, a credential, the holders of credentials, or the whole estate. */
 const READS_WITH_FLOOR = [
   ...['GET /tokens', 'GET /revocations', 'GET /export', 'GET /estate-files', 'GET /audit', 'GET /exposure'],
   ...['GET /identity/pillars', 'GET /identity/minions/:id/pillars'],
 ];
 
-test('whatever changes something has a floor', () => {
+test('every route that changes something has a minimum audit level', () => {
   const named = (wanted: (route: (typeof routes)[number]) => boolean) =>
     routes.filter(wanted).map(({ method, path: url }) => `${method} ${url}`);
   const without = named(({ method, floor }) => method !== 'GET' && !floor);

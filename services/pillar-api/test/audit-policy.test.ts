@@ -97,7 +97,7 @@ describe('with a policy that asks for every body', () => {
     await (await dir)[Symbol.asyncDispose]();
   });
 
-  test('no secret is in any record', async () => {
+  test('no record contains a secret', async () => {
     const records = await auditRecords(world.bus);
     const text = JSON.stringify(records, (_, x) => (typeof x === 'bigint' ? String(x) : x));
     assert.ok(shown.every((secret) => secret.length > 20));
@@ -106,7 +106,7 @@ describe('with a policy that asks for every body', () => {
     assert.ok(records.some((r) => r.responseObject !== undefined && r.objectRef?.subresource === 'reveal'));
   });
 
-  test('a pillar is named by its target and its name, however it was asked for', async () => {
+  test('a pillar is identified by its target and name, however it was requested', async () => {
     const ofPillar = (await auditRecords(world.bus)).filter((r) => r.objectRef?.resource === 'pillars');
     const refs = ofPillar.filter((r) => r.objectRef?.name === 'password').map((r) => r.objectRef);
     assert.ok(refs.length >= 8);
@@ -114,7 +114,7 @@ describe('with a policy that asks for every body', () => {
     assert.ok(refs.some((ref) => ref?.uid === pid && ref.subresource === 'reveal'));
   });
 
-  test('what the policy leaves out is left out, but for the making of a master', async () => {
+  test("the policy's omissions are honored, except for creating a master", async () => {
     const records = await auditRecords(world.bus);
     assert.ok(!records.some((r) => r.requestURI === '/healthz'));
     const ofMasters = records.filter((r) => r.objectRef?.resource === 'masters');
@@ -127,7 +127,7 @@ describe('with a policy that asks for every body', () => {
     );
   });
 
-  test('nor an import and an export, which carry a whole estate: both stages, and no bodies', async () => {
+  test('imports and exports are always recorded at both stages, without their bodies', async () => {
     const records = (await auditRecords(world.bus)).filter(({ objectRef }) =>
       /^(?:im|ex)port$/u.test(objectRef?.subresource ?? ''),
     );
@@ -149,7 +149,7 @@ describe('with a policy that asks for every body', () => {
     assert.ok(records.every((r) => r.requestObject === undefined && r.responseObject === undefined));
   });
 
-  test('what the KMS did for a request bears the Audit-ID of that request, and says who and what', async () => {
+  test("the KMS's records carry the request's Audit-ID, the user and the resource", async () => {
     const [asked] = (await auditRecords(world.bus)).filter((r) => r.objectRef?.subresource === 'reveal');
     const ofKms = (await readStream(world.bus, AUDIT_STREAM))
       .filter(({ subject }) => subject === auditSubject('crypto-kms'))
@@ -162,7 +162,7 @@ describe('with a policy that asks for every body', () => {
     assert.ok(ofKms.some(({ verb, auditID }) => verb === 'seal' && auditID !== asked?.auditID));
   });
 
-  test('an Audit-ID that is repeated loses no record of the KMS either', async () => {
+  test('a repeated Audit-ID loses no KMS records either', async () => {
     const before = (await readStream(world.bus, AUDIT_STREAM)).length;
     for (let i = 0; i < 3; i += 1) {
       const answer = await world.admin.send('POST', `/pillars/${pid}/reveal`, undefined, {

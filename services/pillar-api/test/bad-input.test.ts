@@ -8,10 +8,10 @@ import { type EstateReader, openSqliteReader, type PillarRecord } from '@colonna
 import { parseValue, type Value } from '@colonnade/value';
 import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
 
-/** One try of a line of the table in docs/reference/http-api.md, in its words. */
+/** One test case for a row of the table in docs/reference/http-api.md. `row` quotes the table. */
 type Case = { row: string; status: number; code?: string; field?: string; send: () => Promise<ApiAnswer> };
 
-describe('bad input is refused whole, with the reason', () => {
+describe('bad input is rejected entirely, with a reason', () => {
   let world: ApiWorld;
   let reader: EstateReader;
   let editor: ApiClient;
@@ -190,7 +190,7 @@ describe('bad input is refused whole, with the reason', () => {
     { row: 'over 60 requests without a valid token from one address in a minute', status: 429, code: 'rate_limited', send: strangers },
   ];
 
-  /** A valid token is not limited by what strangers do from the same address. */
+  /** Failed logins from the same address must not limit a valid token. */
   async function strangers(): Promise<ApiAnswer> {
     for (let i = 0; i < 60; i += 1) await raw('GET', '/masters', undefined, { authorization: 'Bearer x' });
     const answer = await beyondLimit(401, () =>
@@ -201,7 +201,7 @@ describe('bad input is refused whole, with the reason', () => {
     return answer;
   }
 
-  /** Uses a process of its own with a low limit. Another token is not affected. */
+  /** Starts a separate process with a low limit. Other tokens are not affected. */
   async function tooMany(): Promise<ApiAnswer> {
     const { url } = await world.startApi({ REQUESTS_PER_MINUTE: '1', REQUESTS_BURST: '2' });
     const [busy, other] = [createApiClient(url, world.adminToken), createApiClient(url, spareToken)];
@@ -221,7 +221,9 @@ describe('bad input is refused whole, with the reason', () => {
     return beyondLimit(403, () => viewer.send('POST', '/tokens', parseValue('{}')));
   }
 
-  /** One more denial. After this file has run for a minute, the count may have begun again: then up to 60 more. */
+  /**
+   * Triggers one more denial. The count may reset after this file has run for a minute, so it can take up to 60 more.
+   */
   async function beyondLimit(status: number, send: () => Promise<ApiAnswer>): Promise<ApiAnswer> {
     let answer = await send();
     for (let i = 0; i < 60 && answer.status === status && performance.now() > 60_000; i += 1)
@@ -237,7 +239,9 @@ describe('bad input is refused whole, with the reason', () => {
     return raw('PUT', `/pillars/${secret?.pid}`, '{"value":"y"}', { 'if-match': String(secret?.etag) });
   }
 
-  /** Leaves c3 and 29 more below c1 > c2: one more is one too many. The tree is grown before the tick is looked at. */
+  /**
+   * Adds one collection too many below c1 > c2 > c3 and 29 more levels. The tree is built before the tick is checked.
+   */
   async function growTree(): Promise<ApiAnswer> {
     return raw('POST', '/collections', `{"id":"d33","name":"d","parent_id":"d${LIMITS.collectionDepth}"}`);
   }
@@ -264,7 +268,7 @@ describe('bad input is refused whole, with the reason', () => {
     });
   }
 
-  test('the tree of collections is grown to its limit', async () => {
+  test('builds a collection tree of the maximum depth', async () => {
     for (let level = 4; level <= LIMITS.collectionDepth; level += 1) {
       const parent = level === 4 ? 'c3' : `d${level - 1}`;
       const made = await raw('POST', '/collections', `{"id":"d${level}","name":"d","parent_id":"${parent}"}`);
@@ -282,19 +286,19 @@ describe('bad input is refused whole, with the reason', () => {
     });
   }
 
-  test('a page past the end is empty and has no next one', async () => {
+  test('a page past the end is empty and has no next cursor', async () => {
     const cursor = Buffer.from('c1:zzzz').toString('base64url');
     const answer = await raw('POST', '/pillars/list', `{"cursor":"${cursor}"}`);
     assert.deepEqual(plain(answer), { items: [], next_cursor: null });
   });
 
-  test('a fault in the text is told with its place', async () => {
+  test('a JSON error reports its position', async () => {
     const answer = await create('{"tgt_type":"root",\n "name":"a", "name":"b"}');
     assertProblem(answer, 400, 'bad_request');
     assert.deepEqual(plain(answer).position, { offset: 33, line: 2, column: 14 });
   });
 
-  test('a fault is told in words one can act on', async () => {
+  test('error messages are actionable', async () => {
     const detailOf = async (sent: Promise<ApiAnswer>) => plain(await sent).detail;
     const posted = (url: string, body: string) => detailOf(raw('POST', url, body));
     assert.deepEqual(
@@ -327,7 +331,7 @@ describe('bad input is refused whole, with the reason', () => {
     );
   });
 
-  test('no error repeats a value', async () => {
+  test('errors never echo a value', async () => {
     const canary = 'canary-7f3a';
     const bodies = [
       `{"tgt_type":"root","name":"kept","value":"${canary}"}`,
@@ -342,7 +346,7 @@ describe('bad input is refused whole, with the reason', () => {
     }
   });
 
-  test('the table of docs/reference/http-api.md has exactly these lines', async () => {
+  test('the table in docs/reference/http-api.md has exactly these rows', async () => {
     const text = await readFile(new URL('../../../docs/reference/http-api.md', import.meta.url), 'utf8');
     const section = text.split('## What bad input gets')[1]?.split('\n## ')[0] ?? '';
     const lines = section.split('\n').filter((line) => /^\| .* \| \d{3} /u.test(line));
@@ -364,7 +368,7 @@ describe('bad input is refused whole, with the reason', () => {
   }
 });
 
-/** The same sealed value with one character of its ciphertext changed. */
+/** Returns a copy of an encrypted value with one character of its ciphertext changed. */
 function spoil(sealed: Value): Value {
   const copy = structuredClone(sealed) as { $enc: { ct_b64: string } };
   const { ct_b64: text } = copy.$enc;

@@ -74,7 +74,7 @@ value: hunter2-import
 `;
 
 describe('import, export and search', () => {
-  test('a dry run shows the diff and writes nothing; confirmed, exactly that is done, with one tick', async () => {
+  test('a dry run shows the diff without writing, and confirming applies exactly that diff in one tick', async () => {
     const clockBefore = report(await send('POST', '/import?dry_run=true', '')).clock;
     const dry = report(await send('POST', '/import?dry_run=true', ESTATE));
     assert.deepEqual([dry.acceptable, dry.problems], [true, []]);
@@ -139,7 +139,7 @@ describe('import, export and search', () => {
     );
   });
 
-  test('an export is the same text twice, holds $enc only, and is taken again without a change', async () => {
+  test('an export is repeatable, has secrets only as $enc, and imports again with no changes', async () => {
     const { text, headers } = await send('GET', '/export');
     assert.match(headers.get('content-type') ?? '', /^application\/yaml/u);
     assert.equal((await send('GET', '/export')).text, text);
@@ -160,7 +160,7 @@ describe('import, export and search', () => {
     assert.equal(omitted.trim().split('\n').length, lines.trim().split('\n').length - 1);
   });
 
-  test('an export that was cut is refused wherever it was, and nothing of it is imported; one of version 1 is not', async () => {
+  test('a truncated export imports nothing wherever it was cut, unless it is in format version 1', async () => {
     for (const [format, mediaType] of [
       ['json', LINES],
       ['yaml', YAML],
@@ -189,7 +189,7 @@ describe('import, export and search', () => {
         await sendPlain(world.admin, 'POST', '/pillars/search', { value: `cut ${format}` }),
       );
       assert.deepEqual(found.items, []);
-      // As programs before wrote it: nobody can tell.
+      // Older releases wrote this format, in which truncation cannot be detected.
       const old = records
         .slice(0, -1)
         .join('')
@@ -199,7 +199,7 @@ describe('import, export and search', () => {
     }
   });
 
-  test('a secret that was deleted comes back from an export, sealed as it was', async () => {
+  test('a deleted secret is restored from an export with the same ciphertext', async () => {
     const lines = (await send('GET', '/export?format=json')).text.split('\n');
     const line = lines.find((one) => one.includes('$enc')) ?? '';
     const found = plain(await sendPlain(world.admin, 'POST', '/pillars/search', { name: 'password' }));
@@ -224,7 +224,7 @@ describe('import, export and search', () => {
     );
   });
 
-  test('secrets are replaced only where the caller says so, and never become plain', async () => {
+  test('secrets are replaced only on request, and never become plain values', async () => {
     const secret = (value: string, mark = 'true') =>
       `{kind: pillar, tgt_type: collection, collection_id: web, name: password, is_secret: ${mark}, value: ${value}}`;
     assertRefused(
@@ -246,7 +246,7 @@ describe('import, export and search', () => {
     assert.equal(plain(await sendPlain(world.admin, 'POST', `/pillars/${pid}/reveal`)).value, 'renewed');
   });
 
-  test('a confirm is refused when the file or what it touches has changed', async () => {
+  test('a confirmation is rejected if the file or the affected records have changed', async () => {
     const file = '{kind: pillar, tgt_type: root, name: motd, value: third}';
     const { confirm } = report(await send('POST', '/import?dry_run=true', file));
     const other = await send('POST', `/import?confirm=${confirm}`, file.replace('third', 'fourth'));
@@ -272,7 +272,7 @@ describe('import, export and search', () => {
     assert.equal(plain(await sendPlain(world.admin, 'GET', `/pillars/${pid}`)).value, 'meanwhile');
   });
 
-  test('what is wrong is told with its line, a dry run tells all of it, and nothing is imported', async () => {
+  test('errors report their line, a dry run lists them all, and nothing is imported', async () => {
     const file = [
       '{kind: pillar, tgt_type: root, name: fine, value: 1}',
       'kind: pillar\ntgt_type: root\nname: keys\nvalue:\n  80: x',
@@ -351,7 +351,7 @@ describe('import, export and search', () => {
     );
   });
 
-  test('each kind of record needs its own permission, names Salt acts on theirs', async () => {
+  test('each kind of record needs its own permission, as do names that are special to Salt', async () => {
     const { token } = await world.tokenOf(['editor']);
     const as = (body: string) => send('POST', '/import', body, YAML, token);
     assert.equal((await as('{kind: pillar, tgt_type: root, name: by_editor, value: 1}')).status, 200);
@@ -378,7 +378,7 @@ describe('import, export and search', () => {
     );
   });
 
-  test('a search combines what it is asked for, and shows no secret', async () => {
+  test('a search combines its filters and shows no secrets', async () => {
     const search = async (body: object) => {
       const { items } = plain(await sendPlain(world.admin, 'POST', '/pillars/search', body));
       return (items as { pillarenv: string; name: string }[])

@@ -1,4 +1,5 @@
-// An independent model of what minions get, where secrets go and whose merge fails. It shares no code with pillar-api or the merge.
+// An independent model of what minions receive, where secrets end up and which merges fail. It shares no code with
+// pillar-api or the merge.
 import assert from 'node:assert/strict';
 
 export type Pillar = {
@@ -13,12 +14,12 @@ export type Pillar = {
 };
 export type Minion = { master: string; id: string; collections: string[]; clock: number };
 
-/** No two pillars have the same name, so a minion's merge is all pillars of its collections. */
+/** Pillar names are unique, so a minion's merge is simply all the pillars of its collections. */
 export type State = { pillars: Pillar[]; minions: Minion[] };
 
 export type Rights = { mayReveal(name: string): boolean; mayJoin: boolean };
 
-/** A secret, which its field id or its pid marks, or a reference. */
+/** A reference, or a secret identified by its field ID or pid. */
 type Leaf = { pillar: Pillar; path: string; tag: string; content: string };
 
 function leavesOf(pillar: Pillar): Leaf[] {
@@ -36,10 +37,10 @@ function placeOf({ pillar, path }: Leaf): string {
 }
 
 const SECRET = '\0secret ';
-/** Stands for the value of a broken reference. */
+/** The placeholder for the value of a broken reference. */
 const MISSING = '\0missing';
 
-/** The pillar that a reference names, with the path inside it. Undefined: there is no such value. */
+/** Returns the pillar that a reference points to and the path within it, or undefined if there is no such value. */
 function targetOf(reference: string, pillars: readonly Pillar[]) {
   const [name, key] = reference.split(':');
   const pillar = pillars.find((one) => one.name === name);
@@ -47,7 +48,7 @@ function targetOf(reference: string, pillars: readonly Pillar[]) {
   return pillar !== undefined && exists ? { pillar, key } : undefined;
 }
 
-/** The secrets that a leaf delivers from among these pillars. */
+/** Returns the secrets that a leaf resolves to within these pillars. */
 function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[] = []): Leaf[] {
   if (leaf.tag === '!sealed') return [leaf];
   const target = trail.includes(leaf.content) ? undefined : targetOf(leaf.content, pillars);
@@ -56,7 +57,7 @@ function resolve(leaf: Leaf, pillars: readonly Pillar[], trail: readonly string[
     .flatMap((one) => resolve(one, pillars, [...trail, leaf.content]));
 }
 
-/** What a minion gets. A secret appears as its mark. */
+/** Returns a minion's merged pillar, with each secret replaced by its identifier. */
 function merge({ pillars }: State, minion: Minion | undefined): Record<string, unknown> {
   const own = pillars.filter(({ tgt_id }) => minion?.collections.includes(tgt_id));
   const contentOf = ({ outline, is_secret, pid, value }: Pillar) =>
@@ -97,7 +98,7 @@ function mergeAll(before: State, after: State) {
   });
 }
 
-/** The minions that had a pillar before, and get an error now. */
+/** Returns the minions whose merge worked before and fails now. */
 export function newlyFailing(before: State, after: State): string[] {
   return mergeAll(before, after).flatMap(({ key, had, has }) => (isBroken(has) && !isBroken(had) ? key : []));
 }
@@ -124,9 +125,9 @@ export function differenceOf(
   return new Map(whole.map(({ key, had, has }) => [key, Object.fromEntries(diff(had, has, []))]));
 }
 
-/** Gives a function that fails if a step gave a secret a new place or a new reader without the right. */
+/** Returns a function that fails if a step moved a secret or gave it a new reader without permission. */
 export function createSecretWatch(): (before: State, after: State, rights: Rights) => void {
-  /** Where each secret was seen last. */
+  /** The last known locations of each secret. */
   const lastSeen = new Map<string, Leaf[]>();
   return (before, after, { mayReveal, mayJoin }) => {
     const earlier = before.pillars.flatMap(leavesOf);
@@ -134,7 +135,7 @@ export function createSecretWatch(): (before: State, after: State, rights: Right
     for (const [mark, leaves] of Map.groupBy(secrets, ({ content }) => content)) lastSeen.set(mark, leaves);
     for (const leaf of after.pillars.flatMap(leavesOf)) {
       const known = leaf.tag === '!sealed' ? lastSeen.get(leaf.content) : earlier;
-      // A secret that nobody has seen before came with the change.
+      // A secret that has not been seen before was created by this change.
       if (known === undefined) continue;
       if (known.some((one) => one.content === leaf.content && placeOf(one) === placeOf(leaf))) continue;
       for (const source of leaf.tag === '!sealed' ? known : resolve(leaf, after.pillars))

@@ -1,4 +1,4 @@
-// Random roles make random changes through random doors. change-model.ts judges each step.
+// Random roles make random changes through every write path, and change-model.ts checks each step.
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import {
@@ -79,7 +79,7 @@ type Step = {
   way: 'route' | 'force' | 'import' | 'proposal';
 };
 
-/** What a preview has said. A change that would write nothing has no effects. */
+/** The outcome that a preview predicted. A change that would write nothing has no effects. */
 type Foreseen = { isAccepted: boolean; effects?: Effects | undefined };
 type Taken = { isAccepted: boolean; mayBreak: boolean; foreseen: Foreseen };
 
@@ -99,7 +99,7 @@ const step = (role: Role, kind: Step['kind'], name: Name, pick = 0): Step => ({
   way: 'route',
 });
 
-/** Four ways to put a password into a banner. Every run tries them, whatever its seed. */
+/** Four ways to put a password into a banner. Every run tries them, regardless of the seed. */
 const BANNERS = [
   step('editor', 'copy', 'files'),
   ...[step('admin', 'write', 'banner'), step('editor', 'undo', 'banner')],
@@ -107,7 +107,7 @@ const BANNERS = [
   ...[step('admin', 'rename', 'issue'), step('editor', 'restoreScope', 'issue', 1)],
 ];
 
-/** Every run also takes each kind of change through a proposal, and tries what could run hooks in vain. */
+/** Every run also sends each kind of change through a proposal, and tries changes that could run hooks needlessly. */
 const DOORS = [
   ...KINDS.map((kind): Step => ({ ...step('admin', kind, 'app_motd', 2), way: 'proposal' })),
   step('ofMinions', 'renameMinion', 'main'),
@@ -115,8 +115,8 @@ const DOORS = [
 ];
 
 /**
- * @param masters two that exist
- * @param hookRuns grows with each run of the deletion hooks
+ * @param masters two existing masters
+ * @param hookRuns grows each time the deletion hooks run
  */
 export async function checkRandomChanges(
   world: ApiWorld,
@@ -169,7 +169,7 @@ export async function checkRandomChanges(
   );
 }
 
-/** Fails unless the effects are the model's difference. */
+/** Fails unless the effects match the difference that the model predicts. */
 function assertEffects(before: State, after: State, effects: Effects | undefined): void {
   const broken = effects?.broken.flatMap(({ minions }) => minions) ?? [];
   for (const key of newlyFailing(before, after))
@@ -181,7 +181,9 @@ function assertEffects(before: State, after: State, effects: Effects | undefined
   }
 }
 
-/** What events must announce: the pid of each changed pillar, and `minion` if any minion has changed. */
+/**
+ * Returns the changes that events must announce: the pid of each changed pillar, and `minion` if any minion changed.
+ */
 function changedIn(before: State, after: State): string[] {
   const versionsOf = ({ pillars, minions }: State) =>
     new Set([
@@ -203,7 +205,7 @@ function readEvents({ bus }: ApiWorld, first: number, end: number): Promise<Set<
   });
 }
 
-/** Two new collections with two minions and the first pillars, and a third minion with a pillar of its own. */
+/** Creates two collections with two minions and the initial pillars, plus a third minion with its own pillar. */
 async function openScene(admin: ApiClient, masters: readonly [string, string]) {
   const ask = async (method: string, url: string, body?: object, headers?: Record<string, string>) => {
     const answer = await sendPlain(admin, method, url, body, headers);
@@ -252,14 +254,14 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
     return state;
   }
 
-  /** The preview of a restore tells the current clock. */
+  /** A restore preview reports the current clock. */
   const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true };
   const readClock = async () => Number((await ask('POST', '/scopes/restore', anyRestore)).clock);
   let clock = await readClock();
-  /** Makes a last write, and gives its clock. */
+  /** Makes one final write and returns its clock. */
   const end = async () => Number((await ask('POST', '/collections', { name: `${prefix}-end` })).clock);
 
-  /** A refusal must not move the clock, which every stored record and every event does. */
+  /** Every stored record and event advances the clock, so a rejected change must leave it untouched. */
   async function withoutTrace<T extends { isAccepted: boolean }>(attempt: () => Promise<T>): Promise<T> {
     const result = await attempt();
     const earlier = clock;

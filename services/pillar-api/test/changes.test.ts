@@ -6,7 +6,7 @@ import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorl
 type Event = { name: string; id: string; data: { clock?: number; changed?: string[]; code?: string } };
 type Listener = AsyncDisposable & { events: Event[]; ended: Promise<void>; auditId: string | null };
 
-/** Reads server-sent events from a real connection, as they come. */
+/** Reads server-sent events from a real connection as they arrive. */
 async function listen(url: string, token: string, lastEventId?: string): Promise<Listener> {
   const stop = new AbortController();
   const headers = { authorization: `Bearer ${token}` };
@@ -45,7 +45,7 @@ function parse(part: string): Event {
 
 const keysOf = ({ events }: Listener) => events.flatMap(({ data }) => data.changed ?? []);
 
-describe('the stream of changes', () => {
+describe('the change stream', () => {
   let world: ApiWorld;
   before(async () => {
     world = await startWorld({ env: { CHANGES_POLL_MS: '20' } });
@@ -59,7 +59,7 @@ describe('the stream of changes', () => {
   const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
   const until = (condition: () => boolean) => waitFor('the events', condition);
 
-  test('a write is told to every reader, in every process, and no value is', async () => {
+  test('announces a write to every reader in every process, without its value', async () => {
     const second = await world.startApi();
     await using here = await listen(world.api.url, world.adminToken);
     await using there = await listen(second.url, world.adminToken);
@@ -78,7 +78,7 @@ describe('the stream of changes', () => {
     }
   });
 
-  test('whoever goes on after an event misses nothing, in another process too, also of what was written meanwhile', async () => {
+  test('a reader that resumes misses nothing, even in another process or after writes in between', async () => {
     const second = await world.startApi();
     let last = '';
     {
@@ -102,14 +102,14 @@ describe('the stream of changes', () => {
     await until(() => Math.max(...again.events.flatMap(({ data }) => data.clock ?? [])) >= tick);
   });
 
-  test('another life of the estate, or one that is over, is a reset; what is no id is refused', async () => {
+  test('sends a reset for a different or past incarnation of the estate, and rejects a malformed ID', async () => {
     await using other = await listen(world.api.url, world.adminToken, 'another-life.3');
     await until(() => other.events.some(({ name }) => name === 'reset'));
     const bad = await world.admin.send('GET', '/changes', undefined, { 'last-event-id': 'no id' });
     assertProblem(bad, 400, 'bad_request', 'Last-Event-ID');
   });
 
-  test('scoped roles hear of their part only', async () => {
+  test('scoped roles see only changes within their scope', async () => {
     const body = { sub: 'sam', scoped_roles: [{ role: 'viewer', collections: ['web'] }] };
     const { token } = plain(await sendPlain(world.admin, 'POST', '/tokens', body)) as { token: string };
     await using sam = await listen(world.api.url, token);
@@ -124,7 +124,7 @@ describe('the stream of changes', () => {
     );
   });
 
-  test('one caller has eight streams, and their places come back', async () => {
+  test('a caller may have eight streams, and closing one frees its slot', async () => {
     const { token } = await world.tokenOf(['viewer'], 'greedy');
     await using stack = new AsyncDisposableStack();
     for (let i = 0; i < 8; i += 1) stack.use(await listen(world.api.url, token));
@@ -140,7 +140,7 @@ describe('the stream of changes', () => {
     });
   });
 
-  test('the record has the stage ResponseStarted while it goes on, and ends with it', async () => {
+  test('the audit record is at stage ResponseStarted while the stream is open, and completes when it closes', async () => {
     const reader = await listen(world.api.url, world.adminToken);
     const stages = async () =>
       (await auditRecords(world.bus))
@@ -152,7 +152,7 @@ describe('the stream of changes', () => {
     await waitFor('it', async () => (await stages()).includes('ResponseComplete') || undefined);
   });
 
-  test('a process that stops ends its streams and says so', async () => {
+  test('a process that shuts down notifies its readers and ends their streams', async () => {
     const third = await world.startApi();
     await using reader = await listen(third.url, world.adminToken);
     await until(() => reader.events.length > 0);

@@ -54,7 +54,7 @@ describe('collections with a rule', () => {
     return (plain(answer).items as { id: string }[]).map(({ id }) => id);
   };
 
-  test('a rule that is set takes in all whose inventory satisfies it, and its end lets them go', async () => {
+  test('setting a rule adds every matching minion, and removing the rule removes them', async () => {
     await tell('web-1', { os: { name: 'Debian' }, roles: ['edge'] });
     await register('web-1', ['named']);
     await tell('db-1', { os: { name: 'AlmaLinux' } });
@@ -76,7 +76,7 @@ describe('collections with a rule', () => {
     assert.deepEqual(await members('debian'), []);
   });
 
-  test('a preview names who matches, joins and leaves, and writes nothing', async () => {
+  test('a preview lists the minions that match, join and leave, and writes nothing', async () => {
     const preview = async (rule: object | null, id = 'debian') =>
       await sendPlain(world.admin, 'POST', `/collections/${id}/rule/preview`, { rule });
     const some = (...ids: string[]) => ({ count: ids.length, minions: ids.map((id) => `m1/${id}`) });
@@ -103,14 +103,14 @@ describe('collections with a rule', () => {
     await register('mute-1');
   });
 
-  test('an inventory, a registration and a membership by name change it at once', async () => {
+  test('an inventory, a registration or an explicit membership takes effect immediately', async () => {
     await setRule('debian', DEBIAN);
     await setRule('edge', { field: 'roles', op: 'eq', value: 'edge' });
     assert.deepEqual((await memberships('web-1')).ruled, ['debian', 'edge']);
     await tell('web-1', { os: { name: 'Ubuntu' }, roles: ['edge'] });
     assert.deepEqual((await memberships('web-1')).ruled, ['edge']);
     assert.deepEqual((await register('pending-1')).rule_collections, ['debian']);
-    // By name it stays when the rule does not hold any more.
+    // An explicit membership remains after the rule stops matching.
     assert.equal((await register('pending-1', ['debian'])).rule_collections, undefined);
     await tell('pending-1', { os: { name: 'OpenBSD' } });
     assert.deepEqual(await memberships('pending-1'), { named: ['debian'], ruled: [] });
@@ -118,7 +118,7 @@ describe('collections with a rule', () => {
     assert.deepEqual(await memberships('pending-1'), { named: [], ruled: [] });
   });
 
-  test('each change of a membership is an event', async () => {
+  test('each membership change produces an event', async () => {
     await register('told-1');
     await tell('told-1', { os: { name: 'Debian' }, roles: ['edge'] });
     await tell('told-1', { os: { name: 'Debian' }, roles: ['edge'], hostname: 'same' });
@@ -136,7 +136,7 @@ describe('collections with a rule', () => {
     );
   });
 
-  test('a rule that is none is refused, and nothing has changed', async () => {
+  test('an invalid rule is rejected and changes nothing', async () => {
     await tell('web-1', { os: { name: 'Debian' } });
     const before = plain(await world.admin.send('GET', '/collections/debian'));
     for (const bad of [{}, { field: 'kernel', op: 'exists' }, { ...DEBIAN, op: 'regex' }, { all: [] }]) {
@@ -151,7 +151,7 @@ describe('collections with a rule', () => {
     assertProblem(await send('DELETE', '/collections/debian'), 409, 'conflict');
   });
 
-  test('it takes rights on all minions, since it chooses among all', async () => {
+  test('setting a rule needs permissions on all minions, because it can select any of them', async () => {
     const part = await world.scoped([{ role: 'editor', collections: ['debian'] }]);
     assertProblem(await setRule('debian', DEBIAN, part), 403, 'forbidden');
     const viewer = await world.as(['viewer']);
@@ -160,7 +160,7 @@ describe('collections with a rule', () => {
     assert.equal((await setRule('debian', DEBIAN, editor)).status, 200);
   });
 
-  test('rules and inventories that change at once leave what the last of both say', async () => {
+  test('after concurrent changes, memberships reflect the latest rule and inventory', async () => {
     const names = ['race-1', 'race-2', 'race-3'];
     for (const name of names) await register(name);
     for (const os of ['Debian', 'Fedora', 'Debian']) {
@@ -176,7 +176,7 @@ describe('collections with a rule', () => {
     );
   });
 
-  test('the ETag of a minion is that of all its memberships', async () => {
+  test("a minion's ETag covers all its memberships", async () => {
     await tell('web-1', { os: { name: 'Debian' } });
     const url = '/masters/m1/minions/web-1';
     const etag = etagOfAnswer(await world.admin.send('GET', url));
@@ -185,7 +185,7 @@ describe('collections with a rule', () => {
     assertProblem(late, 412, 'precondition_failed');
   });
 
-  test('a rule goes with its collection: exported, imported with its members, kept, and taken away', async () => {
+  test('a rule is exported with its collection, and an import can set, keep or remove it', async () => {
     const move = async (method: string, path: string, body?: string) => {
       const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/x-ndjson' };
       const answer = await fetch(new URL(path, world.api.url), {
@@ -213,7 +213,7 @@ describe('collections with a rule', () => {
       return done.counts.collections as { updated: number; unchanged: number };
     };
     assert.equal((await put(JSON.parse(line))).unchanged, 1);
-    // Left out it stays; null takes it away, and the members with it; then it comes back as it was exported.
+    // Omitting the rule keeps it, null removes it and its members, and importing the export restores it.
     await put({ kind: 'collection', id: 'carried', name: 'renamed' });
     assert.deepEqual(await ruleOf('carried'), all);
     assert.deepEqual(await members('carried'), ['carried-1']);
@@ -227,7 +227,7 @@ describe('collections with a rule', () => {
     assert.ok((await members('carried-2')).includes('carried-1'));
   });
 
-  test('a rule that is none is refused with its record', async () => {
+  test('an import rejects a record with an invalid rule', async () => {
     const body = (rule: unknown) =>
       JSON.stringify({ kind: 'collection', id: 'debian', name: 'debian', rule });
     const refused = async (text: string) => {

@@ -17,7 +17,7 @@ after(() => owned.disposeAsync());
 
 const ask = (name: string, init?: RequestInit) => fetch(`${world.api.url}/console${name}`, init);
 
-test('the console is served without a token, under a strict policy, within its budget and with its licences', async () => {
+test('the console is served without a token, with a strict policy and its licenses, and within its size budget', async () => {
   const page = await ask('');
   assert.match(await page.text(), /src="main.js"/u);
   assert.match(
@@ -41,7 +41,7 @@ test('the console is served without a token, under a strict policy, within its b
   assert.equal((await ask('/main.tsx')).status, 404);
 });
 
-test('the code signs in once, within an hour, and not through a proxy', async () => {
+test('the sign-in code works once, for an hour, and not through a proxy', async () => {
   const signIn = (code: string, headers = {}) =>
     ask('/sign-in', { method: 'POST', headers: { authorization: `Bearer ${code}`, ...headers } });
   await writeFile(codeFile, 'right\n', { mode: 0o600 });

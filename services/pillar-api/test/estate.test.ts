@@ -49,7 +49,7 @@ describe('the estate over HTTP', () => {
       next_cursor: string | null;
     };
 
-  test('tgt_id and pillarenv are resolved by the server, whatever the client says', async () => {
+  test('the server resolves tgt_id and pillarenv, regardless of what the client sends', async () => {
     const root = plain(await create({ tgt_type: 'root', name: 'r', value: 1, pillarenv: 'prod' }));
     const minion = plain(
       await create({
@@ -70,7 +70,7 @@ describe('the estate over HTTP', () => {
     ]);
   });
 
-  test('a value comes back as it went in: integers, floats, 64 bits, any text, odd keys', async () => {
+  test('values round-trip unchanged: integers, floats, 64-bit numbers, any string and unusual keys', async () => {
     const value =
       '{"":null,"__proto__":{"constructor":1},"big":-9223372036854775808,"float":1.0,"int":1,"list":[[],{},true],"small":1e-07,"text":"\\u2028 ж 😀 \\u0000"}';
     const made = await world.admin.send(
@@ -93,7 +93,7 @@ describe('the estate over HTTP', () => {
     assert.equal(canonicalText(shown.value), canonicalText(parseValue(value)));
   });
 
-  test('the answer to a create is the pillar as it is read afterwards', async () => {
+  test('creating a pillar returns the same representation as reading it afterward', async () => {
     const contents = [
       '"value":{"b":1.0,"2":[{"z":1,"a":2}],"a":null}',
       '"value":"hush","is_secret":true',
@@ -111,7 +111,7 @@ describe('the estate over HTTP', () => {
     }
   });
 
-  test('a secret is sealed before it is stored, masked wherever it is shown, revealed on request', async () => {
+  test('a secret is encrypted before it is stored, masked wherever it is shown, and revealed on request', async () => {
     const secret = 'correct horse battery staple';
     const made = await create({
       tgt_type: 'minion',
@@ -145,7 +145,7 @@ describe('the estate over HTTP', () => {
     );
   });
 
-  test('a sealed value is taken as it is, when it opens as this pillar, and not sealed again', async () => {
+  test('an encrypted value is stored as is if it decrypts for this pillar', async () => {
     const made = await create({ tgt_type: 'root', name: 'carried', value: 'cargo', is_secret: true });
     await using reader = await openSqliteReader({ path: world.storePath });
     const sealed = async () => {
@@ -168,7 +168,7 @@ describe('the estate over HTTP', () => {
     assert.equal(plain(await world.admin.send('POST', `/pillars/${plain(again).pid}/reveal`)).value, 'cargo');
   });
 
-  test('an ETag never comes twice: not after a change back, not after a delete and a new create', async () => {
+  test('an ETag is never reused, even after reverting a change or recreating a pillar', async () => {
     const seen = new Set<string>();
     let made = await create({ tgt_type: 'root', name: 'etag', value: 1 });
     for (let round = 0; round < 3; round += 1) {
@@ -234,7 +234,7 @@ describe('the estate over HTTP', () => {
     assertProblem(await world.admin.send('GET', '/pillars/never/versions'), 404, 'not_found');
   });
 
-  test('lists show root and minion pillars only, by filter, in pages that miss and repeat nothing', async () => {
+  test('lists show only root and minion pillars, apply filters, and page without gaps or repeats', async () => {
     for (const id of ['db-1', 'db-2'])
       assert.equal((await putMinion(id, [], { 'if-none-match': '*' })).status, 201);
     for (let i = 0; i < 25; i += 1) {
@@ -279,7 +279,7 @@ describe('the estate over HTTP', () => {
       await walk({ master: 'm1', minion_id: 'db-2' }),
       count((p) => p.tgt_id === 'db-2'),
     );
-    // Every filter holds: a minion's own pillars are in no plain environment.
+    // All filters apply together, and a minion's own pillars belong to no regular environment.
     assert.ok(count((p) => p.tgt_id === 'db-2') > 0);
     assert.equal(await walk({ env: 'dev', minion_id: 'db-2' }), 0);
     assert.equal(await walk({ env: 'dev', minion_id: 'db-2', master: 'm1' }), 0);
@@ -293,7 +293,7 @@ describe('the estate over HTTP', () => {
     );
   });
 
-  test('a page holds some megabytes of values at most, and says where to go on', async () => {
+  test('a page holds at most a few megabytes of values, and returns a cursor for the rest', async () => {
     const value = 'x'.repeat(250_000);
     for (let i = 0; i < 20; i += 1) {
       assert.equal(
@@ -312,7 +312,7 @@ describe('the estate over HTTP', () => {
     assert.equal(new Set(names).size, 20);
   });
 
-  test('a collection knows its ancestors, inherits its owner, moves, and goes only when nothing hangs on it', async () => {
+  test('a collection lists its ancestors, inherits its owner, can move, and can be deleted only when unused', async () => {
     const url = '/collections/c3';
     const got = plain(await world.admin.send('GET', url)) as { ancestors: { id: string }[]; owner: string };
     assert.deepEqual(
@@ -361,7 +361,7 @@ describe('the estate over HTTP', () => {
     assertProblem(across, 409, 'conflict', 'owner');
   });
 
-  test('the pillars of a collection are found again: by their collection, and by who is in their way', async () => {
+  test("a collection's pillars can be found through the collection, and are named in conflicts", async () => {
     await sendPlain(world.admin, 'POST', '/collections', { id: 'found', name: 'found' });
     const pillar = { tgt_type: 'collection', collection_id: 'found', name: 'lost' };
     const { pid } = plain(await create({ ...pillar, value: 'canary-in-found', is_secret: true }));
@@ -382,7 +382,7 @@ describe('the estate over HTTP', () => {
     assert.match(String(plain(refused).detail), /^tgt_type: must be .*GET \/collections\/\{id\}/u);
   });
 
-  test('a minion keeps the order of its collections; a master goes only without minions', async () => {
+  test('a minion keeps the order of its collections, and a master with minions cannot be deleted', async () => {
     const url = '/masters/m1/minions/web-1';
     const got = await world.admin.send('GET', url);
     assert.deepEqual(plain(got).collections, ['c1', 'c3']);
@@ -414,7 +414,7 @@ describe('the estate over HTTP', () => {
     assert.equal(plain(found).id, odd);
   });
 
-  test('a master is registered with all a Salt admin needs, gets a second token, loses the first', async () => {
+  test('registering a master returns everything a Salt admin needs, and its token can be replaced', async () => {
     const made = await sendPlain(world.admin, 'POST', '/masters', { id: 'm2', token_lifetime_s: 3600 });
     const { token, bridge, token_ids } = plain(made) as {
       token: { jti: string; token: string };
@@ -456,7 +456,7 @@ describe('the estate over HTTP', () => {
     assertProblem(await world.admin.send('POST', '/masters/m3/tokens'), 409, 'conflict');
   });
 
-  test('events tell what happened and never hold a value', async () => {
+  test('events describe what happened and never contain a value', async () => {
     const canary = 'canary-in-an-event';
     const made = await create({ tgt_type: 'root', name: 'evented', value: canary });
     const subject = `/pillars/${plain(made).pid}`;
@@ -473,11 +473,11 @@ describe('the estate over HTTP', () => {
     assert.deepEqual(data, { is_secret: false, name: 'evented', pid, pillarenv, tgt_id, tgt_type });
   });
 
-  test('explain without a merger is 503', async () => {
+  test('explain returns 503 without a merger', async () => {
     assertProblem(await world.admin.send('GET', '/explain?master=m1&minion_id=web-1'), 503, 'unavailable');
   });
 
-  test('an explanation that is too large for a message says what to ask instead, and that works', async () => {
+  test('an explanation that is too large for a message suggests an alternative that works', async () => {
     const merger = await world.bus.as('pillar-merger');
     const where = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
     const made = plain(await create({ tgt_type: 'root', name: 'large', value: 1 }));
@@ -502,7 +502,7 @@ describe('the estate over HTTP', () => {
     assert.deepEqual([short.status, shown], [200, [null, null]]);
   });
 
-  test('HEAD answers where GET does, with its status and headers, and without a body', async () => {
+  test('HEAD returns the same status and headers as GET, without a body', async () => {
     const made = await sendPlain(world.admin, 'POST', '/pillars', {
       tgt_type: 'root',
       name: 'head',

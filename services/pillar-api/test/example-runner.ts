@@ -20,7 +20,9 @@ type Way = {
   withoutIfMatch?: true;
 };
 
-/** All services, and what sends them the examples of the operations. Some examples ask a merger or hook-runner. */
+/**
+ * Starts all services and returns a runner for the operations' examples. Some examples need a merger or hook-runner.
+ */
 export async function startExampleRunner(storeEnv: Record<string, string> = {}) {
   await using owned = new AsyncDisposableStack();
   const roles = path.join(owned.use(await tempDir('examples')).path, 'roles.json');
@@ -28,7 +30,7 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
   const issuer = owned.use(await startOidcIssuer('colonnade'));
   const env = { OIDC_ISSUER: issuer.url, OIDC_AUDIENCE: 'colonnade', OIDC_ROLES_FILE: roles, ...storeEnv };
   const stack = owned.use(await stackForTests({ env, exchangePort: 0 }));
-  /** What earlier examples kept. */
+  /** Values saved by earlier examples. */
   const kept = new Map<string, unknown>();
 
   const fill = (text: string) => text.replace(/\$(\w+)/gu, (_, name: string) => String(kept.get(name) ?? ''));
@@ -68,7 +70,7 @@ export async function startExampleRunner(storeEnv: Record<string, string> = {}) 
     return { status: response.status, headers: response.headers, value: fromPlain(await response.json()) };
   }
 
-  /** Checks the answer to an example, and keeps what later ones need. */
+  /** Checks an example's response and saves the values that later examples need. */
   async function finish(step: Step, first: ApiAnswer): Promise<void> {
     const { name: route, status } = step.operation;
     const { refused, later, keep = {} } = step.example;

@@ -1,9 +1,9 @@
 import { type Example, OPERATIONS, type Operation } from '@colonnade/contracts';
 
-/** One request to be made: an operation with one of its examples. */
+/** One request: an operation and one of its examples. */
 export type Step = { operation: Operation; example: Example };
 
-/** Every example of every operation, each after those it needs; see `Example`. */
+/** Lists every example of every operation in dependency order. See `Example`. */
 export function exampleSteps(): readonly Step[] {
   const all: readonly Operation[] = OPERATIONS;
   const isDeletion = ({ method }: Operation) => method === 'DELETE';

@@ -9,7 +9,7 @@ import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './su
 const SECRET = 'fail-closed-secret';
 const MIB = 1024 * 1024;
 
-describe('when a neighbour is away, nothing is shown and nothing is changed', () => {
+describe('when a dependency is down, nothing is revealed or changed', () => {
   let world: ApiWorld;
   let pid: unknown;
 
@@ -37,7 +37,10 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes, replicas: 1 });
   };
 
-  /** Stops crypto-kms. @returns a function that waits until somebody has asked this endpoint */
+  /**
+   * Stops crypto-kms.
+   * @returns a function that waits for a request to this endpoint
+   */
   const stopKms = async ({ subject }: { subject: string }) => {
     const witness = await world.bus.witness();
     const requests = witness.subscribe(subject);
@@ -46,7 +49,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     return () => waitFor(`a request on ${subject}`, () => requests.getReceived() > 0);
   };
 
-  test('without crypto-kms secrets, tokens and keys are 503; the rest goes on', async () => {
+  test('without crypto-kms, secrets, tokens and keys return 503 and everything else keeps working', async () => {
     const { id } = await world.tokenOf(['secret-reader']);
     await world.kms.kill('SIGKILL');
     const before = await tick();
@@ -71,7 +74,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     await waitFor('the KMS to be back', async () => (await reveal()).status === 200);
   });
 
-  test('when AUDIT takes no more, what is recorded is refused before it happens', async () => {
+  test('when AUDIT is full, audited requests are rejected before they take effect', async () => {
     await sizeAudit(1);
     const before = await tick();
     const viewer = await world.admin.send('GET', '/masters');
@@ -93,7 +96,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     assert.equal(plain(await reveal()).value, SECRET);
   });
 
-  test('without NATS reads go on, the rest is refused, and readiness says so', async () => {
+  test('without NATS, reads keep working, everything else is rejected, and readiness fails', async () => {
     await world.bus.nats.kill('SIGKILL');
     await waitFor('readiness to end', async () => (await ready()) === 503);
     const before = await tick();
@@ -112,7 +115,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     );
   });
 
-  test('a NATS that hangs behind an open connection ends readiness, which says so', async () => {
+  test('readiness fails and names NATS when it hangs behind an open connection', async () => {
     await world.bus.nats.kill('SIGSTOP');
     try {
       await waitFor('readiness to name NATS', async () => {
@@ -125,7 +128,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     await waitFor('readiness', async () => (await ready()) === 200);
   });
 
-  test('events that cannot leave wait, readiness ends, and all is well when they can', async () => {
+  test('events that cannot be published wait and fail readiness until they can', async () => {
     const provisioner = await world.bus.as('provisioner');
     await provisioner.provisionStreams({ maxEventsBytes: 1, maxAuditBytes: 16 * MIB, replicas: 1 });
     assert.equal((await open('waiting')).status, 201);
@@ -134,7 +137,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     await waitFor('the backlog to be gone', async () => (await ready()) === 200);
   });
 
-  test('a minion that comes while its master is deleted: 409, which says that the tokens are revoked', async () => {
+  test('registering a minion while its master is being deleted causes a 409 that mentions the revoked tokens', async () => {
     const made = await sendPlain(world.admin, 'POST', '/masters', { id: 'leaving' });
     const untilAsked = await stopKms(kmsRevokeIdentity);
     const headers = { 'if-match': made.headers.get('etag') ?? '' };
@@ -150,7 +153,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     assert.match(String(plain(answer).detail), /tokens were revoked.*POST \/masters/u);
   });
 
-  test('requests under way at SIGTERM are answered', async () => {
+  test('requests in flight at SIGTERM are completed', async () => {
     const untilAsked = await stopKms(kmsSeal);
     const underWay = secret('last');
     await untilAsked();
@@ -163,7 +166,7 @@ describe('when a neighbour is away, nothing is shown and nothing is changed', ()
     assert.equal((await world.admin.send('GET', `/pillars/${plain(await underWay).pid}`)).status, 200);
   });
 
-  test('without a KEK a secret is 500 PillarEncryptionKeyNotConfigured', async () => {
+  test('without a KEK, saving a secret returns 500 PillarEncryptionKeyNotConfigured', async () => {
     await using own = await startWorld({ kmsEnv: { PILLARS_KEK_B64: '', KMS_ROOT_KEY_B64: '' } });
     const answer = await sendPlain(own.admin, 'POST', '/pillars', {
       tgt_type: 'root',

@@ -22,10 +22,10 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
 const SECRET = 'correct horse battery staple';
 const AUDIENCE = 'colonnade';
-/** Headers larger than this never come as far as pillar-api. */
+/** Larger headers never reach pillar-api. */
 const HEADER_CHARS = 12_000;
 
-describe('pillar-api, asked with mutants', () => {
+describe('pillar-api with mutated input', () => {
   const owned = new AsyncDisposableStack();
   let world: ApiWorld;
   let ofIssuer: string;
@@ -58,7 +58,7 @@ describe('pillar-api, asked with mutants', () => {
       plain(await sendPlain(world.admin, 'POST', '/masters/m1/enrolments', { expires_in_s: 600 })).token,
     );
 
-  /** In either header; what no header can carry is carried as bytes. */
+  /** Tries both headers. Characters that are not valid in a header are sent as raw bytes. */
   async function refuses(genuine: readonly string[], route: string) {
     const name = fc.constantFrom('authorization', 'x-colonnade-token');
     const property = fc.asyncProperty(mutantsOf(genuine), name, async (mutant, header) => {
@@ -72,7 +72,7 @@ describe('pillar-api, asked with mutants', () => {
     await fc.assert(property, fuzzRuns(300));
   }
 
-  test('bearer tokens of every kind: each mutant is refused, and the genuine are good after it', async () => {
+  test('rejects every mutation of every kind of bearer token, and still accepts the originals', async () => {
     const minions = [{ master: 'm1', minion_id: 'web-1' }];
     const made = await sendPlain(world.admin, 'POST', '/tasks', { tpl_id: 'deploy', minions, pillars: [] });
     const { identity } = plain(made) as { identity: { token: string } };
@@ -101,7 +101,7 @@ describe('pillar-api, asked with mutants', () => {
       );
   });
 
-  test('values that come sealed: only what opens in that very place is taken', async () => {
+  test('accepts an encrypted value only if it decrypts for that exact pillar', async () => {
     const bus = await world.bus.as('pillar-api');
     const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = rootTarget;
     const asked = ['given', 'other'].map((name) => ({
@@ -124,7 +124,7 @@ describe('pillar-api, asked with mutants', () => {
     await fc.assert(
       fc.asyncProperty(encMutants(fields), fc.constantFrom(...routes), async (text, route) => {
         const value = parse(text);
-        // Not sealed at all: a secret like any other.
+        // A value that is not encrypted at all is just an ordinary secret.
         if (value !== undefined && !hasEncMarker(value) && !hasNestedEncMarker(value)) return;
         if (value !== undefined && valuesEqual(value, sealed[0] as Value)) return;
         const answer = await create(text, route);
@@ -140,7 +140,7 @@ describe('pillar-api, asked with mutants', () => {
   });
 });
 
-/** The bytes of a text that a header may have, blanks around it gone, as every reader of headers takes them away. */
+/** Keeps the bytes that are valid in a header, and trims surrounding whitespace as every header parser does. */
 function asHeader(text: string): string {
   return Buffer.from(text)
     .toString('latin1')

@@ -7,14 +7,14 @@ import { promisify } from 'node:util';
 import { ensureVenv } from '../../../test/support/python.ts';
 import { startWorld } from './support.ts';
 
-test('a client that is generated from the document creates, changes and deletes a pillar', {
+test('a client generated from the OpenAPI document creates, updates and deletes a pillar', {
   timeout: 600_000,
 }, async () => {
   const python = await ensureVenv('openapi-client', ['openapi-python-client==0.26.2']);
   await using world = await startWorld();
   const env = { URL: world.api.url, TOKEN: world.adminToken, PYTHONPATH: world.dir };
   const run = (...args: string[]) => promisify(execFile)(python, args, { cwd: world.dir, env });
-  // No formatter afterwards.
+  // Skip the generator's formatting step.
   await writeFile(path.join(world.dir, 'config.json'), '{"post_hooks":[]}');
   await run(
     ...['-m', 'openapi_python_client', 'generate', '--url', `${world.api.url}/openapi.json`],

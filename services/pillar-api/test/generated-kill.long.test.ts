@@ -8,7 +8,7 @@ import { sendPlain, startWorld } from './support.ts';
 
 const MINIONS = isSoakTest ? 10_000 : 800;
 
-test(`pillar-api is killed while it generates for ${MINIONS} minions, and each gets exactly one value`, async () => {
+test(`each of ${MINIONS} minions gets exactly one value when pillar-api is killed while generating them`, async () => {
   await using world = await startWorld();
   await sendPlain(world.admin, 'POST', '/masters', { id: 'east' });
   const ids = Array.from({ length: MINIONS }, (_, i) => `web-${String(i).padStart(5, '0')}`);

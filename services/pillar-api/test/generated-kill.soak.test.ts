@@ -1,2 +1,2 @@
-// The same with 10,000 minions.
+// Runs the long test with 10,000 minions.
 import './generated-kill.long.test.ts';

@@ -74,7 +74,7 @@ describe('the history of a pillar', () => {
   const revive = (pid: unknown, tick: number) =>
     sendPlain(world.admin, 'POST', `/pillars/${pid}/restore`, { tick }, { 'if-none-match': '*' });
 
-  test('one version is shown, and what differs between two, of a plain pillar', async () => {
+  test('shows one version of a plain pillar, and the diff between two', async () => {
     const made = await create(fresh(), { a: [1, 2], gone: 'x' });
     const changed = await put(made, { a: [1, 2.5], new: null });
     const pid = pidOf(made);
@@ -95,7 +95,7 @@ describe('the history of a pillar', () => {
     assertProblem(await get('/pillars/nothing/diff?from=1'), 404, 'not_found');
   });
 
-  test('a diff of secrets says whether they are sealed anew, and shows nothing', async () => {
+  test('a diff of secrets reveals only whether the ciphertext changed', async () => {
     const made = await create(fresh(), 'hidden-value-0001', { is_secret: true });
     const pid = pidOf(made);
     const next = await act(pid, 'replace', { value: 'hidden-value-0002' }, etagOfAnswer(made));
@@ -106,7 +106,7 @@ describe('the history of a pillar', () => {
     assert.ok(!JSON.stringify([plain(diff), plain(same)]).includes('ct_b64'));
   });
 
-  test('a secret is replaced under its pid, by an editor, and its old value comes back by a restore', async () => {
+  test('an editor can replace a secret under the same pid, and a restore brings back the old value', async () => {
     const made = await create(fresh(), 'old-secret', { is_secret: true });
     const pid = pidOf(made);
     const editor = await world.as(['editor']);
@@ -131,7 +131,7 @@ describe('the history of a pillar', () => {
     );
   });
 
-  test('a pillar that was deleted comes back under its own pid, with an ETag nobody had', async () => {
+  test('a deleted pillar is restored under its original pid, with a new ETag', async () => {
     const name = fresh();
     const made = await create(name, 'first');
     const changed = await put(made, 'second');
@@ -162,7 +162,7 @@ describe('the history of a pillar', () => {
     assert.ok(String(plain(refused).detail).includes(pidOf(twin)));
   });
 
-  test('a restore makes no secret plain and no plain pillar a secret, and brings back nothing that was purged', async () => {
+  test('a restore never switches between plain and secret, and cannot bring back purged values', async () => {
     const made = await create(fresh(), 'sealed-once', { is_secret: true });
     const pid = pidOf(made);
     const open = await act(pid, 'unseal', undefined, etagOfAnswer(made));
@@ -175,7 +175,7 @@ describe('the history of a pillar', () => {
     assert.match(String(plain(purged).detail), /purged/u);
   });
 
-  test('a plain pillar is renamed and moved, keeps its pid, and says so in events', async () => {
+  test('renaming or moving a plain pillar keeps its pid and produces events', async () => {
     await putMinion('m1', 'mover');
     const [name, other] = [fresh(), fresh()];
     const made = await create(name, { v: 1 });
@@ -213,7 +213,7 @@ describe('the history of a pillar', () => {
     });
   });
 
-  test('a secret moves only for who may read it, is sealed for its new place, and its old versions come along', async () => {
+  test('moving a secret requires permission to read it, re-encrypts it, and keeps its old versions', async () => {
     await putMinion('m1', 'holder');
     const name = fresh();
     const target = { tgt_type: 'minion', minion_id: 'holder', master: 'm1' };
@@ -242,7 +242,7 @@ describe('the history of a pillar', () => {
     assert.deepEqual(traces.traces, []);
   });
 
-  test('a minion goes to another master whole, with secrets sealed for there, or not at all', async () => {
+  test('a minion moves to another master atomically, with its secrets re-encrypted', async () => {
     await sendPlain(world.admin, 'POST', '/collections', { id: 'moving', name: 'moving' });
     const minion = await putMinion('m1', 'nomad', ['moving']);
     const target = { tgt_type: 'minion', minion_id: 'nomad', master: 'm1' };
@@ -308,7 +308,7 @@ describe('the history of a pillar', () => {
     ]);
   });
 
-  test('what is purged is gone with its history, by an admin only', async () => {
+  test('only an admin can purge a pillar, which also removes its history', async () => {
     const made = await create(fresh(), 'purge-me-0000001');
     const pid = pidOf(made);
     assertProblem(
@@ -329,7 +329,7 @@ describe('the history of a pillar', () => {
     assert.equal((await act(pidOf(gone), 'purge')).status, 204);
   });
 
-  test('a retention removes what the settings do not keep, on request, and says what it keeps', async () => {
+  test('retention reports its settings, and removes older versions on request', async () => {
     const settings = plain(await get('/history/retention', await world.as(['viewer'])));
     assert.deepEqual(settings, { keep_versions: 3, keep_days: null, run_ms: 0 });
     let pillar = await create(fresh(), 0);
@@ -369,7 +369,7 @@ describe('the history of a pillar', () => {
         (items as { name: string; value: unknown }[]).map(({ name, value }) => [name, value]),
       );
     };
-    /** Four pillars; then one is changed, one deleted, one renamed, one made, and the secret replaced. */
+    /** Creates four pillars, then changes one, deletes one, renames one, adds one and replaces the secret. */
     const prepare = async (id: string) => {
       await putMinion('m1', id);
       const changed = await create('changed', 1, on(id));
@@ -388,7 +388,7 @@ describe('the history of a pillar', () => {
     };
     const then = { changed: 1, deleted: 2, renamed: 3, secret: '*******' };
 
-    test('goes back to a clock or a time, after a preview, and back again', async () => {
+    test('is restored to a clock or a time after a preview, and the restore can be undone', async () => {
       const { at, time, secret, deleted } = await prepare('s1');
       const before = await valuesOf('s1');
       const preview = await restore('s1', at, { dry_run: true });
@@ -412,7 +412,7 @@ describe('the history of a pillar', () => {
       assert.deepEqual(await valuesOf('s1'), before);
     });
 
-    test('needs its preview, and fails when anything in it changed since', async () => {
+    test('requires a preview, and fails if anything has changed since', async () => {
       const { at } = await prepare('s2');
       assertProblem(await restore('s2', at), 428, 'precondition_required');
       assertProblem(await restore('s2', at, {}, '*'), 428, 'precondition_required');
@@ -439,7 +439,7 @@ describe('the history of a pillar', () => {
       );
     });
 
-    test('names what is in its way, restores nothing then, and the rest when told so', async () => {
+    test('lists conflicts and restores nothing, unless asked to restore only the rest', async () => {
       const { at, made, secret, deleted } = await prepare('s3');
       const now = await get(`/pillars/${pidOf(secret)}`);
       await act(pidOf(secret), 'move', { tgt_type: 'root' }, etagOfAnswer(now));
@@ -454,7 +454,7 @@ describe('the history of a pillar', () => {
       assert.deepEqual(await valuesOf('s3'), { changed: 10, deleted: 2, other: 3 });
     });
 
-    test('goes in parts above what one transaction may hold, and on where it was cut', async () => {
+    test('is restored in parts if it exceeds one transaction, and resumes where it stopped', async () => {
       await putMinion('m1', 's4');
       const [first, second, gone] = [
         await create('first', 1, on('s4')),
@@ -517,7 +517,7 @@ describe('the history of a pillar', () => {
       );
     });
 
-    test('a name that another one holds is free in time, whichever part that is in', async () => {
+    test('frees a name held by another pillar in time, whichever part that pillar is in', async () => {
       await putMinion('m1', 's5');
       const made = await Promise.all([1, 2, 3, 4].map((i) => create(`n-${i}`, i, on('s5'))));
       const at = Math.max(...made.map(clockOf));

@@ -17,7 +17,7 @@ type Version = {
   opens: boolean;
 };
 
-/** A next key waits for seconds, and each look is a request. */
+/** A new key takes seconds to activate and each check is a request, so poll slowly. */
 const SELDOM = { everyMs: 500 };
 
 let world: ApiWorld;
@@ -38,7 +38,7 @@ const versions = async (key = 'identity') =>
   (plain(await world.admin.call('GET', '/keys')).items as Version[]).filter(({ name }) => name === key);
 const states = async () => (await versions()).map(({ kid, state, opens }) => [kid, state, opens]);
 
-/** The identity of a new task. */
+/** Creates a task and returns its identity token. */
 async function newIdentity(): Promise<string> {
   const minions = [{ master: 'm1', minion_id: 'web-1' }];
   const made = plain(await post('/tasks', { tpl_id: 'deploy', minions, pillars: [] }));
@@ -56,7 +56,7 @@ async function rotated(key: string): Promise<void> {
   );
 }
 
-test('is seen beside the other, and rotated by hand: what the one before has signed stays good', async () => {
+test('is listed with the other key, and its tokens stay valid after a manual rotation', async () => {
   const before = await newIdentity();
   assert.deepEqual(await states(), [['identity-v1', 'active', true]]);
   assert.deepEqual(
@@ -81,7 +81,7 @@ test('is seen beside the other, and rotated by hand: what the one before has sig
   assert.deepEqual([(await ask(before)).status, (await ask(after)).status], [200, 200]);
 });
 
-test('nothing is stored under it, and only an admin changes it', async () => {
+test('encrypts no stored values, and only an admin can change it', async () => {
   assertProblem(await post('/keys/identity/rewrap'), 404, 'not_found');
   assertProblem(await world.admin.send('GET', '/keys/identity/rewrap'), 404, 'not_found');
   const editor = await world.as(['editor', 'secret-reader'], 'ann');
@@ -90,7 +90,7 @@ test('nothing is stored under it, and only an admin changes it', async () => {
   assert.equal((await versions()).length, 2);
 });
 
-test('barring a version refuses what it has signed, and leaves what is closed in the store as it was', async () => {
+test("barring a version rejects the tokens it signed, and leaves the store's encrypted values unchanged", async () => {
   await rotated('pillars');
   const [first] = await versions('pillars');
   assert.equal((await post('/keys/pillars/min-version', { version: 2 })).status, 200);
@@ -110,7 +110,7 @@ test('barring a version refuses what it has signed, and leaves what is closed in
     ['identity-v2', 'retired', false],
     ['identity-v3', 'active', true],
   ]);
-  // crypto-kms knows at once; pillar-api when it reads the keys next.
+  // crypto-kms knows immediately, and pillar-api the next time it reads the keys.
   const renewed = await createApiClient(world.api.url, good).send('POST', '/identity/renew');
   assertProblem(renewed, 403, 'kms_refused');
   const refused = async () => (await ask(good)).status === 401;
@@ -126,7 +126,7 @@ test('barring a version refuses what it has signed, and leaves what is closed in
     assert.ok(changes.includes(what), what);
 });
 
-test('the key of masters’ tokens, which lies in the clear, makes no identity, and is not published for any', async () => {
+test('the unencrypted key for master tokens cannot sign identities, and is not published with their keys', async () => {
   const good = await newIdentity();
   const file = path.join(world.dir, 'kms', 'identity-key.json');
   const { active, keys } = JSON.parse(await readFile(file, 'utf8')) as {

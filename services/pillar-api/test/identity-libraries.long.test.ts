@@ -11,8 +11,8 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 const REQUIREMENTS = ['pyjwt==2.15.1', 'joserfc==1.8.0', 'cryptography==50.0.2'];
 const ISSUER = 'https://colonnade.example';
 
-/** PyJWT and joserfc, which know the issuer's URL and nothing else of ours. */
-describe('identities, checked by other libraries from the published keys', () => {
+/** Uses PyJWT and joserfc, which are given only the issuer's URL. */
+describe('identities verified by other libraries using the published keys', () => {
   let world: ApiWorld;
   let python: string;
   before(async () => {
@@ -35,14 +35,14 @@ describe('identities, checked by other libraries from the published keys', () =>
     return JSON.parse(out) as [string, string][];
   };
 
-  test('good ones are good to all, in both algorithms, and bad ones to nobody', async () => {
+  test('every library accepts valid tokens in both algorithms and rejects invalid ones', async () => {
     const minions = [{ master: 'm1', minion_id: 'web-1' }];
     const made = await sendPlain(world.admin, 'POST', '/tasks', { tpl_id: 'deploy', minions, pillars: [] });
     const { id, identity } = plain(made) as { id: string; identity: { token: string } };
     const client = createApiClient(world.api.url, identity.token);
     const renew = async (body: object) =>
       String(plain(await sendPlain(client, 'POST', '/identity/renew', body)).token);
-    // crypto-kms lets no task through until it has seen two beats of pillar-api.
+    // crypto-kms rejects all tasks until it has seen two heartbeats from pillar-api.
     await waitFor('tasks to be known', () => client.call('POST', '/identity/renew'));
     const es256 = await renew({ algorithm: 'ES256' });
     const foreign = await renew({ audience: 'elsewhere', algorithm: 'ES256' });

@@ -14,7 +14,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
-/** The TLS proxy that stands in front of pillar-api; kube-apiserver reads keys over https only. */
+/** Starts a TLS proxy in front of pillar-api, because kube-apiserver fetches keys only over HTTPS. */
 async function startFront(
   port: number,
   files: { certFile: string; keyFile: string },
@@ -39,7 +39,7 @@ async function startFront(
   };
 }
 
-test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and its service accounts get identities and sign in', {
+test('a real kube-apiserver accepts ES256 and RS256 identities through discovery, and its service accounts get identities and sign in', {
   skip: await skipWithoutKube(),
 }, async () => {
   await using stack = new AsyncDisposableStack();
@@ -106,7 +106,7 @@ test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and i
   };
 
   const token = await renew('kubernetes', 'ES256');
-  // It reads the keys in the background, some time after it is ready.
+  // kube-apiserver fetches the keys in the background, some time after it is ready.
   await waitFor('the API server to have the keys', async () => (await review(token)).status === 201, {
     limitMs: 60_000,
     everyMs: 200,
@@ -117,7 +117,7 @@ test('a real kube-apiserver takes ES256 and RS256 identities by discovery, and i
   assert.equal((await review(await renew('kubernetes', 'RS256'))).status, 201);
   const [header, payload, signature = ''] = token.split('.');
   const bad = [
-    // It takes no EdDSA: that is what ES256 is there for.
+    // kube-apiserver does not accept EdDSA, which is why ES256 is offered.
     await renew('kubernetes', 'EdDSA'),
     await renew('elsewhere', 'ES256'),
     own,

@@ -25,9 +25,9 @@ const MINIONS = [{ master: 'm1', minion_id: 'web-1' }];
 type Identity = { token: string; jti: string; expires_at: string };
 type Own = { name: string; value: unknown; tgt_type: string; is_secret: boolean };
 
-describe('identities of workloads', () => {
+describe('workload identities', () => {
   let world: ApiWorld;
-  /** Makes tasks with identities; eve may not reveal. */
+  /** Ann can create tasks with identities. Eve may not reveal secrets. */
   let ann: ApiClient;
   let eve: ApiClient;
   let bob: ApiClient;
@@ -36,7 +36,7 @@ describe('identities of workloads', () => {
     const rsaFiles = [await writeRsaKey(dir.path, 'new'), await writeRsaKey(dir.path, 'old')];
     world = await startWorld({
       kmsEnv: { KMS_IDENTITY_AUDIENCES: 'kubernetes', KMS_IDENTITY_RSA_KEY_FILES: rsaFiles.join() },
-      // Much is denied here.
+      // These tests cause many denials.
       env: { DENIALS_PER_MINUTE: '1000' },
     });
     ann = await world.as(['editor', 'secret-reader'], 'ann');
@@ -54,7 +54,7 @@ describe('identities of workloads', () => {
       await sendPlain(who, 'PUT', '/tasks/template/deploy/defaults', {
         pillars: [{ name: 'saved', value, is_secret: true }],
       });
-    // crypto-kms lets no task through until it has seen two beats of pillar-api.
+    // crypto-kms rejects all tasks until it has seen two heartbeats from pillar-api.
     const first = as(identityOf(await newTask()).token);
     await waitFor('tasks to be known', () => first.call('GET', '/identity/pillars'));
   });
@@ -81,7 +81,7 @@ describe('identities of workloads', () => {
   const identityOf = ({ identity }: { identity: Identity | null }) => identity ?? assert.fail('no identity');
   const end = (id: string) => sendPlain(ann, 'POST', `/tasks/${id}/state`, { state: 'succeeded' });
 
-  test('a task gets its identity when it is made, and reads its own pillars and its template’s, secrets included', async () => {
+  test('a new task gets an identity that can read its own and its template’s pillars, including secrets', async () => {
     const task = await newTask();
     const { token, jti } = identityOf(task);
     const header = decodeProtectedHeader(token);
@@ -106,7 +106,7 @@ describe('identities of workloads', () => {
     );
   });
 
-  test('a task that has ended, expired or was never made is refused, however good its token is', async () => {
+  test('a task that has ended, has expired or never existed is rejected even with a valid token', async () => {
     const ended = await newTask();
     const other = await newTask(ann, { expires_in_s: 1 });
     assert.equal((await end(ended.id)).status, 200);
@@ -120,7 +120,7 @@ describe('identities of workloads', () => {
     assertProblem(await bob.send('POST', `/tasks/${ended.id}/token`), 409, 'conflict');
   });
 
-  test('either header carries a token, and two that differ carry none', async () => {
+  test('a token works in either header, but two different tokens are rejected', async () => {
     const { token } = identityOf(await newTask());
     const { token: other } = identityOf(await newTask());
     const status = async (headers: Record<string, string>) =>
@@ -138,7 +138,7 @@ describe('identities of workloads', () => {
     assert.equal(whoami.status, 200);
   });
 
-  test('a workload may use no route but those of its own, nor anybody theirs', async () => {
+  test('a workload can use only the workload routes, and nobody else can use them', async () => {
     const { token } = identityOf(await newTask());
     const own = new Set(['GET /identity', 'POST /identity/renew', 'GET /identity/pillars']);
     for (const { method, path: url, permission } of OPERATIONS) {
@@ -153,7 +153,7 @@ describe('identities of workloads', () => {
     }
   });
 
-  test('a token is renewed by itself; one for another audience opens nothing here', async () => {
+  test('a token can renew itself, and a token for another audience is rejected here', async () => {
     const task = await newTask();
     const first = identityOf(task);
     const renewed = await as(first.token).send('POST', '/identity/renew');
@@ -177,7 +177,7 @@ describe('identities of workloads', () => {
     assertProblem(await renew({}, next.token), 401, 'unauthorized');
   });
 
-  test('a token that is forged, cut, doubled or somebody else’s is refused', async () => {
+  test('rejects a token that is forged, truncated, duplicated or someone else’s', async () => {
     const { token } = identityOf(await newTask());
     const [header = '', payload = '', signature = ''] = token.split('.');
     const text = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
@@ -208,7 +208,7 @@ describe('identities of workloads', () => {
     assert.equal((await as(token).send('GET', '/identity/pillars')).status, 200);
   });
 
-  test('keys and discovery are open to all and may be kept for a while; a library verifies with them', async () => {
+  test('the keys and discovery document are public and cacheable, and a library can verify with them', async () => {
     const get = (path: string) => fetch(new URL(path, world.api.url));
     const discovery = await get('/.well-known/openid-configuration');
     const found = (await discovery.json()) as Record<string, unknown>;
@@ -225,7 +225,7 @@ describe('identities of workloads', () => {
     assert.match(String(payload.sub), /^task:/u);
   });
 
-  test('a further token of a task is for who may reveal its secrets, and reads his own defaults', async () => {
+  test('another token for a task requires permission to reveal its secrets, and reads the caller’s own defaults', async () => {
     const { id } = await newTask();
     assertProblem(await eve.send('POST', `/tasks/${id}/token`), 403, 'forbidden');
     const made = await bob.send('POST', `/tasks/${id}/token`);
@@ -240,7 +240,7 @@ describe('identities of workloads', () => {
     assertProblem(await bob.send('POST', '/tasks/none/token'), 404, 'not_found');
   });
 
-  test('who may not reveal the secrets of a task makes it without an identity, and is told which right is missing', async () => {
+  test('a user who may not reveal a task’s secrets creates it without an identity, and is told which permission is missing', async () => {
     const scoped = await world.admin.send('POST', '/tokens', {
       sub: 'sam',
       roles: ['editor'],
@@ -257,7 +257,7 @@ describe('identities of workloads', () => {
     assert.equal((await newTask()).identity_refused, null);
   });
 
-  test('a task made with an API token from before identities has none; the same request again gives it one more', async () => {
+  test('a task created with an API token that predates identities has none, and repeating a request issues another', async () => {
     const old = await world.tokenOf(['editor', 'secret-reader'], 'old');
     const file = path.join(world.dir, 'kms', 'readers', `${old.id}.json`);
     const reader = JSON.parse(await readFile(file, 'utf8')) as { rights: string[] };
@@ -275,7 +275,7 @@ describe('identities of workloads', () => {
     assert.notEqual(first?.identity.jti, second?.identity.jti);
   });
 
-  test('another audience can have RS256, and finds its key by discovery', async () => {
+  test('another audience can use RS256 and find the key through discovery', async () => {
     const task = as(identityOf(await newTask()).token);
     const renew = (body: object) =>
       sendPlain(task, 'POST', '/identity/renew', { algorithm: 'RS256', ...body });
@@ -292,7 +292,7 @@ describe('identities of workloads', () => {
     assert.match(String(plain(refused).detail), /RS256 needs an audience/u);
   });
 
-  describe('of masters', () => {
+  describe('for masters', () => {
     const enrolment = async (master = 'm1') => {
       const made = await world.admin.send('POST', `/masters/${master}/enrolments`);
       assert.equal(made.status, 201, JSON.stringify(plain(made)));
@@ -304,7 +304,7 @@ describe('identities of workloads', () => {
       return { id, token: String(plain(await enrol(token)).token) };
     };
 
-    test('a one-time token is good once, whoever comes first', async () => {
+    test('a one-time token works only for the first caller', async () => {
       const { id, token } = await enrolment();
       const answers = await Promise.all([enrol(token), enrol(token), enrol(token)]);
       assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 401, 401]);
@@ -318,7 +318,7 @@ describe('identities of workloads', () => {
         assertProblem(await as((await enrolment()).token).send('GET', route), 401, 'unauthorized');
     });
 
-    test('it sees its own minions and their pillars, and nobody else’s', async () => {
+    test('a master sees only its own minions and their pillars', async () => {
       const { token } = await masterToken();
       for (const [master, minion] of [
         ['m1', 'web-1'],
@@ -357,7 +357,7 @@ describe('identities of workloads', () => {
     const fetchToken = (master: { token: string }, task: string) =>
       sendPlain(as(master.token), 'POST', '/identity/renew', { task });
 
-    test('it fetches the token of a task with an identity block, if the task is for its minions', async () => {
+    test('a master can fetch the token of a task with an identity block, if the task targets its minions', async () => {
       const [m1, m2, revoked] = [await masterToken(), await masterToken('m2'), await masterToken()];
       const { id } = await newTask(ann, { identity: { file: true } });
       assertProblem(await fetchToken(m1, (await newTask()).id), 404, 'not_found');
@@ -377,7 +377,7 @@ describe('identities of workloads', () => {
       assertProblem(await fetchToken(m1, id), 404, 'not_found');
     });
 
-    test('a template’s identity block holds unless the task has its own, and outlasts export and import', async () => {
+    test('a template’s identity block applies unless the task has its own, and survives export and import', async () => {
       const m1 = await masterToken();
       const block = { file: true, audience: 'kubernetes', algorithm: 'ES256' };
       const template = (identity: object) =>
@@ -409,7 +409,7 @@ describe('identities of workloads', () => {
       assert.deepEqual(await delivered(m1), [{ id, minions: ['web-1'] }], imported);
     });
 
-    test('taking the enrolment back ends its identities, those of its minions too, and what waits to enrol', async () => {
+    test('revoking an enrolment invalidates its identities, those of its minions, and a pending one-time token', async () => {
       const { id, token } = await masterToken();
       const waiting = await enrolment();
       const minion = String(
@@ -425,7 +425,7 @@ describe('identities of workloads', () => {
     });
   });
 
-  test('what workloads do is on record under their own names, and no token is', async () => {
+  test('workloads are audited under their own names, and tokens are never recorded', async () => {
     const task = await newTask();
     const { token } = identityOf(task);
     const read = await as(token).send('GET', '/identity/pillars');

@@ -9,14 +9,14 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
 const PILLARS = generatedCases(100_000);
 const CHUNK_LINES = 500;
-/** Some thirty megabytes of body, and thrice that as objects, if it were held. */
+/** Makes the body about 30 MB, or three times that if it were held in memory as objects. */
 const TEXT = 'x'.repeat(200);
-/** Peak of the resident memory of the process, which itself takes a good hundred; MiB. */
+/** The limit on peak resident memory. The process alone takes a little over 100 MiB. */
 const MAX_RSS_MIB = 450;
-/** Without a cap V8 collects garbage when it likes, and the peak varies by over 100 MiB. */
+/** Without a cap, V8 collects garbage unpredictably and the peak varies by over 100 MiB. */
 const HEAP_CAP = { NODE_OPTIONS: '--max-old-space-size=224' };
 
-/** Lines of pillars, a secret among a hundred; pauses at `gate` until it is opened. */
+/** Yields one line per pillar, one in a hundred being a secret. Pauses at `gate` until it opens. */
 async function* lines(gate?: { at: number; open: Promise<void> }): AsyncGenerator<Buffer> {
   for (let i = 0; i < PILLARS; i += CHUNK_LINES) {
     if (gate !== undefined && i >= gate.at) await gate.open;
@@ -37,7 +37,7 @@ function post(world: ApiWorld, body: AsyncIterable<Uint8Array>): Promise<Respons
   } as RequestInit);
 }
 
-/** What is in the file, looked at from outside. */
+/** Counts rows by reading the SQLite file directly. */
 function counted(world: ApiWorld): { pillars: number; versions: number; staged: number; tick: number } {
   using db = new DatabaseSync(world.storePath, { readOnly: true, timeout: 5000 });
   const count = (sql: string) => Number((db.prepare(sql).get() as { n: number }).n);
@@ -54,7 +54,7 @@ async function peakMib(pid: number): Promise<number> {
   return Number(kib) / 1024;
 }
 
-/** @returns the status, if the answer came before the kill */
+/** @returns the status, if the response arrived before the kill */
 async function killed(world: ApiWorld, request: Promise<Response>): Promise<number | undefined> {
   await world.api.kill('SIGKILL');
   const answer = await request.catch(() => undefined);
@@ -64,18 +64,18 @@ async function killed(world: ApiWorld, request: Promise<Response>): Promise<numb
 
 let world: ApiWorld;
 before(async () => {
-  // Room for an audit record of each pillar: nobody reads the stream.
+  // Leave room for one audit record per pillar, because nothing consumes the stream.
   world = await startWorld({ bus: { maxAuditBytes: 2 ** 28, maxFileBytes: 2 ** 30 }, env: HEAP_CAP });
 });
 after(() => world?.[Symbol.asyncDispose]());
 
 describe(`an import of ${PILLARS} pillars`, () => {
-  test('killed in the middle it leaves nothing, else all of it is there; its memory is bounded', {
+  test('is all or nothing when killed, and uses bounded memory', {
     timeout: 600_000,
   }, async (t) => {
     const { tick } = counted(world);
 
-    // While it is staged.
+    // Kill it during staging.
     const never = Promise.withResolvers<void>();
     const first = post(world, lines({ at: PILLARS / 2, open: never.promise }));
     first.catch(() => undefined);
@@ -93,7 +93,7 @@ describe(`an import of ${PILLARS} pillars`, () => {
     }
     assert.equal(counted(world).staged, 0);
 
-    // When all of it is staged: before the switch, in it, or after it.
+    // Kill it once everything is staged, which may be before, during or after the switch.
     const second = post(world, lines());
     second.catch(() => undefined);
     const isStaged = () => {
@@ -111,7 +111,7 @@ describe(`an import of ${PILLARS} pillars`, () => {
     );
     t.diagnostic(`killed at the switch: ${switched.pillars} pillars`);
 
-    // In peace. What the kill let through is changed by nothing but the secrets.
+    // Finally, import without a kill, unless the killed import already went through.
     if (switched.pillars > 0) return;
     const answer = await post(world, lines());
     assert.equal(answer.status, 200, await answer.text());
@@ -145,7 +145,7 @@ function apply(round: number, seen: number): Promise<Response> {
   });
 }
 
-/** The applied commit and its pillars at one moment, looked at from outside. */
+/** Reads the applied commit and its pillars directly from SQLite, as of one moment. */
 function applied() {
   using db = new DatabaseSync(world.storePath, { readOnly: true, timeout: 5000 });
   const sql = `SELECT (SELECT applied_commit FROM repositories) AS "commit", count(*) AS pillars,
@@ -172,7 +172,7 @@ test(`a killed apply of ${FILED} pillars leaves all or nothing, with its commit`
   };
   await finish(0);
 
-  // When its first changes are staged, and when all of them are: before the switch, in it, or after it.
+  // Kill it after the first changes are staged, then after all are, which may be before, during or after the switch.
   for (const [round, staged] of [
     [1, 2],
     [2, 1.5 * FILED],

@@ -14,13 +14,14 @@ import { plain, sendPlain, startWorld } from './support.ts';
 
 const run = promisify(execFile);
 
-/** As docs/security/keys.md says it: the store, then the state folder, while everything runs. */
+/** Backs up as docs/security/keys.md describes: the store, then the state folder, with everything running. */
 async function backUp(world: { dir: string; storePath: string }, to: string): Promise<void> {
   await mkdir(to, { mode: 0o700 });
   using db = new DatabaseSync(world.storePath, { timeout: 30_000 });
   db.exec(`VACUUM INTO '${path.join(to, 'backup.db')}'`);
   const args = ['-C', path.join(world.dir, 'kms'), '-cf', path.join(to, 'kms-state.tar'), '.'];
-  // Exit code 1 says that the folder changed meanwhile. crypto-kms replaces its files whole.
+  // Exit code 1 means that the folder changed during the backup. That is safe, because crypto-kms replaces files
+  // atomically.
   await run('tar', args).catch((error) => assert.equal(error.code, 1, error.stderr));
 }
 
@@ -30,7 +31,7 @@ async function pillarsKey(admin: ApiClient) {
   return items.filter(({ name }) => name === 'pillars');
 }
 
-test('on an empty machine, store, state folder and root key together give every secret back', async () => {
+test('the store, state folder and root key together restore every secret on an empty machine', async () => {
   await using backup = await tempDir('backup');
   const rootKey = randomBytes(32);
   const from = path.join(backup.path, 'copies');
@@ -52,7 +53,7 @@ test('on an empty machine, store, state folder and root key together give every 
     });
     await create('s1');
     await backUp(world, from);
-    // After the backup, and so not in it.
+    // This secret is created after the backup, so it is not included.
     await create('s2');
   }
 

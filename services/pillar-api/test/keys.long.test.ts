@@ -42,7 +42,7 @@ const secret = async (name: string, value: unknown, where: object = { tgt_type: 
 };
 const reveal = async (pid: string) => plain(await world.admin.call('POST', `/pillars/${pid}/reveal`)).value;
 
-/** Makes the next version and waits until it seals. */
+/** Creates the next key version and waits until it is used for encryption. */
 async function rotate(): Promise<string> {
   const { kid } = plain(await world.admin.call('POST', '/keys/pillars/rotate')) as { kid: string };
   return waitFor('the next version to seal', async () =>
@@ -58,7 +58,7 @@ async function rewrap(): Promise<RewrapView> {
   });
 }
 
-/** What the store and its readers show, without what wraps values. */
+/** Dumps what the store and its readers return, excluding the key wrapping. */
 async function everything(): Promise<string> {
   await using store = await openSqliteStore({ path: world.storePath });
   const all = { after: undefined, limit: 500 };
@@ -81,7 +81,7 @@ async function everything(): Promise<string> {
 
 const made = new Map<string, { pid: string; etag: string }>();
 
-test('values of every kind are counted under their key, and rewrapped without a trace', async () => {
+test('values of every kind are counted under their key, and a rewrap changes nothing else', async () => {
   const { admin } = world;
   await post('/collections', { id: 'c1', name: 'c1' });
   await post('/masters', { id: 'm1' });
@@ -111,7 +111,7 @@ test('values of every kind are counted under their key, and rewrapped without a 
   );
   made.set('twice', { pid: twice.pid, etag: etagOfAnswer(now) });
   const [first] = await versions();
-  // 4 pillars, 4 + 1 versions of them, 2 versions of the deleted one.
+  // 4 pillars, their 4 + 1 versions, and 2 versions of the deleted pillar.
   assert.deepEqual([first?.state, first?.values], ['active', 11]);
   const kid = await rotate();
   assert.equal((await rewrapView()).left, 11);
@@ -134,27 +134,26 @@ test('values of every kind are counted under their key, and rewrapped without a 
     assert.equal(etagOfAnswer(await admin.call('GET', `/pillars/${pid}`)), etag);
   assert.equal(await reveal(made.get('twice')?.pid ?? ''), 'after');
   assert.equal(await reveal(made.get('minion')?.pid ?? ''), 'of a minion');
-  // The history too: what was replaced comes back.
+  // The history is rewrapped too, so a replaced value can be restored.
   const { items } = (await get(`/pillars/${twice.pid}/versions`)) as { items: { clock: number }[] };
   const ticks = items.map(({ clock }) => clock).sort((a, b) => a - b);
   const headers = { 'if-match': made.get('twice')?.etag ?? '' };
   await sendPlain(admin, 'POST', `/pillars/${twice.pid}/restore`, { tick: ticks[0] }, headers);
   assert.equal(await reveal(twice.pid), 'before');
-  // Events come in the order of the writes, so any events of the rewrap would come before that of the restore.
   const events = async () =>
     (await readStream(world.bus, EVENTS_STREAM)).filter(({ subject }) => subject.includes('.pillar.'));
-  // They come in the order of the writes, so any of the rewrap would be there before this one's.
+  // Events follow the order of the writes, so any rewrap events would arrive before this one's.
   await post('/pillars', { tgt_type: 'root', name: 'last', value: 1 });
   const created = async () => (await events()).filter(({ subject }) => subject.endsWith('.created')).length;
   await waitFor('the event of the last one', async () => (await created()) === 6);
-  // Six made, one deleted, one replaced and restored.
+  // Six were created, one deleted, and one replaced and then restored.
   assert.equal((await events()).length, 9);
   const record = (await auditRecords(world.bus)).find(({ verb }) => verb === 'rewrap');
   assert.equal(record?.annotations?.['colonnade/kid'], kid);
   assert.equal(record?.annotations?.['colonnade/rewrapped'], '6');
 });
 
-test('a version is barred, destroyed and taken back, each only when nothing is lost by it', async () => {
+test('a key version can be barred, destroyed or reinstated only if no data would be lost', async () => {
   const ask = (what: string, version: number) => post(`/keys/pillars/${what}`, { version });
   assertProblem(await ask('destroy', 1), 409, 'conflict');
   assertProblem(await ask('min-version', 3), 404, 'not_found');
@@ -162,7 +161,7 @@ test('a version is barred, destroyed and taken back, each only when nothing is l
   assertProblem(await post('/keys/other/min-version', { version: 1 }), 404, 'not_found');
   assertProblem(await post('/keys/pillars/min-version', { version: 0 }), 422, 'unprocessable');
   await rotate();
-  // Values stand under version 2 now.
+  // The values are now encrypted under version 2.
   assertProblem(await ask('min-version', 3), 409, 'conflict');
   assert.deepEqual(
     (await versions()).map(({ opens }) => opens),
@@ -192,7 +191,7 @@ test('a version is barred, destroyed and taken back, each only when nothing is l
   for (const what of ['min-version', 'destroy', 'undestroy']) assert.ok(verbs.includes(what), what);
 });
 
-test('what does not open in its place is counted and left, and the rest is done', async () => {
+test('a value that cannot be decrypted is counted and skipped, and the rest are rewrapped', async () => {
   const { pid } = await secret('broken', 'x');
   await rotate();
   {
@@ -209,8 +208,8 @@ test('what does not open in its place is counted and left, and the rest is done'
   assert.ok(purged.status < 300);
 });
 
-test('a run that was killed goes on in another process, to the end', async () => {
-  // More than one step takes.
+test('a killed rewrap is finished by another process', async () => {
+  // More values than one step can handle.
   for (let i = 0; i < 130; i += 1) await secret(`many-${i}`, i);
   await rotate();
   const { left } = await rewrapView();

@@ -20,7 +20,7 @@ import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 type Fault = (items: Item[]) => Item[];
 type Item = { ok: boolean; result?: Record<string, unknown> };
 
-/** What a sound KMS would never answer, though each is of the right form. */
+/** Well-formed responses that a correct KMS would never send. */
 const FAULTS: Readonly<Record<string, Fault>> = {
   'a bit of the wrapped DEK': (items) => items.map((item) => flipped(item, 'dek_wrapped_b64')),
   'two items in each other’s place': (items) => items.toReversed(),
@@ -43,8 +43,10 @@ function flipped(item: Item, field: string): Item {
   return changed(item, field, (text) => (text.startsWith('A') ? 'B' : 'A') + text.slice(1));
 }
 
-/** What is stored opens: an answer of the key service is looked at before it takes the place of anything. */
-describe('a key service that answers wrongly', () => {
+/**
+ * Responses from the key service are verified before they replace anything, so stored values can always be decrypted.
+ */
+describe('a key service that returns wrong responses', () => {
   let world: ApiWorld;
   let sound: Kms;
   let faulty: (subject: string, fault: Fault) => Kms;
@@ -80,13 +82,13 @@ describe('a key service that answers wrongly', () => {
     });
 
   for (const [what, fault] of Object.entries(SEALED_FAULTS))
-    test(`when it seals and gives ${what}: nothing to store`, async () => {
+    test(`nothing is stored when encryption returns ${what}`, async () => {
       const values = ['a', 'b'].map((name) => ({ context: place(name), value: `of ${name}` }));
       await refuses(faulty(kmsSeal.subject, fault).sealAll(values, call()));
     });
 
   for (const [what, fault] of Object.entries(SEALED_FAULTS))
-    test(`when it seals for another place and gives ${what}: nothing to store`, async () => {
+    test(`nothing is stored when re-encryption for a move returns ${what}`, async () => {
       const values = ['a', 'b'].map((name) => ({ context: place(name), value: `of ${name}` }));
       const sealed = await sound.sealAll(values, call());
       const moves = values.map(({ context }, i) => ({
@@ -97,7 +99,7 @@ describe('a key service that answers wrongly', () => {
       await refuses(faulty(kmsReseal.subject, fault).reseal(by(), moves, call()));
     });
 
-  test('when it rewraps: what is stored stays, and goes on when it answers rightly', async () => {
+  test('a faulty rewrap leaves stored values intact, and resumes once the responses are correct', async () => {
     for (const name of ['one', 'two']) {
       const body = { tgt_type: 'root', name, value: `secret ${name}`, is_secret: true };
       assert.equal((await sendPlain(world.admin, 'POST', '/pillars', body)).status, 201);
@@ -116,7 +118,7 @@ describe('a key service that answers wrongly', () => {
       await refuses(rewrapRows(before, deps));
       const left = await stored('core-kek-v1');
       const isSame = (row: SealedRow) => before.some((one) => valuesEqual(one.value, row.value));
-      // In the case “one for all”, the value does open, so the rewrap may go on.
+      // In the "one for all" case the value does decrypt, so the rewrap may continue.
       assert.ok(left.every(isSame), what);
       for (const row of [...left, ...(await stored(kid))])
         assert.equal((await sound.check({ items: [asked(row)] }, call())).items[0]?.ok, true, what);
@@ -125,7 +127,7 @@ describe('a key service that answers wrongly', () => {
     assert.deepEqual([(await stored('core-kek-v1')).length, (await stored(kid)).length], [0, 2]);
   });
 
-  test('a value that does not open as it is stored is named, and holds nothing up', async () => {
+  test('a stored value that cannot be decrypted is reported and does not block the rest', async () => {
     const value = await sound.seal(place('x'), 'x', call());
     const { result } = flipped({ ok: true, result: value as Record<string, unknown> }, 'ct_b64');
     const rows = [value, result as Value].map((one, i) => ({

@@ -26,7 +26,7 @@ const FACTS = {
   properties: { rack: 7, load: 1.5 },
 };
 
-describe('the life of a minion', () => {
+describe('the lifecycle of a minion', () => {
   let world: ApiWorld;
   before(async () => {
     world = await startWorld();
@@ -51,7 +51,7 @@ describe('the life of a minion', () => {
     const etag = etagOfAnswer(await world.admin.send('GET', url));
     return world.admin.send('DELETE', url, undefined, { 'if-match': etag });
   };
-  /** Events about a subject, as `type` and data. */
+  /** Returns the `type` and data of each event about a subject. */
   const eventsOf = async (subject: string) => {
     const messages = await readStream(world.bus, EVENTS_STREAM);
     return messages
@@ -61,7 +61,7 @@ describe('the life of a minion', () => {
   };
   const typesOf = async (subject: string) => (await eventsOf(subject)).map(({ type }) => type);
 
-  test('pending, accepted, deleted; each step is an event with what the inventory told', async () => {
+  test('goes from pending to accepted to deleted, and each step is an event with the inventory facts', async () => {
     const received = await send('web-1');
     assert.equal(received.status, 201);
     const { facts, state, minion_id, received_by } = plain(received);
@@ -107,7 +107,7 @@ describe('the life of a minion', () => {
     });
   });
 
-  test('a pending one is listed, and refused; an accepted one goes with its minion only', async () => {
+  test('a pending inventory can be listed and refused, but an accepted one is deleted only with its minion', async () => {
     await send('web-2');
     await send('web-3');
     await register('web-3');
@@ -137,7 +137,7 @@ describe('the life of a minion', () => {
     ['too many addresses', { ips: Array.from({ length: 65 }, () => '192.0.2.1') }, /too many addresses/u],
   ];
   for (const [what, facts, message] of bad) {
-    test(`an inventory with ${what} is refused, changes nothing, and is an event`, async () => {
+    test(`an inventory with ${what} is rejected, changes nothing, and produces an event`, async () => {
       const before = await typesOf('/inventories');
       const answer = await send('bad', facts);
       assertProblem(answer, 422, 'unprocessable');
@@ -157,7 +157,7 @@ describe('the life of a minion', () => {
     });
   }
 
-  /** As bytes, past the client's own JSON. */
+  /** Posts raw bytes, bypassing the client's JSON encoding. */
   const post = (
     body: string | Uint8Array<ArrayBuffer>,
     headers: Record<string, string> = {},
@@ -169,7 +169,7 @@ describe('the life of a minion', () => {
       headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', ...headers },
     });
   const failures = () => eventsOf('/inventories');
-  /** The data of the event that a request leaves. */
+  /** Returns the data of the event that a failed request produces. */
   const failureAfter = async (request: () => Promise<Response>, status: number) => {
     const before = (await failures()).length;
     const answer = await request();
@@ -203,14 +203,14 @@ describe('the life of a minion', () => {
     ['too much', `"${'x'.repeat(LIMITS.httpBodyBytes)}"`, {}, 413, ''],
   ];
   for (const [what, body, headers, status, kept] of early) {
-    test(`an inventory that is ${what} is refused before its handler, and is an event all the same`, async () => {
+    test(`an inventory that is ${what} is rejected before its handler, but still produces an event`, async () => {
       const { inventory, reason, detail } = await failureAfter(() => post(body, headers), status);
       assert.equal(inventory, kept);
       assert.equal(reason, detail);
     });
   }
 
-  test('a query that is none fails an inventory; a name in it that no environment can carry does not reach the reason', async () => {
+  test('an invalid query fails an inventory, and a name that is unsafe in an environment variable is left out of the reason', async () => {
     const url = `${world.api.url}/inventories?x=1`;
     const headers = { authorization: `Bearer ${world.adminToken}`, 'content-type': 'application/json' };
     const whole = '{"master":"east","minion_id":"q"}';
@@ -222,7 +222,7 @@ describe('the life of a minion', () => {
     assert.deepEqual(JSON.parse(inventory), JSON.parse(body));
   });
 
-  test('what is refused before its handler is on record, from its beginning, without its body', async () => {
+  test('a request rejected before its handler is audited from the start, without its body', async () => {
     await failureAfter(() => post('{"secret":', { 'audit-id': 'refused-early' }), 400);
     const records = (await auditRecords(world.bus)).filter(({ auditID }) => auditID === 'refused-early');
     assert.deepEqual(
@@ -234,7 +234,7 @@ describe('the life of a minion', () => {
     );
   });
 
-  test('what nobody, or nobody with the right for the whole estate, has sent is no event', async () => {
+  test('a request without credentials or estate-wide permission produces no event', async () => {
     const before = (await failures()).length;
     assert.equal((await post('{', {}, 'col_0000000000000000_nobody')).status, 401);
     const { token: viewer } = await world.tokenOf(['viewer']);
@@ -247,12 +247,12 @@ describe('the life of a minion', () => {
     assert.equal((await failures()).length, before + 1);
   });
 
-  test('beyond so many in a minute a caller gets the same answer, and nobody is told', async () => {
+  test('over the per-minute limit, a caller gets the same response but no event is produced', async () => {
     const { token } = await world.tokenOf(['editor'], 'noisy');
     const most = LIMITS.failedInventoriesPerMinute;
     const before = (await failures()).length;
     const startMs = performance.now();
-    // The limiter gives places back while the requests are sent.
+    // The limiter refills while the requests are being sent.
     const regained = () => Math.floor(((performance.now() - startMs) / 60_000) * most);
     let sent = 0;
     for (; sent < most + 20 + regained(); sent += 1)
@@ -262,7 +262,7 @@ describe('the life of a minion', () => {
       const all = await failures();
       return all.at(-1)?.data.inventory === 'of another caller' ? all : undefined;
     });
-    // A token that comes back while they are sent is one event more.
+    // Each token that the limiter regains in that time allows one more event.
     const count = found.length - before - 1;
     assert.ok(count >= most && count < sent, `${count} of ${sent}`);
     const text = await (
@@ -271,7 +271,7 @@ describe('the life of a minion', () => {
     assert.match(text, /colonnade_api_inventories_failed_total\{[^}]*outcome="suppressed"[^}]*\} [1-9]/u);
   });
 
-  test('an inventory for an unknown master is refused; so is one of somebody without rights for it', async () => {
+  test('rejects an inventory for an unknown master, or from a caller without permission', async () => {
     const count = async () => (await typesOf('/inventories')).length;
     const before = await count();
     const unknown = { master: 'nowhere', minion_id: 'x' };
@@ -313,14 +313,14 @@ describe('a deletion', () => {
     await chmod(file, 0o755);
   };
 
-  test('is not done when nobody can be asked', async () => {
+  test('fails if hook-runner is unreachable', async () => {
     await sendPlain(world.admin, 'POST', '/inventories', { master: 'east', minion_id: 'web-1', ...FACTS });
     await sendPlain(world.admin, 'PUT', url, { collections: [] }, { 'if-none-match': '*' });
     assertProblem(await remove(), 503, 'unavailable');
     assert.equal((await world.admin.send('GET', url)).status, 200);
   });
 
-  test('is refused by a hook, which says why, and done when it has no objection', async () => {
+  test('is refused with a reason if a hook objects, and succeeds otherwise', async () => {
     await hook(
       '[ "$RUDDER_NODE_HOSTNAME $RUDDER_NODE_ROLES" = "web-1.example web,cache" ] || exit 2\necho "web-1 serves traffic" >&2; exit 1',
     );

@@ -3,16 +3,16 @@ import { text } from 'node:stream/consumers';
 import { type CryptoKey, exportJWK, generateKeyPair, type JWK, type JWTPayload, SignJWT } from 'jose';
 import { freePort } from '../../../test/support/free-port.ts';
 
-/** An OpenID Connect issuer on a port of its own: discovery, keys that can be changed, and tokens of any kind. */
+/** An OpenID Connect issuer on its own port, with discovery, changeable keys and arbitrary tokens. */
 export type OidcIssuer = AsyncDisposable & {
   url: string;
-  /** How often each path was asked. */
+  /** The number of requests for each path. */
   asked: Map<string, number>;
-  /** A new key, which signs from now on; those before stay in the set. */
+  /** Adds a key and signs with it from now on. Earlier keys stay in the set. */
   addKey(alg?: string): Promise<string>;
   /** Takes a key out of the published set; it can still sign. */
   withdrawKey(kid: string): void;
-  /** What discovery and the key set answer from now on; undefined: what is right. */
+  /** Overrides the responses for discovery and the key set. Undefined restores the correct ones. */
   answer: { status?: number; body?: string } | undefined;
   sign(claims?: JWTPayload, how?: { kid?: string; header?: object; issuer?: string }): Promise<string>;
   stop(): Promise<void>;
@@ -62,7 +62,7 @@ export async function startOidcIssuer(audience: string): Promise<OidcIssuer> {
           authorization_endpoint: `${issuer.url}/auth`,
           token_endpoint: `${issuer.url}/token`,
         };
-        // The code of a sign-in is its ID token, so a test decides what the issuer answers.
+        // The authorization code is the ID token itself, so each test controls what the issuer returns.
         const id_token = new URLSearchParams(await text(request)).get('code');
         const tokens = { id_token, access_token: 'unused', token_type: 'Bearer' };
         const right = JSON.stringify({ '/jwks': jwks, '/token': tokens }[path] ?? discovery);

@@ -20,7 +20,7 @@ const ROLES = [
 const nowS = () => Math.floor(Date.now() / 1000);
 const base64 = (data: unknown) => Buffer.from(JSON.stringify(data)).toString('base64url');
 
-describe('bearer tokens of an OpenID Connect issuer', () => {
+describe('bearer tokens from an OpenID Connect issuer', () => {
   let world: ApiWorld;
   let issuer: OidcIssuer;
   let dir: Awaited<ReturnType<typeof tempDir>>;
@@ -56,7 +56,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     assert.match(String(plain(answer).detail), why);
   };
 
-  test('groups become roles, and the user is who the token says', async () => {
+  test("groups map to roles, and the user is the token's subject", async () => {
     const olga = client(await tokenOf(['staff', 'web', 'unheard-of']));
     const me = plain(await olga.send('GET', '/whoami'));
     assert.deepEqual(
@@ -78,7 +78,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     assert.equal(plain(await sendPlain(olga, 'POST', '/pillars', mine)).created_by, 'olga');
   });
 
-  test('who is in no group that is written down may do nothing', async () => {
+  test('a user in no configured group can do nothing', async () => {
     for (const claims of [
       {},
       { realm: 'staff' },
@@ -91,7 +91,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     }
   });
 
-  test('another audience, issuer or time, and missing claims, are refused', async () => {
+  test('rejects a wrong audience, issuer or time, and missing claims', async () => {
     await refused(await tokenOf(['admins'], { aud: 'another' }), /"aud"/u);
     await refused(await tokenOf(['admins'], { aud: undefined as never }), /"aud"/u);
     await refused(await issuer.sign({ sub: 'o' }, { issuer: 'https://evil.example' }), /"iss"/u);
@@ -139,7 +139,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     );
   });
 
-  test('a token is accepted 62 minutes after its issue, unless a lower age is set', async () => {
+  test('a token is accepted 62 minutes after it was issued, unless a lower maximum age is set', async () => {
     const token = await tokenOf(['staff'], { iat: nowS() - 62 * 60, exp: nowS() + 13 * 60 });
     assert.equal((await client(token).send('GET', '/whoami')).status, 200);
     const strict = await world.startApi({ OIDC_MAX_TOKEN_AGE_S: '600' });
@@ -151,7 +151,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     assert.equal((await client(await tokenOf(['staff'], skewed)).send('GET', '/whoami')).status, 200);
   });
 
-  test('no algorithm, another one, and a public key taken for a shared secret are refused', async () => {
+  test('rejects a missing or unexpected algorithm, and a public key used as a shared secret', async () => {
     const claims = { iss: issuer.url, aud: AUDIENCE, sub: 'o', iat: nowS(), exp: nowS() + 60 };
     for (const alg of ['none', 'None', 'NONE']) {
       await refused(`${base64({ alg })}.${base64(claims)}.`, /algorithm|supported|well formed/u);
@@ -169,7 +169,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     issuer.withdrawKey(es);
   });
 
-  test('a changed token, and a key that came in its header, are refused', async () => {
+  test('rejects a tampered token, and a key supplied in the token header', async () => {
     const [head, body, signature] = (await tokenOf(['staff'])).split('.') as [string, string, string];
     const claims = JSON.parse(Buffer.from(body, 'base64url').toString());
     const forged = base64({ ...claims, realm: { groups: ['admins'] } });
@@ -193,7 +193,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     assert.equal(other.asked.get('/jwks'), 1, 'a token says where its keys are, and nobody looks there');
   });
 
-  test('an unknown key is looked for, but not once for every token that claims one', async () => {
+  test('an unknown key ID triggers a key fetch, but not for every token', async () => {
     const asked = () => issuer.asked.get('/jwks') ?? 0;
     const first = asked();
     for (let i = 0; i < 40; i += 1) {
@@ -240,7 +240,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     }
   });
 
-  test('what needs a grant needs an API token, and the answer says so', async () => {
+  test('operations that need a grant require an API token, and the error says so', async () => {
     const olga = client(await tokenOf(['admins']));
     const secret = { tgt_type: 'root', name: 'oidc_secret', value: 's', is_secret: true };
     const made = await sendPlain(olga, 'POST', '/pillars', secret);
@@ -258,7 +258,7 @@ describe('bearer tokens of an OpenID Connect issuer', () => {
     assertProblem(await olga.send('DELETE', `/tokens/${bootstrap}`), 403, 'forbidden');
   });
 
-  test('an issuer that is away, or lies, stops its own tokens only, and is asked again', async () => {
+  test('an issuer that is down or misbehaving affects only its own tokens, and is retried', async () => {
     const own = await world.startApi();
     const at = (one: string) => createApiClient(own.url, one).send('GET', '/whoami');
     const token = await tokenOf(['staff']);
@@ -284,7 +284,7 @@ async function untilOk(asker: ApiClient): Promise<void> {
   assert.equal(status, 200);
 }
 
-/** The token with another kid in its header; its signature is then wrong too. */
+/** Replaces the kid in a token's header, which also invalidates its signature. */
 function withKid(token: string, kid: string): string {
   const [, body, signature] = token.split('.');
   return `${base64({ alg: 'RS256', kid })}.${body}.${signature}`;

@@ -22,7 +22,7 @@ import { type ExampleRunner, startExampleRunner } from './example-runner.ts';
 import { exampleSteps, type Step } from './examples.ts';
 import { plain, sendPlain } from './support.ts';
 
-test('the document in the repository is that of the code, and every operation has its one route', async () => {
+test('the committed document matches the code, and every operation has exactly one route', async () => {
   const file = new URL('../openapi.generated.json', import.meta.url);
   const now = `${JSON.stringify(buildOpenApi(), undefined, 2)}\n`;
   assert.equal(await readFile(file, 'utf8'), now, 'run: node scripts/write-openapi.ts');
@@ -53,7 +53,7 @@ test('response schemas are open to new fields and values, and request bodies are
   assert.match(JSON.stringify(PATHS['/pillars']?.post?.requestBody), /"additionalProperties":false/u);
 });
 
-test('a new pillar links to its change, which requires If-Match', () => {
+test('a new pillar links to its update operation, which requires If-Match', () => {
   assert.deepEqual(PATHS['/pillars']?.post?.responses[201]?.links?.putPillarsPid?.parameters, {
     'path.pid': '$response.body#/pid',
     'header.If-Match': '$response.header.ETag',
@@ -65,7 +65,7 @@ test('a new pillar links to its change, which requires If-Match', () => {
   assert.ok(!required.includes('POST /pillars/:pid/restore'), 'a deleted pillar has no ETag');
 });
 
-test('If-Match takes the ETag of a record that can be read, at the beginning of the operation’s path', () => {
+test('If-Match takes the ETag of a readable record whose path is a prefix of the operation’s', () => {
   const all: readonly Operation[] = OPERATIONS;
   const tagged = all.filter(({ ifMatch }) => ifMatch !== undefined);
   assert.ok(tagged.length > 20);
@@ -76,7 +76,7 @@ test('If-Match takes the ETag of a record that can be read, at the beginning of 
   }
 });
 
-test('each event of /changes has a shape', () => {
+test('each /changes event has a schema', () => {
   type Item = { properties: { event: { const: string }; data: { contentSchema: { required?: string[] } } } };
   const stream = PATHS['/changes']?.get?.responses[200]?.content?.['text/event-stream'];
   const { oneOf } = (stream as { 'x-oai-itemSchema': { oneOf: Item[] } })['x-oai-itemSchema'];
@@ -89,7 +89,7 @@ test('each event of /changes has a shape', () => {
   });
 });
 
-describe('the document, served', () => {
+describe('the served document', () => {
   let stack: TestStack;
   const owned = new AsyncDisposableStack();
   let examples: ExampleRunner;
@@ -175,13 +175,13 @@ describe('the document, served', () => {
     }
   });
 
-  test('a wrong method or path is answered with the right one', async () => {
+  test('the error for a wrong method or path suggests the right one', async () => {
     assert.equal((await stack.api.send('PATCH', '/pillars/list')).headers.get('allow'), 'POST');
     await assert.rejects(stack.api.call('GET', '/masters/'), /404 .* the list is GET \/masters$/u);
     await assert.rejects(stack.api.call('GET', '/nothing'), /404 .*\/docs/u);
   });
 
-  test('the document and its page are open to all, from here only, and nothing else is', async () => {
+  test('the document and its page are public and self-hosted, and nothing else is exposed', async () => {
     const get = (url: string) => fetch(new URL(url, stack.stack.api.url));
     const document = await get('/openapi.json');
     assert.deepEqual(await document.json(), JSON.parse(JSON.stringify(buildOpenApi())));

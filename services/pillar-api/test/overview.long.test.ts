@@ -88,7 +88,7 @@ test('the impact of each pillar agrees with what the merger explains for every m
   }
 });
 
-test('layers have their value and user, now and in the past, and an overridden secret stays masked', async () => {
+test('current and past layers include their value and user, and an overridden secret stays masked', async () => {
   const { clock } = await explain('a');
   const { api } = await tokenOf({ sub: 'deploy', roles: ['editor'] });
   await writeEstate(api).update(pids[0] ?? '', 'later');
@@ -101,7 +101,7 @@ test('layers have their value and user, now and in the past, and an overridden s
   assert.equal((await layers(''))?.at(-1), 'undefined undefined');
 });
 
-test('changes of a minion and versions of a pillar come newest first, with deletions', async () => {
+test("a minion's changes and a pillar's versions are listed newest first, including deletions", async () => {
   const { pid } = await write.pillar(ROOT, 'port', 1n);
   const { created_at: since } = await get<{ created_at: string }>(`/pillars/${pid}`);
   await write.update(pid, 2n);
@@ -119,7 +119,7 @@ test('changes of a minion and versions of a pillar come newest first, with delet
   );
 });
 
-test('the audit is searched by user, kind, object and time', async () => {
+test('the audit log can be searched by user, kind, object and time', async () => {
   const { api } = await tokenOf({ sub: 'audited', roles: ['editor', 'secret-reader'] });
   const { pid } = await writeEstate(api).pillar(ROOT, 'pin', 'hidden', true);
   await api.call('POST', `/pillars/${pid}/reveal`);
@@ -138,7 +138,7 @@ test('the audit is searched by user, kind, object and time', async () => {
   assertProblem(await world.api.send('GET', `/audit?cursor=${cursor}`), 422, 'unprocessable');
 });
 
-test('health shows the ends of other tokens only to an admin', async () => {
+test("health shows the expiration of other users' tokens only to an admin", async () => {
   const { id } = await tokenOf({ sub: 'ending', roles: ['viewer'], expires_in_s: 30 * 86_400 });
   const { api } = await tokenOf({ sub: 'other', roles: ['viewer'], expires_in_s: 3600 });
   const reports = await Promise.all([get<HealthReport>('/health'), get<HealthReport>('/health', api)]);

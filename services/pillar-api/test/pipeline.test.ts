@@ -91,7 +91,7 @@ const byId = (id: string) => ({ field: 'minion_id', op: 'eq', value: id });
 const protect = async (collection: string) =>
   ok(await send('PUT', `/protections/${collection}`, { collection, approvers: ['lead'] }, world.admin, NEW));
 
-/** The data of a minion's events of one type, once there are that many. */
+/** Waits for `count` events of one type for a minion, and returns their data. */
 function eventsOf(id: string, type: string, count: number): Promise<Row[]> {
   return waitFor(`${type} of ${id}`, async () => {
     const all = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
@@ -100,7 +100,7 @@ function eventsOf(id: string, type: string, count: number): Promise<Row[]> {
   });
 }
 
-/** The types of one commit's events, in their order, once there are that many. */
+/** Waits for `count` events from one commit, and returns their types in order. */
 function typesAt(clock: unknown, count: number): Promise<string[]> {
   return waitFor(`the events of the clock ${clock}`, async () => {
     const all = (await readStream(world.bus, EVENTS_STREAM)).map(({ data }) => JSON.parse(String(data)));
@@ -111,7 +111,7 @@ function typesAt(clock: unknown, count: number): Promise<string[]> {
   });
 }
 
-/** Gives a function that plans or applies the files of a new repository, which owns one collection. */
+/** Creates a repository that owns one collection, and returns a function that plans or applies its files. */
 async function addRepository(id: string) {
   const { clock: seen } = ok(await send('POST', '/repositories', { id, owns: [{ kind: 'collection', id }] }));
   return (step: 'plan' | 'apply', records: readonly object[]) => {
@@ -120,10 +120,10 @@ async function addRepository(id: string) {
   };
 }
 
-test('random changes by random roles do what the model says, and leave no trace when refused', () =>
+test('random changes by random roles match the model, and leave no trace when rejected', () =>
   checkRandomChanges(world, ['east', 'west'], hookRuns));
 
-describe('an editor cannot give a secret a new place', () => {
+describe('an editor cannot relocate a secret', () => {
   before(async () => {
     await addCollection('banners');
     await addPillar('banners', 'shared/main', { value: 'hunter2', is_secret: true });
@@ -189,7 +189,7 @@ describe('an editor cannot give a secret a new place', () => {
     assertDenied(await edit(motd, { '!secret-ref': 'app_sql' }, narrow), /shared\/main/u);
   });
 
-  test('with the right to reveal its target in only some scopes', async () => {
+  test('with permission to reveal its target in only some scopes', async () => {
     const reader = { role: 'secret-reader', name_prefixes: ['shared/'] };
     const pillar = await addPillar('banners', 'app_link', { value: 'none' });
     const writer = { role: 'editor', collections: ['banners'] };
@@ -245,7 +245,7 @@ describe('narrow roles', () => {
     narrow = await world.scoped([{ role: 'editor', collections: ['db'], name_prefixes: ['app_'] }]);
   });
 
-  test('forcing a merge to fail needs the right to write all names of the scope', async () => {
+  test('forcing a merge to fail needs permission to write every name in the scope', async () => {
     const body = { ...inCollection('db'), name: 'app_x', outline: { '!ref': 'backup:nokey' } };
     assertDenied(await send('POST', '/pillars?force=true', body, narrow), /all names of this scope/u);
     ok(await send('POST', '/pillars?force=true', { ...body, name: 'app_y', outline: 1 }, narrow));
@@ -263,7 +263,7 @@ describe('narrow roles', () => {
     assert.equal(plain(applied).reason, 'breaks_references');
   });
 
-  test('moving a minion to another master needs the right on its collections', async () => {
+  test('moving a minion to another master needs permission on its collections', async () => {
     await addMinion('db-2', ['db']);
     const ofMinions = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
     assertDenied(await send('POST', `${urlOf('db-2')}/move`, { master: 'west' }, ofMinions), /minion:write/u);
@@ -304,7 +304,7 @@ describe('narrow roles', () => {
     ok(await send('PUT', urlOf('many-1'), { collections: ['many'] }));
   });
 
-  test('setting a rule needs the right to write all minions, and a restore the right on its names', async () => {
+  test('setting a rule needs permission to write all minions, and a restore needs permission on its names', async () => {
     const ofDb = await world.scoped([{ role: 'editor', collections: ['db'] }]);
     assertDenied(await send('PUT', '/collections/db/rule', byId('many-1'), ofDb), /minion:write/u);
     const control = await addPillar('db', 'master_tops', { value: {} });
@@ -346,8 +346,8 @@ describe('narrow roles', () => {
   });
 });
 
-describe('memberships by rule', () => {
-  test('a rule commits together with its members, also with more than one batch holds', async () => {
+describe('rule-based memberships', () => {
+  test('a rule commits together with its members, even if they exceed one batch', async () => {
     await addCollection('fleet');
     const ids = Array.from({ length: 201 }, (_, i) => `fleet-${i}`);
     const minions = ids.map((id) => ({ kind: 'minion', master: 'west', id }));
@@ -364,7 +364,7 @@ describe('memberships by rule', () => {
     assert.deepEqual(ok(await send('GET', '/minions?collection=fleet')).items, []);
   });
 
-  test('a running process finishes the rule that another one stored before it died', async () => {
+  test('a running process finishes a rule that another process stored before it died', async () => {
     await addCollection('late');
     await addMinion('late-1');
     await using store = await openSqliteStore({ path: world.storePath });
@@ -376,7 +376,7 @@ describe('memberships by rule', () => {
     ]);
   });
 
-  test('the event of a changed minion names them, after a write and after an import', async () => {
+  test("are listed in a changed minion's event, after both a write and an import", async () => {
     for (const id of ['ruled', 'named']) await addCollection(id);
     ok(await send('PUT', '/collections/ruled/rule', byId('both-1')));
     await addMinion('both-1');
@@ -386,7 +386,7 @@ describe('memberships by rule', () => {
     assert.deepEqual(told, [['ruled', 'named'], ['ruled']]);
   });
 
-  test('a moved minion keeps those that depend on its facts, in the same write', async () => {
+  test('are kept in the same write when a minion moves, if they depend on its facts', async () => {
     await addCollection('edge');
     ok(await send('PUT', '/collections/edge/rule', { field: 'roles', op: 'eq', value: 'edge' }));
     await addMinion('edge-1');
@@ -397,7 +397,7 @@ describe('memberships by rule', () => {
   });
 });
 
-describe('records are checked at every door', () => {
+describe('records are validated at every entry point', () => {
   test('a pillar that is renamed to a directive must fit its technique', async () => {
     const create = async (name: string, value: object) =>
       ok(await send('POST', '/pillars', { tgt_type: 'root', name, value }));
@@ -454,8 +454,8 @@ describe('records are checked at every door', () => {
   });
 });
 
-describe('the table of doors matches what the API refuses', () => {
-  /** For each check, a pillar that is faulty for any minion with it, and how the refusal reads. */
+describe('the table of entry points matches what the API rejects', () => {
+  /** For each check, a pillar that is invalid for any minion that gets it, and the expected error. */
   const FAULTS: Record<Check, { outline: unknown; refusal: RegExp }> = {
     references: { outline: { '!ref': 'nowhere' }, refusal: /would break references/u },
     schemas: { outline: 'text', refusal: /must be integer/u },
@@ -480,7 +480,7 @@ describe('the table of doors matches what the API refuses', () => {
       }
       return answer;
     };
-  /** Each ends with a change through its door that gives the faulty pillar to a minion. */
+  /** Each scenario ends with a change through its entry point that gives the invalid pillar to a minion. */
   const WAYS: Partial<Record<Door, (scene: Scene) => Promise<Row>>> = {
     pillar: inTurn(join, write),
     git: inTurn(join, async ({ id, outline: form }) =>
@@ -489,7 +489,7 @@ describe('the table of doors matches what the API refuses', () => {
         { kind: 'pillar', scope: { kind: 'collection', id }, name: id, form, hidden: false },
       ]),
     ),
-    // The minion joins only by the rule that the same file brings.
+    // The minion joins only through the rule in the same file.
     import: ({ id, outline }) =>
       sendLines('/import', [
         { kind: 'collection', id, name: id, rule: byId(id) },
@@ -538,7 +538,7 @@ describe('under a protection', () => {
     assert.equal((await run('apply', [])).code, 'unprocessable');
   });
 
-  test('the hooks are asked about a deletion only once it may proceed', async () => {
+  test('deletion hooks run only once the deletion is allowed to proceed', async () => {
     await addCollection('prod');
     await addMinion('prod-1', ['prod']);
     await protect('prod');

@@ -17,8 +17,8 @@ const PLAIN = 'plain as day';
 const SECRET = 'correct horse battery staple';
 const root = { tgt_type: 'root' } as const;
 
-/** The merger here only repeats what it is asked: what it makes of it is tested beside it, and together in test/e2e. */
-describe('what a preview asks of a merger', () => {
+/** This merger only echoes its requests. The real one has its own tests, and test/e2e covers both together. */
+describe("a preview's request to a merger", () => {
   let world: ApiWorld;
   const asked: Record<string, unknown>[] = [];
 
@@ -49,7 +49,7 @@ describe('what a preview asks of a merger', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  test('values stay with the API, and no secret is in the answer or on record', async () => {
+  test('values are not sent, and no secret appears in the response or the audit log', async () => {
     const changes = [
       set('open', { value: [PLAIN] }),
       set('password', { value: SECRET, is_secret: true }),
@@ -94,7 +94,7 @@ describe('what a preview asks of a merger', () => {
     assert.ok(!stored.join().includes('horse'));
   });
 
-  test('what could not be written is refused, with its place', async () => {
+  test('a change that could not be written is rejected, with its position', async () => {
     const before = asked.length;
     const many = Array.from({ length: 201 }, (_, i) => set(`n${i}`, { value: 1 }));
     const refused = [
@@ -119,7 +119,7 @@ describe('what a preview asks of a merger', () => {
     assert.equal(asked.length, before, 'no merger was asked');
   });
 
-  test('scopes too large to be told of as they were are refused with what to ask instead', async () => {
+  test('past scopes that are too large are rejected with a suggested alternative', async () => {
     const answer = await preview({ at: 1, values: 'omit' });
     assertProblem(answer, 422, 'unprocessable', 'at');
     assert.match(
@@ -131,7 +131,7 @@ describe('what a preview asks of a merger', () => {
     }
   });
 
-  test('a moved collection reaches the merger with its new parent, and stays where it is', async () => {
+  test('a moved collection is sent with its new parent, but is not actually moved', async () => {
     for (const [id, parent_id] of [['web'], ['shop', 'web'], ['db']])
       await sendPlain(world.admin, 'POST', '/collections', { id, name: id, parent_id: parent_id ?? null });
     await sendPlain(
@@ -162,7 +162,7 @@ describe('what a preview asks of a merger', () => {
     assertProblem(await move('shop', 'db', { at: 1 }), 422, 'unprocessable', 'moved');
   });
 
-  test('roles for a part of the estate do not preview a whole pillar', async () => {
+  test('scoped roles cannot preview a whole pillar', async () => {
     const scoped = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
     const body = { master: 'm1', minion_id: 'web-1' };
     assertProblem(await sendPlain(scoped, 'POST', '/explain/preview', body), 403, 'forbidden');

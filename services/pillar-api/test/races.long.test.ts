@@ -46,9 +46,9 @@ async function raceForTargets(world: ApiWorld, otherUrl: string): Promise<void> 
   }
 }
 
-const ONE_WINS = 'of a new reference or schema and a write that would break it, exactly one wins';
+const ONE_WINS = 'when a new reference or schema races with a write that would break it, exactly one wins';
 
-describe('two at once', () => {
+describe('concurrent requests', () => {
   let world: ApiWorld;
   let ann: ApiClient;
   let bob: ApiClient;
@@ -72,7 +72,7 @@ describe('two at once', () => {
   const namesakes = async (name: string) =>
     (plain(await sendPlain(ann, 'POST', '/pillars/list', { name })) as { items: unknown[] }).items.length;
 
-  test(`two editors who read the same state ${ROUNDS} times: one wins each time, the other is told`, async () => {
+  test(`two editors race from the same state ${ROUNDS} times, and each time one wins and the other gets an error`, async () => {
     const made = await create(ann, 'contended');
     const url = `/pillars/${plain(made).pid}`;
     let etag = etagOfAnswer(made);
@@ -97,7 +97,7 @@ describe('two at once', () => {
     assert.equal(versions, ROUNDS + 1, 'no update was lost, and none came twice');
   });
 
-  test("two admins who delete each other's token: one stays, and can still make another", async () => {
+  test("when two admins delete each other's token, one remains and can still create another", async () => {
     for (let round = 0; round < 10; round += 1) {
       const [one, two] = [await world.tokenOf(['admin'], 'one'), await world.tokenOf(['admin'], 'two')];
       const [first, second] = [
@@ -118,7 +118,7 @@ describe('two at once', () => {
     }
   });
 
-  test('a deletion and a change of one state: one of them happens', async () => {
+  test('when a deletion races with an update, exactly one succeeds', async () => {
     for (let round = 0; round < 20; round += 1) {
       const made = await create(ann, `doomed-${round}`);
       const url = `/pillars/${plain(made).pid}`;
@@ -132,7 +132,7 @@ describe('two at once', () => {
     }
   });
 
-  test('twenty who make the same pillar make it once', async () => {
+  test('twenty concurrent requests for the same pillar create it once', async () => {
     const answers = await Promise.all(
       Array.from({ length: 20 }, (_, i) => create(i % 2 === 0 ? ann : bob, 'unique')),
     );
@@ -142,7 +142,7 @@ describe('two at once', () => {
     assert.equal(await namesakes('unique'), 1);
   });
 
-  test('the same Idempotency-Key gets the same answer, also after the pillar was changed and deleted', async () => {
+  test('the same Idempotency-Key gets the same response, even after the pillar is changed and deleted', async () => {
     const headers = { 'idempotency-key': 'key-1' };
     const first = await create(ann, 'idem', headers);
     assert.deepEqual([first.status, first.headers.get('idempotent-replayed')], [201, null]);
@@ -159,7 +159,7 @@ describe('two at once', () => {
     assert.equal(await namesakes('idem'), 0);
   });
 
-  test('a key is bound to its body, and to user and route', async () => {
+  test('a key is bound to its body, user and route', async () => {
     const headers = { 'idempotency-key': 'key-2' };
     assert.equal((await create(ann, 'bound', headers)).status, 201);
     assertProblem(await create(ann, 'bound-2', headers), 422, 'idempotency_mismatch', 'Idempotency-Key');
@@ -188,7 +188,7 @@ describe('two at once', () => {
     assert.equal(await namesakes('retried'), 1);
   });
 
-  test('a request under way keeps its key busy', async () => {
+  test('a request in flight keeps its key busy', async () => {
     const headers = { 'idempotency-key': 'key-5' };
     await world.kms.kill('SIGSTOP');
     // The request that arrives first waits for crypto-kms.
@@ -201,7 +201,7 @@ describe('two at once', () => {
     assert.deepEqual((await Promise.all(both)).map(({ status }) => status).sort(), [201, 409]);
   });
 
-  test('what is kept for a key holds no value', async () => {
+  test('the stored response for a key contains no value', async () => {
     const canary = 'canary-of-idempotency';
     const body = { tgt_type: 'root', name: 'kept', value: canary };
     assert.equal(

@@ -3,13 +3,13 @@ import { after, before, describe, test } from 'node:test';
 import type { ApiClient } from '@colonnade/embedded';
 import { type ApiWorld, assertProblem, auditRecords, plain, sendPlain, startWorld } from './support.ts';
 
-/** Master `m1` has these, with their collections; `m2` has one that is called like one of them. */
+/** The minions of master `m1`, with their collections. `m2` has a minion with the same ID as one of them. */
 const MINIONS: Readonly<Record<string, readonly string[]>> = {
   'db-1': [],
   'web-1': ['web'],
   'web-2': ['web', 'shop'],
   'shop-1': ['eu'],
-  // Before and behind it, as UTF-16 and as UTF-8 have it.
+  // These two IDs sort in opposite orders in UTF-16 and UTF-8.
   '\u{ff5e}': ['web'],
   '\u{1f600}': [],
 };
@@ -31,7 +31,7 @@ describe('the minions a pillar reaches', () => {
       { collections },
       { 'if-none-match': '*' },
     );
-  /** All pages, as `master/minion` or `master/minion via collection`. */
+  /** Reads all pages, formatting each row as `master/minion` or `master/minion via collection`. */
   const reach = async (pid: string, limit = 500, client: ApiClient = world.admin) => {
     const found: string[] = [];
     let cursor: unknown;
@@ -62,7 +62,7 @@ describe('the minions a pillar reaches', () => {
   });
   after(() => world[Symbol.asyncDispose]());
 
-  test('minions of all masters are found by a part of the id, by callers who may see them', async () => {
+  test('a partial ID finds minions on all masters, if the caller may see them', async () => {
     const found = async (query: string, client = world.admin) => {
       const { items } = plain(await client.call('GET', `/minions?${query}`));
       return (items as { master: string; id: string }[]).map(({ master, id }) => `${master}/${id}`);
@@ -73,7 +73,7 @@ describe('the minions a pillar reaches', () => {
     assertProblem(await world.admin.send('GET', '/minions?master=m9'), 404, 'not_found');
   });
 
-  test('of the root all, of a minion itself, of a template none', async () => {
+  test("a root pillar reaches all minions, a minion's pillar only that minion, and a template's none", async () => {
     const root = await make({ tgt_type: 'root' });
     const all = ['db-1', 'shop-1', 'web-1', 'web-2', '\u{ff5e}', '\u{1f600}'].map((id) => `m1/${id}`);
     assert.deepEqual(await reach(root), [...all, 'm2/web-1']);
@@ -85,7 +85,7 @@ describe('the minions a pillar reaches', () => {
     assertProblem(await world.admin.send('GET', `/pillars/${root}/reach?limit=501`), 422, 'unprocessable');
   });
 
-  test('of a collection its members and those of all below, each once, in pages of any size', async () => {
+  test("a collection's pillar reaches its members and its descendants' members once each, at any page size", async () => {
     const of = (id: string) => make({ tgt_type: 'collection', collection_id: id });
     const eu = await of('eu');
     const expected = ['m1/shop-1 via eu', 'm1/web-1 via web', 'm1/web-2 via shop', 'm1/\u{ff5e} via web'];
@@ -94,7 +94,7 @@ describe('the minions a pillar reaches', () => {
     assert.deepEqual(await reach(await of('us')), ['m2/web-1 via us']);
   });
 
-  test('of a task those it names and the members of its collections, while it is live', async () => {
+  test("a live task's pillar reaches the minions it names and the members of its collections", async () => {
     const named = ['\u{1f600}', 'web-2', 'db-1'].map((minion_id) => ({ master: 'm1', minion_id }));
     const task = await send('POST', '/tasks', {
       tpl_id: 'tpl',
@@ -113,7 +113,7 @@ describe('the minions a pillar reaches', () => {
     assert.deepEqual(await reach(pid), []);
   });
 
-  test('roles for a part of the estate see the minions in it, of pillars in it', async () => {
+  test('scoped roles see only the minions and pillars in their scope', async () => {
     const pid = await make({ tgt_type: 'collection', collection_id: 'web', name: 'scoped' });
     const inWeb = { role: 'viewer', collections: ['web'] };
     assert.deepEqual(

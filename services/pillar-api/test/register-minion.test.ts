@@ -6,7 +6,7 @@ import { toPlain } from '@colonnade/value';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, auditRecords, plain, readStream, sendPlain, startWorld } from './support.ts';
 
-describe('a merger registers a minion it meets', () => {
+describe('a merger registers a new minion', () => {
   let world: ApiWorld;
   let merger: Bus;
   const tokens = new Map<string, { token: string; jti: string }>();
@@ -39,7 +39,7 @@ describe('a merger registers a minion it meets', () => {
   const exists = async (master: string, id: string) =>
     (await world.admin.send('GET', `/masters/${master}/minions/${id}`)).status === 200;
 
-  test('once, however often and by however many at the same time it is asked', async () => {
+  test('only once, despite repeated and concurrent requests', async () => {
     await Promise.all(Array.from({ length: 10 }, () => register('open', 'new-1')));
     await register('open', 'new-1');
     const got = plain(await world.admin.send('GET', '/masters/open/minions/new-1'));
@@ -54,7 +54,7 @@ describe('a merger registers a minion it meets', () => {
     assert.equal((await about()).length, 1);
   });
 
-  test('as a member of the collections whose rule its id satisfies, from the moment it is there', async () => {
+  test('as a member of the collections whose rule matches its ID, from the start', async () => {
     await sendPlain(world.admin, 'POST', '/collections', { id: 'web', name: 'web' });
     const etag = (await world.admin.send('GET', '/collections/web')).headers.get('etag') ?? '';
     const rule = { field: 'minion_id', op: 'glob', pattern: 'web-*' };
@@ -74,7 +74,7 @@ describe('a merger registers a minion it meets', () => {
       ]),
       [['web-1', ['web']]],
     );
-    // No second event: there was no moment without the membership.
+    // There is no second event, because the minion never existed without the membership.
     const told = await waitFor('the events', async () => {
       const events = (await readStream(world.bus, 'EVENTS')).map(({ data }) => decode(zCloudEvent, data));
       const about = (id: string) => events.filter(({ subject }) => subject === `/masters/open/minions/${id}`);
@@ -86,7 +86,7 @@ describe('a merger registers a minion it meets', () => {
     );
   });
 
-  test('on record before it happens and before it is answered, and not at all without a record', async () => {
+  test('with audit records before the change and before the response, and never without them', async () => {
     await register('open', 'recorded');
     await register('open', 'recorded');
     const records = (await auditRecords(world.bus)).filter((r) => r.objectRef?.name === 'recorded');
@@ -110,7 +110,7 @@ describe('a merger registers a minion it meets', () => {
     assert.ok(!(await exists('open', 'unrecorded')));
   });
 
-  test('not for a master that takes only registered ones, nor for one that does not exist', async () => {
+  test('but not for a master that refuses unregistered minions or does not exist', async () => {
     await rejects(register('closed', 'new'), 'unknown_minion');
     assert.ok(!(await exists('closed', 'new')));
     await rejects(register('nowhere', 'new', tokens.get('open')?.token), 'unknown_master');
@@ -125,7 +125,7 @@ describe('a merger registers a minion it meets', () => {
     await register('closed', 'known');
   });
 
-  test('not with the token of another master, a forged, broken or revoked one', async () => {
+  test("but not with another master's token, or a forged, malformed or revoked one", async () => {
     const good = tokens.get('open')?.token ?? '';
     const [head, body, signature] = good.split('.');
     await rejects(register('open', 'forged', tokens.get('closed')?.token), 'unauthorized');
@@ -145,7 +145,7 @@ describe('a merger registers a minion it meets', () => {
     assert.ok(!(await exists('open', 'revoked')));
   });
 
-  test('not without bound: neither many nor fast, and its neighbours go on', async () => {
+  test('within count and rate limits that do not affect other masters', async () => {
     await using own = await startWorld({ env: { MINIONS_PER_MASTER: '3', MINIONS_PER_MINUTE: '5' } });
     const [first, second] = await Promise.all(
       ['m1', 'm2'].map(async (id) => {
@@ -171,7 +171,7 @@ describe('a merger registers a minion it meets', () => {
     assert.equal((listed.items as unknown[]).length, 4);
   });
 
-  test('bad input gets its code in the micro error headers', async () => {
+  test('and reports bad input in the NATS micro error headers', async () => {
     const connection = await world.bus.raw('pillar-merger');
     const ask = async (text: string | Uint8Array) => {
       const answer = await connection.request(estateRegisterMinion.subject, text, { timeout: 5000 });

@@ -20,7 +20,7 @@ type RelayBus = Pick<Bus, 'publishDurable' | 'publishTogether' | 'isConnected'>;
 
 const RELAY_LEASE = 'outbox-relay';
 
-/** Every event in the stream: `[clock, index]`, in the order of the stream. Asserts that no id is there twice. */
+/** Returns every event as `[clock, index]` in stream order, and asserts that no ID appears twice. */
 async function published(bus: RealBus): Promise<[number, number][]> {
   const events = (await readStream(bus, EVENTS_STREAM)).map((m) => decode(zCloudEvent, m.data));
   assert.equal(new Set(events.map((e) => e.id)).size, events.length, 'an event is there twice');
@@ -80,7 +80,7 @@ describe('the relay', () => {
     return { started, told };
   }
 
-  /** One write with so many events. */
+  /** Builds one write with `count` events. */
   function writeOf(count: number) {
     const events = Array.from({ length: count }, (_, i) => ({
       type: 'pillar.updated',
@@ -100,10 +100,10 @@ describe('the relay', () => {
       'all events',
       async () => (await store.readOutbox(1)).length === 0 && (await published(bus)).length === expected,
     );
-  /** Those of the store of this test. */
+  /** Returns only the events from this test's store. */
   const own = async (from: number) => (await published(bus)).slice(from);
 
-  test('publishes in the order of the clock, each event once, and empties the outbox', async () => {
+  test('publishes each event once in clock order, and empties the outbox', async () => {
     const from = expected;
     const { started, told } = await relay();
     for (let i = 0; i < 120; i += 1) {
@@ -115,7 +115,7 @@ describe('the relay', () => {
     assert.equal(told.duplicates, 0);
   });
 
-  test('publishes what is there before it stops', async () => {
+  test('publishes pending events before it stops', async () => {
     const from = expected;
     const { started } = await relay();
     await write(1);
@@ -128,7 +128,7 @@ describe('the relay', () => {
     assert.equal((await own(from)).length, 151);
   });
 
-  test('of four relays on one store one publishes; when it stops another goes on', async () => {
+  test('only one of four relays on a store publishes, and another takes over when it stops', async () => {
     const from = expected;
     const relays = await Promise.all([relay(), relay(), relay(), relay()]);
     for (let i = 0; i < 60; i += 1) await write(2);
@@ -148,7 +148,7 @@ describe('the relay', () => {
     assert.equal(new Set(fences).size, fences.length, 'a fence was given twice');
   });
 
-  test('an acknowledgement that is lost leads to the same message again, which the stream drops', async () => {
+  test('a lost acknowledgement causes a duplicate message, which the stream drops', async () => {
     const from = expected;
     const api = await bus.as('pillar-api');
     let lost = 0;
@@ -170,7 +170,7 @@ describe('the relay', () => {
     assert.deepEqual([told.duplicates, told.failures.length], [3, 3]);
   });
 
-  test('a long run of writes shares rounds', async () => {
+  test('a long run of writes is published in shared rounds', async () => {
     const startedMs = performance.now();
     let rounds = 0;
     // Each round finds one more event.
@@ -188,7 +188,7 @@ describe('the relay', () => {
     assert.ok(rounds <= allowed, `${rounds} rounds`);
   });
 
-  test('many events go as one batch', async () => {
+  test('many events are sent as one batch', async () => {
     const from = expected;
     await write(40);
     const { told } = await relay({ publishDurable: () => assert.fail('published singly') });
@@ -197,7 +197,7 @@ describe('the relay', () => {
     assert.deepEqual([told.relayed, told.failures], [40, []]);
   });
 
-  test('after a batch whose acknowledgement is lost, the stream drops its events', async () => {
+  test("after a batch's acknowledgement is lost, the stream drops the repeated events", async () => {
     const api = await bus.as('pillar-api');
     await write(20);
     const { told } = await relay({
@@ -207,7 +207,7 @@ describe('the relay', () => {
     assert.equal(told.duplicates, 20);
   });
 
-  test('a batch that begins with events which the stream has goes singly', async () => {
+  test('a batch that begins with already stored events is sent one event at a time', async () => {
     const from = expected;
     const api = await bus.as('pillar-api');
     await write(20);
@@ -237,7 +237,7 @@ describe('the relay', () => {
     return () => update(config);
   }
 
-  test('a stream that an earlier release provisioned takes the events singly', async () => {
+  test('a stream provisioned by an earlier release gets events one at a time', async () => {
     const from = expected;
     await changeStream({ allow_atomic: false });
     await write(20);
@@ -247,7 +247,7 @@ describe('the relay', () => {
     assert.deepEqual([told.duplicates, told.failures], [0, []]);
   });
 
-  test('a stream without room for a batch takes its first events, and the rest when it has room', async () => {
+  test('a stream without room for a batch accepts the first events, and the rest once it has room', async () => {
     const from = expected;
     const restore = await changeStream({ max_msgs: from + 5 });
     await write(30);
@@ -259,7 +259,7 @@ describe('the relay', () => {
     assertInOrder(await own(from));
   });
 
-  test('an event that cannot be stored holds up those behind it, and none is passed over', async () => {
+  test('an event that cannot be stored blocks later ones, and none is skipped', async () => {
     const from = expected;
     const api = await bus.as('pillar-api');
     let open = false;
@@ -286,7 +286,7 @@ describe('the relay', () => {
         const ack = await api.publishDurable(message, call);
         if (usurped) return ack;
         usurped = true;
-        // As after a long pause: the lease ran out, somebody else has it with a higher fence.
+        // Simulate a long pause: the lease has expired, and another holder has it with a higher fence.
         await store.releaseLease(RELAY_LEASE, holder);
         assert.ok(await store.acquireLease(RELAY_LEASE, usurper, 60_000));
         return ack;
@@ -302,7 +302,7 @@ describe('the relay', () => {
     assert.equal(told.duplicates, 2);
   });
 
-  test('a NATS that is killed and comes back loses nothing and repeats nothing', async () => {
+  test('no event is lost or repeated when NATS is killed and restarted', async () => {
     const from = expected;
     const { started } = await relay();
     for (let i = 0; i < 100; i += 1) {
@@ -316,7 +316,7 @@ describe('the relay', () => {
   });
 });
 
-describe('the relay of processes that are killed', () => {
+describe('the relay when processes are killed', () => {
   let world: ApiWorld;
   before(async () => {
     world = await startWorld({ env: { RELAY_LEASE_MS: '1000', RELAY_POLL_MS: '50' } });
@@ -334,14 +334,17 @@ describe('the relay of processes that are killed', () => {
     }
   }
 
-  /** Holds the write lock meanwhile, because a process that is stopped with it blocks all other writers. */
+  /**
+   * Holds the write lock while stopping the process, because a process stopped with the lock would block all other
+   * writers.
+   */
   async function stopBetweenWrites(api: ServiceProcess): Promise<void> {
     using db = new DatabaseSync(world.storePath, { timeout: 30_000 });
     db.exec('BEGIN IMMEDIATE');
     await api.kill('SIGSTOP');
   }
 
-  test('kill -9 in the middle of writes: every acknowledged write has its event, once, in order', async () => {
+  test('after kill -9 during writes, every acknowledged write has exactly one event, in order', async () => {
     const acknowledged: number[] = [];
     for (let round = 0; round < 2; round += 1) {
       const writing = writeUntilGone(`killed-${round}`);
@@ -382,7 +385,7 @@ describe('the relay of processes that are killed', () => {
     for (let i = 0; i < 10; i += 1) assert.equal((await write(`over-${i}`, other.url)).status, 201);
     await waitFor('the other to take over', async () => (await published(world.bus)).length >= before + 10);
     await leader.kill('SIGCONT');
-    // Its first requests may still fall into timeouts that ran out while it stood still; then it says 503, as it should.
+    // Its first requests may hit timeouts that expired while it was stopped, in which case 503 is correct.
     await waitFor(
       'the one that was stopped to be itself again',
       async () => (await write('again', leader.url)).status !== 503,

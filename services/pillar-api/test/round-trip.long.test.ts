@@ -5,17 +5,17 @@ import { canonicalText, fromPlain, parseValue, toPlain, type Value } from '@colo
 import { mongoForTests, skipWithoutMongo } from '../../../test/support/mongo.ts';
 import { type ApiWorld, plain, sendPlain, startWorld } from './support.ts';
 
-/** What is exported from one estate and imported into an empty one gives the same estate, on each store. */
+/** Exporting an estate and importing it into an empty one must reproduce the estate, on every store. */
 
 const FORMATS = { yaml: 'application/yaml', json: 'application/x-ndjson' } as const;
 type Format = keyof typeof FORMATS;
-/** Sealed values are opened with the key they were sealed with. */
+/** Both estates need the same key, so that encrypted values can be decrypted after the import. */
 const kmsEnv = { PILLARS_KEK_B64: randomBytes(32).toString('base64') };
 const SCHEMA = parseValue(
   '{"type":"object","properties":{"port":{"type":"integer","maximum":9223372036854775807},"token":{"type":"string"},"ratio":{"minimum":0.0}}}',
 );
 const MAPPING = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
-/** What YAML, JSON or a database is known to read as something else. */
+/** Strings that YAML, JSON or a database is known to misinterpret. */
 const NASTY = [
   ...['1', '1.0', '-0.0'],
   ...['9223372036854775807', '-9223372036854775808', '5e-324', 'true', 'null', '[]', '{}', '""'],
@@ -58,7 +58,7 @@ async function send(world: ApiWorld, method: string, path: string, body?: string
   return text;
 }
 
-/** Without the moment it is of. */
+/** Returns an export without the fields that say when it was made. */
 async function exported(world: ApiWorld, format: Format): Promise<string> {
   const text = await send(world, 'GET', `/export?format=${format}`);
   const end = format === 'json' ? text.indexOf('\n') + 1 : text.indexOf('---\n', 3);
@@ -87,7 +87,7 @@ async function made(answer: ReturnType<typeof sendPlain>): Promise<Record<string
   return toPlain(value ?? null) as Record<string, unknown>;
 }
 
-/** One of everything, made by its own endpoint. */
+/** Creates one record of every kind through its own endpoint. */
 async function fill(world: ApiWorld): Promise<void> {
   const { admin } = world;
   const post = (path: string, body: unknown) => made(sendPlain(admin, 'POST', path, body));
@@ -180,7 +180,7 @@ async function fillTasks(world: ApiWorld): Promise<void> {
   await made(sendPlain(editor, 'PUT', '/tasks/template/deploy/defaults', defaults));
 }
 
-/** Every secret of an estate by its place, opened. */
+/** Returns every secret in an estate, decrypted and keyed by location. */
 async function secretsOf(world: ApiWorld): Promise<Record<string, unknown>> {
   const opened: Record<string, unknown> = {};
   for (const tgt_type of ['root', 'collection', 'minion', 'task', 'task_tpl']) {
@@ -235,7 +235,7 @@ describe('an estate that is exported and imported', () => {
   });
   after(() => from?.[Symbol.asyncDispose]());
 
-  test('holds no plaintext of a secret, and everything else', async () => {
+  test('contains everything except the plaintext of secrets', async () => {
     for (const format of ['yaml', 'json'] as const) {
       const text = await exported(from, format);
       assert.ok(!text.includes('hunter2'));
@@ -245,7 +245,7 @@ describe('an estate that is exported and imported', () => {
     }
   });
 
-  test('has the keys of a mapping in their order, and takes another order for a change', async () => {
+  test('keeps the key order of mappings, and treats a different order as a change', async () => {
     const record = (value: string) =>
       `{"kind":"pillar","tgt_type":"root","name":"mapping","value":${value}}\n`;
     await using to = await startWorld({ kmsEnv });
@@ -265,7 +265,7 @@ describe('an estate that is exported and imported', () => {
     });
   }
 
-  test('from SQLite to MongoDB and back; what MongoDB would not take is refused while it is read', {
+  test('from SQLite to MongoDB and back, and input that MongoDB cannot store is rejected while it is read', {
     skip,
   }, async () => {
     await using mongo = await mongoForTests();
@@ -298,7 +298,7 @@ describe('an estate that is exported and imported', () => {
     assert.equal((await imported(back, many, 'json')).pillars?.created, 520);
   });
 
-  test('leaves a service that is there its enrolments, and takes the types of the file', async () => {
+  test("keeps an existing service's enrolments, and takes its types from the file", async () => {
     await using to = await startWorld({ kmsEnv });
     await made(sendPlain(to.admin, 'POST', '/services', { id: 'shop', types: [] }));
     const { id } = await made(sendPlain(to.admin, 'POST', '/services/shop/enrolments'));
@@ -310,7 +310,7 @@ describe('an estate that is exported and imported', () => {
     assert.deepEqual(plain(await sendPlain(to.admin, 'GET', '/services/mill')).enrolment_ids, []);
   });
 
-  test('is refused whole where a secret does not open: another key, another place, another kid', async () => {
+  test('is rejected entirely if a secret cannot be decrypted because its key, location or kid differs', async () => {
     await using to = await startWorld();
     const text = await exported(from, 'json');
     const response = await fetch(new URL('/import', to.api.url), {

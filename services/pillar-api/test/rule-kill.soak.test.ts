@@ -1,4 +1,4 @@
-// pipeline.test.ts has the same claim on SQLite, where a rule and its members always fit one transaction.
+// pipeline.test.ts tests the same on SQLite, where a rule and its members always fit in one transaction.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BULK_MEDIA_TYPES } from '@colonnade/contracts';
@@ -7,7 +7,7 @@ import { mongoForTests, skipWithoutMongo, storeEnv } from '../../../test/support
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { plain, sendPlain, startWorld } from './support.ts';
 
-/** A transaction of 1 MiB takes 512 changes. */
+/** A 1 MiB transaction holds 512 changes. */
 const [FILES, MINIONS_PER_FILE] = [3, 300];
 
 test('on MongoDB, the surviving process finishes a rule that is too large for one transaction', {

@@ -11,7 +11,9 @@ import { plain, startWorld } from './support.ts';
 const run = promisify(execFile);
 const ENGINES = path.join(import.meta.dirname, '../../../infra/salt/colonnade_salt/engines');
 
-/** One look of the engine, as if so many seconds had passed. With `lost`, pillar-api's answer does not arrive. */
+/**
+ * Runs one engine check as if the given number of seconds had passed. With `lost`, pillar-api's response is dropped.
+ */
 const KEEP = `
 import json, sys, time
 sys.path.insert(0, sys.argv[1])
@@ -32,7 +34,7 @@ except engine.IdentityError as error:
     print("refused:", error)
 `;
 
-test('the engine enrols with a real pillar-api also after a lost answer, keeps a file of its own, renews, and is told when it was taken back', async () => {
+test('the engine enrolls with a real pillar-api even after a lost response, keeps its own file, renews, and learns of a revocation', async () => {
   await using world = await startWorld();
   const { command } = await findPython();
   await world.admin.call('POST', '/masters', { id: 'salt-east' });
@@ -64,7 +66,7 @@ test('the engine enrols with a real pillar-api also after a lost answer, keeps a
   assert.equal(second.sub, 'master:salt-east');
   assert.notEqual(second.jti, first.jti);
 
-  // A one-time token that somebody copied is worth nothing any more.
+  // A copy of the one-time token is now useless.
   await writeFile(onceFile, `${enrolment.token}\n`, { mode: 0o600 });
   assert.match(await keep(100_000), /refused: .*401 \(unauthorized\)/u);
   await world.admin.call('DELETE', `/masters/salt-east/tokens/${enrolment.id}`);

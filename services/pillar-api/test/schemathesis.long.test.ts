@@ -12,38 +12,40 @@ import { enrolMaster, provisionSharedFiles } from '../../../test/support/shared-
 import { stackForTests, type TestStack, writeEstate } from '../../../test/support/stack.ts';
 import { plain, sendPlain } from './support.ts';
 
-/** Pinned: another release makes other requests. */
+/** Pinned, because other versions generate different requests. */
 const SCHEMATHESIS = 'schemathesis==4.32.5';
 const SEED = '4';
-/** Counts, not times, bound a run: a slow host sends as many requests as a fast one. */
+/** Runs are limited by count rather than time, so a slow host sends as many requests as a fast one. */
 const THOROUGH = ['--phases', 'examples,coverage,fuzzing', '--max-examples', '6'];
 const BRIEF = ['--phases', 'examples,fuzzing', '--max-examples', '2'];
 const EXAMPLES = ['--phases', 'examples'];
-/** The admin and the identities get past the check of rights, so they get more requests than callers with few rights. */
+/**
+ * The admin and the identities pass the permission check, so they get more requests than callers with few permissions.
+ */
 const [DEEP, SHALLOW] = isSoakTest ? [THOROUGH, BRIEF] : [BRIEF, EXAMPLES];
 const FEWEST_ADMITTED = isSoakTest ? 3000 : 400;
 const LIMIT = { timeout: 900_000 };
 
 /**
- * What an answer may not be. Left out: `positive_data_acceptance` (whether a collection exists is no matter of schemas),
- * `ensure_resource_availability` and `use_after_free` (other requests of the run delete what one made), and
- * `allow_header_conformance` (`/pillars/list` is a `/pillars/{pid}` too, and takes its methods).
+ * The checks applied to every response. These are omitted: `positive_data_acceptance` (a schema cannot say whether a
+ * collection exists), `ensure_resource_availability` and `use_after_free` (other requests in the run delete what one
+ * created), and `allow_header_conformance` (`/pillars/list` also matches `/pillars/{pid}`, and accepts its methods).
  */
 const CHECKS = [
   ...['not_a_server_error', 'status_code_conformance', 'content_type_conformance'],
   ...['response_headers_conformance', 'response_schema_conformance', 'negative_data_rejection'],
   ...['unsupported_method', 'ignored_auth'],
 ];
-/** The tool's own list lacks 413, which is a refusal too. */
+/** The default list lacks 413, which is also a rejection. */
 const REFUSALS = `[checks.negative_data_rejection]
 expected-statuses = [400, 401, 403, 404, 405, 406, 409, 413, 415, 422, 428, 429, "5xx"]
 `;
-/** How bodies that are streams of records are made up and read. */
+/** Hooks that generate and parse bodies that are streams of records. */
 const HOOKS = path.join(import.meta.dirname, 'schemathesis_hooks.py');
 
 const authorize = (token: unknown) => `headers = { Authorization = "Bearer ${token}" }\n`;
 
-describe('requests that schemathesis makes up from the document', { timeout: 1_800_000 }, () => {
+describe('requests that schemathesis generates from the document', { timeout: 1_800_000 }, () => {
   const owned = new AsyncDisposableStack();
   let stack: TestStack;
   let python: string;
@@ -64,7 +66,7 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_8
     // WEBHOOK_ORIGINS must stay unset: then pillar-api refuses every made-up webhook, and calls no other host.
     stack = owned.use(await stackForTests({ env: { DENIALS_PER_MINUTE: '1000000' }, exchangePort: 0 }));
     await provisionSharedFiles(stack, 64);
-    // What the document's examples name.
+    // Create the records that the document's examples refer to.
     await create('/collections', { id: 'web', name: 'Web' });
     await create('/masters', { id: 'salt-west' });
     await create('/services', {
@@ -77,7 +79,7 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_8
   after(() => owned.disposeAsync());
 
   async function fuzz(credentials: string, more: readonly string[], tokenId = ''): Promise<void> {
-    // In a file of mode 0600: arguments can be seen by everybody on the host.
+    // Pass credentials in a file with mode 0600, because everyone on the host can see arguments.
     await writeFile(at('fuzz.toml'), credentials + REFUSALS, { mode: 0o600 });
     const args = [
       ...[
@@ -89,19 +91,19 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_8
         `${stack.stack.api.url}/openapi.json`,
       ],
       ...['--checks', CHECKS.join(','), '--seed', SEED, '--no-shrink', '--warnings', 'off'],
-      // Its threads share Python's parser, which 3.11 does not bear.
+      // Its threads share Python's parser, which is not thread-safe in 3.11.
       ...['--workers', '1', '--generation-database', ':memory:', '--suppress-health-check', 'all'],
     ];
     const env = { ...process.env, SCHEMATHESIS_HOOKS: HOOKS, ANSWERS_FILE: at('answers'), TOKEN_ID: tokenId };
     const options = { cwd: stack.stack.dir, env, timeout: LIMIT.timeout, maxBuffer: 64 * 1024 * 1024 };
-    // The runner ends a file that stays silent for minutes.
+    // The test runner kills a file that prints nothing for minutes.
     using _progress = setInterval(() => console.error('schemathesis is still running'), 60_000);
     await promisify(execFile)(python, [...args, ...more], options).catch(({ stdout, stderr }) =>
       assert.fail(`${stdout}${stderr}`.slice(-20_000)),
     );
   }
 
-  test('masters and services get only documented answers', LIMIT, async () => {
+  test('masters and services get only documented responses', LIMIT, async () => {
     const enrol = async () => (await create('/services/shop/enrolments', {})).token;
     const service = await create(
       '/identity/enrol',
@@ -131,13 +133,13 @@ describe('requests that schemathesis makes up from the document', { timeout: 1_8
     ['an editor of one collection', { scoped_roles: [{ role: 'editor', collections: ['web'] }] }, SHALLOW],
     ['an admin', { roles: ['admin'] }, DEEP],
   ] as const) {
-    test(`${who} gets only documented answers`, LIMIT, async () => {
+    test(`${who} gets only documented responses`, LIMIT, async () => {
       const { token, id } = await create('/tokens', { sub: 'schema', ...rights });
       await fuzz(authorize(token), depth, String(id));
     });
   }
 
-  test(`${FEWEST_ADMITTED} requests got past the check of rights, and they cover all operations`, async (t) => {
+  test(`${FEWEST_ADMITTED} requests passed the permission check, and they cover all operations`, async (t) => {
     const answers = (await readFile(at('answers'), 'utf8')).trimEnd().split('\n');
     const admitted = answers.filter((line) => !/^40[135] /u.test(line));
     t.diagnostic(`${answers.length} requests, ${admitted.length} admitted, ${OPERATIONS.length} operations`);

@@ -1,2 +1,2 @@
-// The same callers, with the boundary values of every field and more random requests.
+// Runs the long test with the boundary values of every field and more random requests.
 import './schemathesis.long.test.ts';

@@ -4,11 +4,11 @@ import { OPERATIONS, type Operation } from '@colonnade/contracts';
 import type { ApiAnswer, ApiClient } from '@colonnade/embedded';
 import { type ApiWorld, assertProblem, etagOfAnswer, plain, sendPlain, startWorld } from './support.ts';
 
-/** Stands in everything that the scoped user must not see. */
+/** A marker that appears in everything the scoped user must not see. */
 const OUTSIDE = 'outsider';
 const ROLES = ['viewer', 'editor', 'secret-reader'] as const;
 
-/** What a route is asked with, where nothing and `{}` would be refused before anybody asks for rights. */
+/** Request bodies for routes that would reject an empty body or `{}` before checking permissions. */
 const BODIES: Readonly<Record<string, unknown>> = {
   'POST /pillars': { tgt_type: 'collection', collection_id: 'out', name: OUTSIDE, value: 1 },
   'PUT /pillars/:pid': { value: 2 },
@@ -26,9 +26,9 @@ const BODIES: Readonly<Record<string, unknown>> = {
 
 const textOf = (answer: ApiAnswer) => JSON.stringify(plain(answer));
 
-describe('roles for a part of the estate', () => {
+describe('scoped roles', () => {
   let world: ApiWorld;
-  /** May do all a scoped role allows, in the collection `in` and below. */
+  /** Has every scoped role for the collection `in` and its descendants. */
   let scoped: ApiClient;
   const pids = new Map<string, string>();
   let task: string;
@@ -94,7 +94,7 @@ describe('roles for a part of the estate', () => {
     assert.equal(root.status, 200, 'nothing was deleted');
   });
 
-  test('pillars of root, minions and collections outside are refused one by one', async () => {
+  test('root, minion and collection pillars outside the scope are each refused', async () => {
     for (const name of [OUTSIDE, `${OUTSIDE}_root`, `${OUTSIDE}_minion`]) {
       const url = `/pillars/${pids.get(name)}`;
       for (const [method, path, body] of [
@@ -111,7 +111,7 @@ describe('roles for a part of the estate', () => {
     }
   });
 
-  test('inside of the scope, and below it, everything the roles allow is allowed', async () => {
+  test('within the scope and below it, the roles apply in full', async () => {
     const body = {
       tgt_type: 'collection',
       collection_id: 'below',
@@ -133,7 +133,7 @@ describe('roles for a part of the estate', () => {
     assert.equal(removed.status, 204);
   });
 
-  test('a collection cannot be moved out of the scope, and a minion not into a collection outside', async () => {
+  test('neither a collection nor a minion can be moved out of the scope', async () => {
     const move = (parent_id: string | null) =>
       sendPlain(scoped, 'PATCH', '/collections/below', { parent_id }, { 'if-match': '*' });
     for (const parent of ['out', null]) assertProblem(await move(parent), 403, 'forbidden');
@@ -150,7 +150,7 @@ describe('roles for a part of the estate', () => {
     assert.equal((await put([])).status, 200);
   });
 
-  test('prefixes of names hold for lists too', async () => {
+  test('name prefixes also apply to lists', async () => {
     await make({ tgt_type: 'root', name: 'app_one', value: 1 });
     const app = await world.scoped([{ role: 'editor', name_prefixes: ['app_'] }]);
     const listed = plain(await sendPlain(app, 'POST', '/pillars/list', {})).items as { name: string }[];
@@ -163,7 +163,7 @@ describe('roles for a part of the estate', () => {
     assertProblem(await create('apptwo'), 403, 'forbidden');
   });
 
-  test('a repeated request gives nothing to a token of the same user whose scope is another', async () => {
+  test("an idempotent replay returns nothing to the same user's token with a different scope", async () => {
     const body = { tgt_type: 'root', name: 'app_key', value: 'v' };
     const key = { 'idempotency-key': 'k-1' };
     const wide = await world.scoped([{ role: 'editor', name_prefixes: ['app_'] }], 'ida');
@@ -172,7 +172,7 @@ describe('roles for a part of the estate', () => {
     assertProblem(await sendPlain(narrow, 'POST', '/pillars', body, key), 403, 'forbidden');
   });
 
-  test('tokens show their scopes and their last use, and a broken scope is refused', async () => {
+  test('tokens show their scopes and last use, and an invalid scope is rejected', async () => {
     const scope = { role: 'viewer', collections: ['in'], name_prefixes: ['a'] };
     const made = plain(
       await sendPlain(world.admin, 'POST', '/tokens', { sub: 'eve', scoped_roles: [scope] }),

@@ -16,7 +16,7 @@ import {
   startWorld,
 } from './support.ts';
 
-describe('between plain and secret', () => {
+describe('converting between plain and secret', () => {
   let world: ApiWorld;
 
   before(async () => {
@@ -36,7 +36,7 @@ describe('between plain and secret', () => {
   const put = (pid: unknown, value: unknown, etag: string) =>
     sendPlain(world.admin, 'PUT', `/pillars/${pid}`, { value }, { 'if-match': etag });
 
-  test('a plain pillar is sealed, and nothing of its values is left in store, logs, events and records', async () => {
+  test('sealing a plain pillar leaves no trace of its values in the store, logs, events or audit records', async () => {
     const exposed = ['exposed-at-first-0001', 'exposed-later-000002'];
     const made = await create('was-plain', { password: exposed[0] });
     const changed = await put(pidOf(made), exposed[1], etagOfAnswer(made));
@@ -72,7 +72,7 @@ describe('between plain and secret', () => {
     }
   });
 
-  test('a secret is unsealed by who may both reveal and write, on record before it happens', async () => {
+  test('unsealing needs both reveal and write permission, and is audited before it happens', async () => {
     const made = await create('was-secret', { a: [1, 'x'] }, true);
     const pid = pidOf(made);
     for (const roles of [['editor'], ['secret-reader']]) {
@@ -95,7 +95,7 @@ describe('between plain and secret', () => {
     );
   });
 
-  test('PUT on a secret names the way, and it leads there', async () => {
+  test('PUT on a secret suggests an alternative that works', async () => {
     const made = await create('rotated', 'old', true);
     const pid = pidOf(made);
     const refused = await put(pid, 'new', etagOfAnswer(made));
@@ -113,7 +113,7 @@ describe('between plain and secret', () => {
     assert.equal(plain(await ask(pid, 'reveal')).value, 'new');
   });
 
-  test('not without If-Match, not from another state, not twice, and not of nothing', async () => {
+  test('fails without If-Match, with a stale ETag, when repeated, or for a missing pillar', async () => {
     const made = await create('steady', 1);
     const pid = pidOf(made);
     assertProblem(await ask(pid, 'seal'), 428, 'precondition_required');
@@ -130,7 +130,7 @@ describe('between plain and secret', () => {
     assertProblem(await ask(pidOf(control), 'seal', etagOfAnswer(control), editor), 403, 'forbidden');
   });
 
-  test('the history of a pillar that was deleted can be emptied, by an admin', async () => {
+  test('an admin can purge the history of a deleted pillar', async () => {
     const exposed = 'exposed-and-deleted-03';
     const made = await create('mistake', exposed);
     const pid = pidOf(made);

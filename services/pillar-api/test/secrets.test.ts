@@ -5,8 +5,8 @@ import { fromPlain } from '@colonnade/value';
 import { findTraces, searchFolder } from '../../../test/support/search-traces.ts';
 import { plain, readStream, sendPlain, startWorld } from './support.ts';
 
-/** Told in every way that can go wrong, and searched for in everything that is written. */
-test('no plaintext of a secret, no token and no password is written anywhere', async () => {
+/** Sends secrets in every way that can go wrong, then searches for them in everything that was written. */
+test('no plaintext secret, token or password is written anywhere', async () => {
   await using world = await startWorld({ env: { LOG_LEVEL: 'trace' } });
   const { admin } = world;
   const secrets = [
@@ -57,7 +57,7 @@ test('no plaintext of a secret, no token and no password is written anywhere', a
   const files = await searchFolder(world.dir, all);
   assert.ok(files.files >= 4, 'the store and the logs were not there');
   assert.deepEqual(files.traces, []);
-  // The first admin's token stands in its own file, and nowhere else.
+  // The first admin's token appears only in its own file.
   const admins = await searchFolder(world.dir, [world.adminToken]);
   assert.deepEqual(admins.traces, [`${path.join(world.dir, 'bootstrap-token')}: secret 0`]);
   for (const stream of ['EVENTS', 'AUDIT']) {

@@ -33,7 +33,7 @@ import {
 const MIB = 1024 * 1024;
 const CANARY = 'canary-4711';
 const ORDER = { type: 'object', required: ['total'], properties: { total: { type: 'integer' } } };
-/** All bodies on record. */
+/** An audit policy that records all bodies. */
 const POLICY = `
 apiVersion: audit.k8s.io/v1
 kind: Policy
@@ -41,7 +41,7 @@ rules:
 - level: RequestResponse
 `;
 
-describe('services outside', () => {
+describe('outside services', () => {
   let world: ApiWorld;
   const dir = tempDir('service-events');
 
@@ -92,7 +92,7 @@ describe('services outside', () => {
   const textOf = ({ payload_b64 }: { payload_b64: string }) =>
     Buffer.from(payload_b64, 'base64').toString('utf8');
 
-  test('a host enrols once, is its service for a quarter of an hour at most, and renews', async () => {
+  test('a host enrolls once, gets a service identity for at most 15 minutes, and renews it', async () => {
     const { id, token: once } = await enrolment('shop');
     const answers = await Promise.all([enrol(once), enrol(once)]);
     assert.deepEqual(answers.map(({ status }) => status).sort(), [201, 401]);
@@ -108,7 +108,7 @@ describe('services outside', () => {
     assert.ok((shown.enrolment_ids as string[]).includes(id));
   });
 
-  test('what it publishes stands in its stream as a CloudEvent, once, however often it is sent', async () => {
+  test('a published event is stored once as a CloudEvent, no matter how often it is sent', async () => {
     const { id: enrolled, token } = await identity();
     const event = { id: 'o-1', type: 'order.placed', subject: '/orders/1', data: { total: 42 } };
     const first = await publish(token, event);
@@ -117,7 +117,7 @@ describe('services outside', () => {
     const again = await Promise.all([publish(token, event), publish(other, event)]);
     for (const answer of again)
       assert.deepEqual([answer.status, plain(answer)], [200, { id: 'o-1', duplicate: true }]);
-    // The same id of another service is another event.
+    // The same ID from another service is a different event.
     assert.equal((await publish((await identity('mill')).token, { id: 'o-1', type: 'flour' })).status, 201);
     const found = (await published()).filter(({ event: { id } }) => id === 'o-1');
     assert.deepEqual(
@@ -145,7 +145,7 @@ describe('services outside', () => {
     );
   });
 
-  test('a consumer sees it once', async () => {
+  test('a consumer sees each event once', async () => {
     const { token } = await identity();
     for (let i = 0; i < 3; i += 1) await publish(token, { id: 'once', type: 'order.paid' });
     await publish(token, { id: 'last', type: 'order.paid' });
@@ -171,7 +171,7 @@ describe('services outside', () => {
     assert.equal(seen.filter((id) => id === 'once').length, 1);
   });
 
-  test('what is of no type of its own, or not as its schema has it, is refused and a dead letter', async () => {
+  test('an event with an unregistered type or a schema violation is rejected and becomes a dead letter', async () => {
     const { token } = await identity();
     const before = (await published()).length;
     const cases = [
@@ -218,12 +218,12 @@ describe('services outside', () => {
     assert.deepEqual(envelope, { id: 'x', type: 'order.paid' }, 'a long event keeps its id');
     assert.match(beginning, /^\{"data":"x{3000,}…$/u);
     for (const letter of found) assert.ok(textOf(letter).length <= LIMITS.serviceEventDeadBytes);
-    // Again at once: no further letter.
+    // An immediate retry creates no second dead letter.
     assertProblem(await publish(token, cases[0]?.[0] ?? {}), 403, 'forbidden');
     assert.equal((await letters('shop')).length, cases.length);
   });
 
-  test('where a schema marks a secret, no letter of its service has any data', async () => {
+  test("if a schema marks a secret, none of the service's dead letters contain data", async () => {
     const schema = { properties: { pin: { type: 'integer', writeOnly: true } } };
     await register('bank', [{ type: 'paid', schema }, { type: 'seen' }]);
     const { token } = await identity('bank');
@@ -242,7 +242,7 @@ describe('services outside', () => {
     assert.ok(!JSON.stringify(found).includes(CANARY));
   });
 
-  test('it may use no route but its own', async () => {
+  test('a service can use only its own routes', async () => {
     const { token } = await identity();
     const own = new Set([
       'GET /identity',
@@ -264,7 +264,7 @@ describe('services outside', () => {
     assertProblem(await publish(foreign, { id: 'f', type: 'order.paid' }), 401, 'unauthorized');
   });
 
-  test('an enrolment taken back, a type taken away and a service deleted count from the next request on', async () => {
+  test('revoking an enrolment, removing a type or deleting a service takes effect on the next request', async () => {
     await register('kiosk', [{ type: 'sold' }]);
     const [lost, kept] = [await identity('kiosk'), await identity('kiosk')];
     const waiting = await enrolment('kiosk');
@@ -298,12 +298,12 @@ describe('services outside', () => {
     assert.equal(gone.status, 204);
     assertProblem(await publish(kept.token, sold('3')), 401, 'unauthorized');
     assertProblem(await as(kept.token).send('POST', '/identity/renew'), 401, 'unauthorized');
-    // One of the same name is another one.
+    // A new service with the same name is a different service.
     await register('kiosk', [{ type: 'sold' }]);
     assertProblem(await publish(kept.token, sold('4')), 401, 'unauthorized');
   });
 
-  test('a service that cannot be is refused, and nothing is made', async () => {
+  test('an invalid service is rejected and nothing is created', async () => {
     const listed = async () => plain(await world.admin.send('GET', '/services'));
     const before = await listed();
     const type = { type: 'a' };
@@ -332,7 +332,7 @@ describe('services outside', () => {
     assert.deepEqual(await listed(), before);
   });
 
-  test('a service has so many enrolments and no more, whoever makes them at once', async () => {
+  test("a service's enrolment limit holds under concurrent requests", async () => {
     await register('crowd', []);
     const made = await Promise.all(
       Array.from({ length: LIMITS.enrolmentsPerService + 2 }, () =>
@@ -345,7 +345,7 @@ describe('services outside', () => {
     assertProblem(await world.admin.send('POST', '/services/crowd/enrolments'), 409, 'conflict');
   });
 
-  test('beyond its rate a service is told to wait, leaves no letter and no record, and bothers no other', async () => {
+  test('a service over its rate limit is told to wait, leaves no dead letter or audit record, and does not affect others', async () => {
     const { url } = await world.startApi({ EVENTS_PER_MINUTE: '3' });
     const [shop, mill] = [(await identity()).token, (await identity('mill')).token];
     const [before, records] = [(await letters('shop')).length, (await auditRecords(world.bus)).length];
@@ -357,7 +357,7 @@ describe('services outside', () => {
     }
     assert.deepEqual(statuses, [403, 403, 403, 429, 429]);
     assert.equal((await letters('shop')).length, before + 3);
-    // Two records of each that was let in.
+    // Each admitted request has two records.
     assert.equal((await auditRecords(world.bus)).length, records + 6);
     assert.equal((await publish(mill, { id: 'r', type: 'flour' }, url)).status, 201);
     assert.equal((await as(shop, url).send('GET', '/identity')).status, 200);
@@ -365,7 +365,7 @@ describe('services outside', () => {
     assert.equal((limits.rates as Record<string, number>).events_per_minute, 3);
   });
 
-  test('who published what is on record, and never its data', async () => {
+  test('the audit log records who published what, but never the data', async () => {
     const { token } = await identity();
     const good = await publish(token, { id: 'rec', type: 'order.paid', data: CANARY });
     assert.equal(good.status, 201);
@@ -395,7 +395,7 @@ describe('services outside', () => {
     for (const secret of [CANARY, token]) assert.ok(!all.includes(secret));
   });
 
-  test('without the right to make room, it is tried once, and the rest of the stream is used', async () => {
+  test('without permission to trim, trimming is tried once and the rest of the stream is used', async () => {
     const [own, rightless] = [await world.bus.as('pillar-api'), await world.bus.as('operator')];
     const { token } = await identity();
     await publish(token, { id: 'room', type: 'order.paid' });
@@ -429,7 +429,7 @@ describe('services outside', () => {
     assert.equal(await room.store(message, startCall(30_000), async () => 'stored'), 'stored');
   });
 
-  test('a stream that takes no more is 503; sent again later, the event is there once', async () => {
+  test('a full stream returns 503, and a later retry stores the event once', async () => {
     const { token } = await identity();
     const provision = async (maxServiceEventsBytes: number) => {
       const sizes = { maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB, replicas: 1 };
@@ -443,7 +443,7 @@ describe('services outside', () => {
     assert.ok(refused.headers.get('retry-after'));
     assert.match(String(plain(refused).detail), /is full for shop: .*provision\.cjs streams/u);
     assert.equal(await copies(), 0);
-    // The estate's own events and everything else go on.
+    // The estate's own events and everything else keep working.
     const pillar = { tgt_type: 'root', name: 'meanwhile', value: 1 };
     assert.equal((await sendPlain(world.admin, 'POST', '/pillars', pillar)).status, 201);
     await provision(4 * MIB);
@@ -452,11 +452,11 @@ describe('services outside', () => {
     assert.equal(await copies(), 1);
   });
 
-  test('without NATS nothing is taken; sent again later, it is stored once', async () => {
+  test('without NATS nothing is accepted, and a later retry stores the event once', async () => {
     const { token } = await identity();
     const event = { id: 'away', type: 'order.paid' };
     await world.bus.nats.kill('SIGKILL');
-    // What cannot be put on record does not happen.
+    // A request that cannot be audited is not carried out.
     assertProblem(await publish(token, event), 503, 'audit_unavailable');
     assertProblem(await publish(token, { id: 'away', type: 'flour' }), 503, 'audit_unavailable');
     await world.bus.nats.restart();

@@ -1,4 +1,4 @@
-// Runs the example of every operation under a protection of all minions, so a new operation is tested by itself.
+// Runs every operation's example under a protection of all minions, so new operations are covered automatically.
 
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -13,7 +13,10 @@ import { plain, sendPlain } from './support.ts';
 const REASON = { 'colonnade-reason': 'Testing' };
 const PROTECTION = { collection: null, approvers: ['lead'] };
 
-/** Their examples change nothing that a protection covers. test/review/protections-suite.ts has them held. */
+/**
+ * These operations' examples change nothing that a protection covers. test/review/protections-suite.ts checks that they
+ * are held.
+ */
 const MET_ELSEWHERE = [
   ...['POST /scopes/restore', 'POST /import', 'POST /estate-files/apply', 'POST /authorities/:name/rotate'],
   ...['PATCH /collections/:id', 'PUT /masters/:id', 'PUT /protections/:id', 'DELETE /protections/:id'],
@@ -55,7 +58,7 @@ describe('under a protection, no operation changes what a minion gets without a 
   });
   after(() => owned.disposeAsync());
 
-  /** All that decides the pillars of minions. The generator makes its own values at any time. */
+  /** Reads everything that determines minions' pillars, except generated values, which can appear at any time. */
   async function readEstate() {
     const pillars = await itemsOf('POST', '/pillars/search', { limit: 500 });
     const minions = await itemsOf('GET', '/minions');
@@ -84,7 +87,7 @@ describe('under a protection, no operation changes what a minion gets without a 
 
   const isHeld = (answer: ApiAnswer) => answer.status === 409 && plain(answer).field === 'protection';
 
-  /** Makes a held write the proper way. Undefined: its answer is not that of its operation. */
+  /** Completes a held write through approval. Returns undefined if the response is not the operation's own. */
   async function pass(step: Step): Promise<ApiAnswer | undefined> {
     const trust = (trusted: string[]) =>
       call(
@@ -127,7 +130,7 @@ describe('under a protection, no operation changes what a minion gets without a 
     });
   }
 
-  test('the examples have met the protection wherever an operation says that they can', () => {
+  test('the example of every reviewable operation was held by the protection', () => {
     const all: readonly Operation[] = OPERATIONS;
     const unmet = all.filter(({ name, reviewable }) => reviewable && !held.has(name)).map(({ name }) => name);
     assert.deepEqual(unmet.sort(), MET_ELSEWHERE.toSorted());

@@ -1,2 +1,2 @@
-// The same on MongoDB.
+// Runs the long test on MongoDB.
 import './side-doors.long.test.ts';

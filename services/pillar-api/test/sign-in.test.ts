@@ -1,4 +1,4 @@
-// Sign-in on real services, with an issuer that answers whatever a test wants. test/console has real issuers.
+// Tests sign-in on real services, with an issuer whose responses each test controls. test/console uses real issuers.
 import assert from 'node:assert/strict';
 import { hash, randomBytes, randomUUID } from 'node:crypto';
 import { readdir, readFile, writeFile } from 'node:fs/promises';
@@ -95,7 +95,7 @@ const grantsOf = ({ token, id, sub }: Pick<Token, 'token' | 'id' | 'sub'>) =>
   granter({ token, tokenId: id, sub });
 
 describe('a person', () => {
-  test('reveals what the roles allow, and every record says who it was', async () => {
+  test('can reveal what their roles allow, and every audit record identifies them', async () => {
     const ann = await person('ann@example.com', 'app');
     assert.deepEqual([ann.sub, lifeS(ann)], ['ann@example.com', 8 * 3600]);
     const identity = { kind: 'person', issuer: issuer.url, subject: 'id-of-ann@example.com' };
@@ -136,7 +136,7 @@ describe('a person', () => {
     assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
   });
 
-  test('returns only to the console or the command, and has no device flow unless it is set', async () => {
+  test('is redirected only to the console or the CLI, and has no device flow unless it is configured', async () => {
     const idToken = await idTokenOf('eve', ['staff']);
     for (const redirect of [
       'https://other.example/console/',
@@ -151,7 +151,7 @@ describe('a person', () => {
     assert.deepEqual(plain(await as('').send('GET', '/sign-in')).methods, ['browser', 'ci']);
   });
 
-  test('signs out without any right, and the ID token never works again', async () => {
+  test('can sign out without any permission, and the ID token never works again', async () => {
     const idToken = await idTokenOf('bob', ['staff']);
     const bob = created(await redeem(idToken));
     assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
@@ -166,7 +166,7 @@ describe('a person', () => {
     assert.match(String(plain(await redeem(idToken)).detail), /used already/u);
   });
 
-  test('loses all sign-ins by a revocation, also in crypto-kms', async () => {
+  test('loses all sign-ins when revoked, including in crypto-kms', async () => {
     const [first, second, other] = [
       await person('cy', 'admins'),
       await person('cy', 'admins'),
@@ -181,7 +181,7 @@ describe('a person', () => {
     await assert.rejects(asApi.request(kmsDeleteReader, late, startCall(5000)), { code: 'unauthorized' });
   });
 
-  test('cannot delete the last admin API token, and is the maker of all tokens that follow from one of theirs', async () => {
+  test('cannot delete the last admin API token, and is recorded as the creator of every token derived from theirs', async () => {
     const admin = await person('ed', 'admins');
     assertProblem(
       await as(admin.token).send('DELETE', `/tokens/${world.adminToken.split('_')[1]}`),
@@ -200,7 +200,7 @@ describe('a person', () => {
 });
 
 describe('a job', () => {
-  test('signs in as its rule, again with the same token, and not from another branch or project', async () => {
+  test('signs in under its rule and can reuse the token, but not from another branch or project', async () => {
     const token = await platform.sign({ sub: 'pipeline', ...GITLAB, ref_protected: true });
     created(await post('/sign-in', { ci: 'gitlab', token }));
     const again = created(await post('/sign-in', { ci: 'gitlab', token }));
@@ -221,7 +221,7 @@ describe('a job', () => {
     assertProblem(await job('unknown', GITLAB), 409, 'conflict');
   });
 
-  test('without a role may only ask who it is, and sign out', async () => {
+  test('without a role can only call whoami and sign out', async () => {
     const client = as(created(await job('github', GITHUB)).token);
     const { identity, permissions } = plain(await client.send('GET', '/whoami'));
     assert.deepEqual(
@@ -233,7 +233,7 @@ describe('a job', () => {
   });
 });
 
-test('both services demand the prefix and the cap of new API tokens', async () => {
+test('both services enforce the prefix and maximum lifetime of new API tokens', async () => {
   const create = (body: object) =>
     post('/tokens', { sub: 'token/bot', roles: ['secret-reader'], ...body }, world.adminToken);
   assert.equal(lifeS(created(await create({}))), 90 * 86_400);
@@ -260,7 +260,7 @@ test('both services demand the prefix and the cap of new API tokens', async () =
   }
 });
 
-test('with only its nkey, pillar-api registers no sign-in', async () => {
+test('pillar-api cannot register a sign-in with only its nkey', async () => {
   const list = () => readdir(path.join(world.dir, 'kms', 'sign-ins'));
   const before = await list();
   const proofs = [
@@ -294,7 +294,7 @@ describe("the console's cookie", () => {
   const revealWith = async (headers: Record<string, string>) =>
     (await send('POST', `/pillars/${DB_SECRET}/reveal`, headers)).status;
 
-  test('holds a short sign-in that dies with its token, in both services, and that no store has', async () => {
+  test('holds a short sign-in that is not in the store and ends with its token in both services', async () => {
     const pasted = await world.tokenOf(['secret-reader'], 'token/pasted');
     const cookie = await cookieOf(pasted.token);
     const token = cookie.split('=')[1] ?? '';
@@ -312,7 +312,7 @@ describe("the console's cookie", () => {
     await assert.rejects(prolong(), { code: 'unauthorized' });
   });
 
-  test('counts only with our header and a matching origin, and never with an API token in it', async () => {
+  test('is accepted only with our header and a matching origin, and never if it holds an API token', async () => {
     const cookie = await cookieOf(world.adminToken);
     const other = 'https://other.example';
     const refused = [
@@ -334,7 +334,7 @@ describe("the console's cookie", () => {
     assert.match(answer.headers.get('set-cookie') ?? '', attributes);
   });
 
-  test('is given to one token only so often', async () => {
+  test('is issued a limited number of times per token', async () => {
     const { token } = await world.tokenOf(['viewer'], 'token/busy');
     for (let count = 0; count < LIMITS.signInsPerName; count += 1)
       assert.equal((await trade(token)).status, 204);
@@ -342,8 +342,8 @@ describe("the console's cookie", () => {
   });
 });
 
-// These come last: crypto-kms stays stopped, and the address has used up its rate.
-test('a forged answer of crypto-kms gives no role', async () => {
+// These tests come last, because they leave crypto-kms stopped and the address rate-limited.
+test('a forged response from crypto-kms grants no role', async () => {
   await world.kms.kill('SIGTERM');
   const forger = await world.bus.as('crypto-kms');
   const service = { name: 'crypto-kms', version: '0.1.0', description: 'Agrees to everything.' } as const;
@@ -354,7 +354,7 @@ test('a forged answer of crypto-kms gives no role', async () => {
   assert.deepEqual(plain(await as(eve.token).send('GET', '/whoami')).roles, ['viewer']);
 });
 
-test('one address may ask only so often', async () => {
+test('sign-in requests are rate-limited per address', async () => {
   const answers = await Promise.all(
     Array.from({ length: 2 * LIMITS.signInsPerMinute }, () => as('').send('GET', '/sign-in')),
   );

@@ -9,7 +9,7 @@ import { type ApiWorld, assertProblem, plain, sendPlain, startWorld } from './su
 
 const ENDS = ['', '-wal', '-shm'];
 
-describe('when the store cannot be used, requests are 503, nothing is lost, and it goes on by itself', () => {
+describe('when the store is unavailable, requests return 503, nothing is lost, and recovery is automatic', () => {
   let world: ApiWorld;
   let dir: Awaited<ReturnType<typeof tempDir>>;
   let folder: string;
@@ -43,7 +43,7 @@ describe('when the store cannot be used, requests are 503, nothing is lost, and 
       assert.equal(plain(await world.admin.send('GET', `/pillars/${pid}`)).value, value);
   };
 
-  test('its file is away, and comes back', async () => {
+  test('the file disappears and comes back', async () => {
     assert.equal((await create('before', 'x')).status, 201);
     const [here, aside] = [path.join(folder, 'estate.sqlite'), path.join(folder, 'aside.sqlite')];
     for (const end of ENDS) await rename(here + end, aside + end);
@@ -58,7 +58,7 @@ describe('when the store cannot be used, requests are 503, nothing is lost, and 
     await assertNothingLost();
   });
 
-  test('its disk is full, and there is room again', async (t) => {
+  test('the disk fills up and is then freed', async (t) => {
     if (!isMounted) return t.skip('needs the right to mount');
     const ballast = path.join(folder, 'ballast');
     await writeFile(ballast, Buffer.alloc(1_000_000));

@@ -20,7 +20,7 @@ import {
 } from '../../../test/support/real-bus.ts';
 import { tempDir } from '../../../test/support/temp.ts';
 
-/** A real nats-server, a real crypto-kms and one or more real pillar-api, each a process of its own. */
+/** A real nats-server, crypto-kms and at least one pillar-api, each in its own process. */
 export type ApiWorld = AsyncDisposable & {
   bus: RealBus;
   dir: string;
@@ -29,12 +29,15 @@ export type ApiWorld = AsyncDisposable & {
   api: ServiceProcess;
   adminToken: string;
   admin: ApiClient;
-  /** One more pillar-api on the same store. @param main its program, if it is of another release */
+  /**
+   * Starts another pillar-api on the same store.
+   * @param main the entry point, to run a different release
+   */
   startApi(env?: Readonly<Record<string, string>>, main?: string): Promise<ServiceProcess>;
-  /** A token with these roles, made by the admin; `sub` is "<roles>" unless given. */
+  /** Creates a token with these roles as the admin. `sub` defaults to "<roles>". */
   tokenOf(roles: readonly string[], sub?: string): Promise<{ id: string; token: string }>;
   as(roles: readonly string[], sub?: string): Promise<ApiClient>;
-  /** A client with roles for a part of the estate only. */
+  /** Returns a client that has only scoped roles. */
   scoped(scopedRoles: readonly object[], sub?: string): Promise<ApiClient>;
 };
 
@@ -119,12 +122,12 @@ export async function startWorld(
   };
 }
 
-/** The body of an answer as ordinary data. */
+/** Returns a response's body as plain JavaScript data. */
 export function plain(answer: ApiAnswer): Record<string, unknown> {
   return toPlain(answer.value ?? null) as Record<string, unknown>;
 }
 
-/** Sends ordinary data. */
+/** Sends plain JavaScript data as the body. */
 export function sendPlain(
   client: ApiClient,
   method: string,
@@ -135,7 +138,7 @@ export function sendPlain(
   return client.send(method, url, body === undefined ? undefined : fromPlain(body), headers);
 }
 
-/** Asserts the shape of RFC 9457 with this status and code. */
+/** Asserts an RFC 9457 problem response with this status and code. */
 export function assertProblem(answer: ApiAnswer, status: number, code: string, field?: string): void {
   const problem = plain(answer);
   assert.deepEqual([answer.status, problem.code], [status, code], JSON.stringify(problem));
@@ -147,7 +150,6 @@ export function assertProblem(answer: ApiAnswer, status: number, code: string, f
   if (field !== undefined) assert.equal(problem.field, field, JSON.stringify(problem));
 }
 
-/** The ETag an answer came with. */
 export function etagOfAnswer(answer: ApiAnswer): string {
   const etag = answer.headers.get('etag');
   assert.ok(etag !== null, `no ETag in an answer with status ${answer.status}`);
@@ -155,10 +157,10 @@ export function etagOfAnswer(answer: ApiAnswer): string {
 }
 
 type Stored = { subject: string; data: Buffer };
-/** What was read of a stream before: streams only grow, so each message is read once. */
+/** Caches the messages read so far. Streams only grow, so each message is read once. */
 const seenOf = new WeakMap<RealBus, { witness: Promise<NatsConnection>; streams: Map<string, Stored[]> }>();
 
-/** Everything that is in a stream now, oldest first. */
+/** Returns all messages currently in a stream, oldest first. */
 export async function readStream(bus: RealBus, stream: string): Promise<readonly Stored[]> {
   const seen = seenOf.get(bus) ?? { witness: bus.witness(), streams: new Map() };
   seenOf.set(bus, seen);
@@ -178,7 +180,7 @@ export async function readStream(bus: RealBus, stream: string): Promise<readonly
   return [...found];
 }
 
-/** The audit records of pillar-api that are stored now. */
+/** Returns the audit records that pillar-api has stored so far. */
 export async function auditRecords(bus: RealBus): Promise<AuditEvent[]> {
   const messages = await readStream(bus, AUDIT_STREAM);
   return messages

@@ -65,7 +65,7 @@ describe('templates and tasks over HTTP', () => {
     return plain(answer);
   };
 
-  test('writes that change no task add no beats to the one of each second', async () => {
+  test('writes that change no task add no heartbeats beyond the one per second', async () => {
     const witness = await world.bus.witness();
     const readLast = async () => (await readStreamInfo(witness, TASK_STATES_STREAM)).state.last_seq;
     const startedMs = performance.now();
@@ -77,7 +77,7 @@ describe('templates and tasks over HTTP', () => {
     assert.ok(beats <= 2 + (performance.now() - startedMs) / 1000, `${beats} beats`);
   });
 
-  test('a template is made, read, changed under its ETag, and refused when its schema is none', async () => {
+  test('a template can be created, read and updated with its ETag, and is rejected if its schema is invalid', async () => {
     const made = await template('edit', { type: 'object' });
     const etag = etagOfAnswer(made);
     assert.equal(made.headers.get('location'), '/tasks/templates/edit');
@@ -104,7 +104,7 @@ describe('templates and tasks over HTTP', () => {
     assert.equal(gone.status, 204);
   });
 
-  test('create_for_task: pillars of the task, and of the template, each secret sealed for its own place', async () => {
+  test("create_for_task stores the task's and the template's pillars, and encrypts each secret for its own location", async () => {
     const pillars = [
       { name: 'version', value: '1.2' },
       { name: 'password', value: SECRET, is_secret: true },
@@ -143,7 +143,7 @@ describe('templates and tasks over HTTP', () => {
     assertProblem(await task({ from_defaults: ['version', 'password'] }, editor), 403, 'forbidden');
   });
 
-  test('a template goes with the defaults of everybody, more than a page of them', async () => {
+  test("deleting a template deletes everyone's defaults, even more than a page of them", async () => {
     ok(await template('wide', { type: 'object' }), 201);
     const pillars = Array.from({ length: 200 }, (_, i) => ({ name: `d_${i}`, value: i }));
     for (const user of ['u1', 'u2', 'u3']) {
@@ -159,7 +159,7 @@ describe('templates and tasks over HTTP', () => {
       assert.deepEqual(await forTarget(`tgt_type=task_tpl&tgt_id=wide&user_sub=${user}`), []);
   });
 
-  test('defaults are set, replaced and removed, a secret too; one that no longer fits is told', async () => {
+  test('defaults, including secrets, can be set, replaced and removed, and one that no longer fits is reported', async () => {
     ok(await template('own', { properties: { a: { type: 'integer' }, s: true } }), 201);
     const put = (body: object) => sendPlain(ann, 'PUT', '/tasks/template/own/defaults', body);
     const values = async (body: object) =>
@@ -191,7 +191,7 @@ describe('templates and tasks over HTTP', () => {
     assert.deepEqual(await forTarget('tgt_type=task_tpl&tgt_id=own&user_sub=ann'), []);
   });
 
-  test('what is refused makes nothing, and repeats no value of a secret', async () => {
+  test('a rejected request creates nothing and never echoes a secret', async () => {
     const count = async () => (plain(await ann.send('GET', '/tasks?limit=500')).items as unknown[]).length;
     const before = await count();
     const defaults = await forTarget('tgt_type=task_tpl&tgt_id=deploy&user_sub=ann');
@@ -228,13 +228,14 @@ describe('templates and tasks over HTTP', () => {
     }
   });
 
-  test('a task runs and ends, forwards only; its pillars can then be made no more, and go with it', async () => {
+  test("a task's state only moves forward, an ended task accepts no new pillars, and its pillars are deleted with it", async () => {
     const pillars = [{ name: 'version', value: '7' }];
     const key = { 'idempotency-key': 'once' };
     const made = await task({ pillars, collections: ['web'] }, ann, key);
     const id = String(ok(made, 201).id);
     const replay = await task({ pillars, collections: ['web'] }, ann, key);
-    // All of it but the identity: no token is kept, so the same request again gets one more of the same task.
+    // Everything but the identity is replayed. Tokens are not stored, so a repeated request gets a new one for the same
+    // task.
     const { identity: first, ...kept } = plain(made);
     const { identity: second, ...again } = plain(replay);
     assert.deepEqual([replay.headers.get('idempotent-replayed'), again], ['true', kept]);

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { type ApiWorld, assertProblem, sendPlain, startWorld } from './support.ts';
 
-describe('an API token that the store does not take', () => {
+describe('an API token that the store fails to save', () => {
   let world: ApiWorld;
 
   before(async () => {
@@ -17,7 +17,7 @@ describe('an API token that the store does not take', () => {
   const folder = () => path.join(world.dir, 'kms', 'readers');
   const readers = async () => new Set((await readdir(folder())).filter((name) => !name.startsWith('.')));
   const make = () => sendPlain(world.admin, 'POST', '/tokens', { sub: 'ann', roles: ['admin'] });
-  /** Nobody writes meanwhile. */
+  /** Blocks all other writers while `work` runs. */
   const withStoreLocked = async (work: () => Promise<void>) => {
     const db = new DatabaseSync(world.storePath, { timeout: 30_000 });
     db.exec('BEGIN IMMEDIATE');
@@ -29,7 +29,7 @@ describe('an API token that the store does not take', () => {
     }
   };
 
-  test('is no reader of crypto-kms either', async () => {
+  test('is not registered with crypto-kms either', async () => {
     const before = await readers();
     await withStoreLocked(async () => assertProblem(await make(), 503, 'unavailable'));
     assert.deepEqual(await readers(), before);
@@ -37,7 +37,7 @@ describe('an API token that the store does not take', () => {
     assert.equal((await readers()).size, before.size + 1);
   });
 
-  test('ends by itself within a minute when pillar-api dies in between, so it never counts as an admin that is left', async () => {
+  test('expires within a minute if pillar-api dies in between, so it never counts as a remaining admin', async () => {
     const before = await readers();
     const added = async () => [...(await readers())].find((name) => !before.has(name));
     await withStoreLocked(async () => {
@@ -52,7 +52,7 @@ describe('an API token that the store does not take', () => {
     await world.api.restart();
   });
 
-  test('one that is made has the end it was given, in crypto-kms too', async () => {
+  test('a successfully created token has the requested expiration, in crypto-kms too', async () => {
     const before = await readers();
     const answer = await sendPlain(world.admin, 'POST', '/tokens', {
       sub: 'bea',

@@ -68,7 +68,7 @@ test('over TLS, with the CA it was given, a merger answers, and tells health whe
   await using health = await startHealthApi(world.bus);
   await health.untilNamed(
     'own_certificate',
-    new RegExp(`of Redis at localhost:${port} ends within 2 days`, 'u'),
+    new RegExp(`of Redis at localhost:${port} expires within 2 days`, 'u'),
   );
 });
 

@@ -33,16 +33,16 @@ type Deps = {
   bus: Pick<Bus, 'request'>;
   call: Call;
 };
-/** Resolves a preview's changes against the pillars of the explained moment. */
+/** Resolves a preview's changes against the pillars as they were at the moment being explained. */
 type Suppose = (find: FindPillar) => Promise<readonly SupposedChange[]>;
 
-/** Versions that are read at once. */
+/** The number of versions to read concurrently. */
 const READ_AT_ONCE = 20;
 
 /**
- * Asks a merger for an explanation, with unsaved changes. Their values stay here, since the merger decides by target
- * and name. A secret is not shown, not even to its sender.
- * @throws ColonnadeError the merger's, those of `suppose`, `unprocessable` (too large)
+ * Asks a merger for an explanation that includes unsaved changes. Their values are not sent, because the merger needs
+ * only targets and names. Secrets are masked, even for the caller who sent them.
+ * @throws ColonnadeError from the merger or `suppose`, or `unprocessable` (too large)
  */
 export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Promise<Explained> {
   const { store } = deps;
@@ -53,9 +53,9 @@ export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Pr
 }
 
 /**
- * Like explainNow, with the pillars, memberships and collections of a clock or a time. Tasks have no history. The
- * merger gets the scopes as they were.
- * @throws ColonnadeError as explainNow and openPast
+ * Like explainNow, but uses the pillars, memberships and collections from an earlier clock or time, and sends the
+ * merger those scopes. Tasks have no history.
+ * @throws ColonnadeError see explainNow and openPast
  */
 export async function explainPast(
   deps: Deps & { store: Pick<EstateStore, 'readStates'> },
@@ -93,7 +93,9 @@ export async function explainPast(
   return await withMerges(deps, { ...answer, at: past.tick, gaps, keys }, changes, asked);
 }
 
-/** The scopes of a minion in its former place. An earlier merger refuses that field, and then the present place counts. */
+/**
+ * Finds the scopes that a minion had. An older merger rejects `former`, in which case the current memberships are used.
+ */
 async function findScopes(
   deps: Deps,
   present: Asked,
@@ -105,7 +107,8 @@ async function findScopes(
   } catch (thrown) {
     if (former === undefined || !(thrown instanceof ColonnadeError) || thrown.code !== 'bad_request')
       throw thrown;
-    const gap = 'memberships and collections are the present ones, because pillar-merger is not upgraded yet';
+    const gap =
+      'the current memberships and collections were used, because pillar-merger is not upgraded yet';
     return { ...(await findScopes(deps, present, undefined)), gap };
   }
 }
@@ -145,7 +148,7 @@ function withoutVersion({ pid, tgtType, tgtId, name, isSecret }: VersionMark) {
   return { pid, tgt_type: tgtType, tgt_id: tgtId, name, is_secret: isSecret };
 }
 
-/** The values of the winners that are not secret, by pid. */
+/** Reads the values of the winning pillars, except secrets, keyed by pid. */
 async function readValues(
   store: Deps['store'],
   keys: readonly Key[],
@@ -162,7 +165,10 @@ async function readValues(
     const found = await Promise.all(part.map(({ pid, tick }) => store.getVersion(pid, tick)));
     for (const version of found) {
       if (version === undefined || version.purged) {
-        throw new ColonnadeError('conflict', 'the history was purged or trimmed meanwhile: try again');
+        throw new ColonnadeError(
+          'conflict',
+          'the history was purged or trimmed during this request: try again',
+        );
       }
       room -= canonicalBytes(version.value).length;
       values.set(version.pid, version.value);
@@ -172,7 +178,7 @@ async function readValues(
   return values;
 }
 
-/** The merger masks secrets; a merger that forgets to must not make this API show them. */
+/** Masks secrets again, so that a bug in the merger cannot make this API reveal them. */
 function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], asked: Asked): Key {
   const { change } = key.winner;
   const supposed = change === undefined ? undefined : changes[change];
@@ -181,7 +187,9 @@ function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], as
   return { ...key, value: supposed === undefined ? stored : (supposed.value ?? null) };
 }
 
-/** A merge may be larger than a message on the bus. It is not the request that is too large, so not 413. */
+/**
+ * A merged pillar can exceed the bus's message limit. The request itself is not too large, so the status is not 413.
+ */
 function asTooLargeToTell(
   thrown: unknown,
   { past, omit_values }: Pick<Asked, 'past' | 'omit_values'>,

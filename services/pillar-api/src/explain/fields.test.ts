@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mock, test } from 'node:test';
 import { targetsOf } from './fields.ts';
 
-test('a target is traced once, however many references name it', () => {
+test('a target is traced only once, no matter how many references point to it', () => {
   const find = mock.fn(() => undefined);
   const { describe } = targetsOf(find);
   const paths = [['host'], ['port'], ['host']].map((keys) => describe({ name: 'db', keys }).path);

@@ -28,7 +28,7 @@ type Find = (name: string) => LayeredKey | undefined;
 type Target = NonNullable<ExplainedField['refers_to']>[number];
 type Targets = { find: Find; describe: (reference: Reference) => Target };
 
-/** The targets of one minion's references. Each is traced once, however many references name it. */
+/** Looks up the targets of one minion's references, tracing each target only once. */
 export function targetsOf(find: Find): Targets {
   const known = new Map<string, Target>();
   const describe = (reference: Reference): Target => {
@@ -40,7 +40,9 @@ export function targetsOf(find: Find): Targets {
   return { find, describe };
 }
 
-/** The innermost fields of a key with an outline, each with its origin. A list without markers is one field. */
+/**
+ * Lists the leaf fields of a key that has an outline, with their origins. A list without markers counts as one field.
+ */
 export function describeFields(
   key: LayeredKey,
   resolution: Resolution,
@@ -113,7 +115,7 @@ function describeMarker(
   };
 }
 
-/** The environments that give the target of a reference. */
+/** Returns the environments that contribute to a reference's target. */
 function originsOf({ name, keys }: Reference, find: Find): string[] {
   const { layers = [], strategy = 'whole' } = find(name) ?? {};
   const parts = layers.flatMap((layer) => {
@@ -138,7 +140,7 @@ function valueAt(value: Value, steps: readonly Step[]): Value {
   return steps.reduce<Value>((at, step) => (at as Record<Step, Value> | null)?.[step] ?? null, value);
 }
 
-/** Without a secret it is the same value. */
+/** Returns the same object if it contains no secrets, so callers can compare by identity. */
 function mask(value: Value): Value {
   if (isStandIn(value)) return SECRET_MASK;
   if (Array.isArray(value)) {

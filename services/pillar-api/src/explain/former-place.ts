@@ -6,17 +6,17 @@ type Asked = { master: string; minion_id: string; pillarenv: string; collections
 type Picked = { what: string; state: State<{ tick: number }> };
 
 type PlaceThen = {
-  /** Undefined: the present records say the same, or the minion did not exist. */
+  /** Undefined if nothing has changed since then, or if the minion did not exist. */
   former: FormerPlace | undefined;
-  /** The next change of each record. A time stands for a tick before these. */
+  /** The next change to each record. A time resolves to a tick before all of these. */
   ends: Pick<VersionMark, 'tick' | 'updatedAtMs'>[];
-  /** What is not known of a tick, as sentences. */
+  /** Returns one sentence for each record that is unknown at this tick. */
   gapsAt(tick: number): string[];
 };
 
 /**
- * A minion's memberships, their branches and its master's environments at a clock or a time. Where the history has a gap,
- * the next known state counts.
+ * Reads a minion's memberships, their ancestors and its master's environments as of a clock or time. If the history has
+ * a gap, the next known state is used.
  */
 export async function readPlaceThen(
   store: Pick<EstateStore, 'readStates'>,
@@ -33,12 +33,12 @@ export async function readPlaceThen(
     return state?.record;
   };
   const tree = new Map<string, CollectionRecord | undefined>();
-  /** @returns its id, if it is known and not below itself, as states around a gap can be */
+  /** @returns the ID, unless the collection is unknown or its own ancestor, which can happen around a gap */
   const climb = async (id: string | undefined): Promise<string | undefined> => {
     if (id === undefined || tree.has(id)) return id && tree.get(id)?.id;
     tree.set(id, undefined);
     const record = pick(`collection ${id}`, await store.readStates('collections', id));
-    if (record === undefined) lost.push(`collection ${id} is not known for that moment, and is left out`);
+    if (record === undefined) lost.push(`collection ${id} has no history for that moment, so it is left out`);
     else tree.set(id, { ...record, parentId: await climb(record.parentId) });
     return record?.id;
   };
@@ -70,5 +70,5 @@ export async function readPlaceThen(
 }
 
 function gapText({ what, state }: Picked): string {
-  return `${what} is not known for that moment, and counts as it was at clock ${state.record.tick}`;
+  return `${what} has no history for that moment, so its state at clock ${state.record.tick} is used`;
 }

@@ -8,8 +8,8 @@ type Origin = Explained['keys'][number]['winner'];
 type Store = Pick<EstateStore, 'snapshot' | 'listVersions'>;
 
 /**
- * Adds value, user and time to every saved layer of an explanation, as they were at its clock. Secrets are masked.
- * @throws ColonnadeError `unprocessable`: the values are too large together
+ * Adds the value, user and time to every saved layer, as of the explanation's clock. Secrets are masked.
+ * @throws ColonnadeError `unprocessable` if the combined values are too large
  */
 export async function describeLayers(
   store: Store & Pick<EstateStore, 'readReasons'>,
@@ -51,7 +51,7 @@ export async function describeLayers(
   };
 }
 
-/** One read has all pillars that have not changed since. Only the others are read one by one. */
+/** One snapshot covers every pillar that has not changed since. Only the rest are read individually. */
 export async function openVersions(store: Store, { scopes, clock, at = clock }: Explained) {
   const now = await pickSnapshot(store, { scopes });
   const pillars = new Map([...now.scopes.values()].flat().map((pillar) => [pillar.pid, pillar]));

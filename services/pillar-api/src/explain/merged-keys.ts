@@ -14,13 +14,13 @@ import type { SupposedChange } from './supposed-changes.ts';
 
 type Key = Explained['keys'][number];
 type Store = Pick<EstateStore, 'getPillar' | 'getVersion'>;
-/** What one environment gives for a key. Its value is undefined if it is secret or purged. */
+/** One environment's contribution to a key. `value` is undefined if it is secret or purged. */
 type Part = { origin: string; isSecret: boolean; value: Value | undefined };
 
 /**
- * Completes the keys that the minion's merge options name. The merger has chosen their records, but it does not know
- * values that are past or unsaved.
- * @throws ColonnadeError `unavailable` if a record changed meanwhile | `conflict` | `too_large`
+ * Fills in the keys listed in the minion's merge options. The merger has picked their records, but it doesn't know past
+ * or unsaved values.
+ * @throws ColonnadeError `unavailable` if a record has changed since | `conflict` | `too_large`
  */
 export async function explainMergedKeys(
   store: Store,
@@ -72,7 +72,7 @@ async function readPart(
     ? store.getPillar(pid ?? '')
     : store.getVersion(pid ?? '', version));
   if (found === undefined || found.tick > clock)
-    throw new ColonnadeError('unavailable', 'a pillar changed while it was explained: try again');
+    throw new ColonnadeError('unavailable', 'a pillar changed during this request: try again');
   const isHidden = found.isSecret || ('purged' in found && found.purged);
   return { origin, isSecret: found.isSecret, value: isHidden ? undefined : found.value };
 }

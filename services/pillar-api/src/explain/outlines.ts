@@ -17,13 +17,13 @@ import type { SupposedChange } from './supposed-changes.ts';
 type Key = Explained['keys'][number];
 type Store = Parameters<typeof openVersions>[0] & Pick<EstateStore, 'getInventory'>;
 
-/** After so many broken references, an explanation resolves no further ones. */
+/** An explanation stops resolving references once this many are broken. */
 const MOST_FAULTS = 200;
 
 /**
- * Adds `hidden` and `fields` to the keys that have an outline. Nothing is decrypted. A minion's own generated values
- * appear at their recipes, not as keys.
- * @throws ColonnadeError `unavailable` if a record is gone meanwhile | `too_large`
+ * Adds `hidden` and `fields` to the keys that have an outline, without decrypting anything. Per-minion generated values
+ * appear under their recipes rather than as keys.
+ * @throws ColonnadeError `unavailable` if a record has disappeared | `too_large`
  */
 export async function explainOutlines(
   store: Store,
@@ -36,7 +36,7 @@ export async function explainOutlines(
   const outlined = [...layered.values()].filter(isOutlined);
   if (outlined.length === 0) return answer;
   const find = (name: string) => layered.get(name);
-  // What is delivered comes first, so that hidden names do not use up the limit of added data.
+  // Resolve visible keys first, so that hidden ones don't use up the limit on added data.
   const names = outlined
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)))
     .map(({ name }) => name);
@@ -71,7 +71,7 @@ export async function explainOutlines(
   return { ...answer, keys };
 }
 
-/** The records that make each key. A value that is purged, or is an unsaved secret, counts as a whole secret. */
+/** Reads the records behind each key. Purged values and unsaved secrets are treated as whole secrets. */
 async function readLayers(
   store: Store,
   answer: Explained,
@@ -91,7 +91,7 @@ async function readLayers(
     }
     const found = await findVersion(origin.pid ?? '');
     if (found === undefined)
-      throw new ColonnadeError('unavailable', 'a pillar changed while it was explained: try again');
+      throw new ColonnadeError('unavailable', 'a pillar changed during this request: try again');
     return found.purged ? { ...found, isSecret: true } : found;
   };
   const layered = new Map<string, LayeredKey>();

@@ -29,7 +29,7 @@ function storeOf(scopes: Record<string, VersionMark[] | undefined>, lives: strin
 }
 const pidsOf = (marks: readonly VersionMark[]) => marks.map(({ pid, tick }) => [pid, tick]);
 
-test('scopes are told of one clock, whichever scope was changed first after a time', async () => {
+test('a time resolves to one clock for all scopes, whichever of them changed first', async () => {
   const away = { pillarenv: 'other' };
   const moved = marksOf('moved', { op: 'create', tick: 3 }, { op: 'move', tick: 6, ...away });
   const store = storeOf({
@@ -53,7 +53,7 @@ test('scopes are told of one clock, whichever scope was changed first after a ti
   await assert.rejects(told(1), { code: 'conflict', message: /since clock 2, 1970-01-01T00:00:02/u });
 });
 
-test('where first versions were removed the oldest clock is the first that is whole', async () => {
+test('after trimming, the oldest available clock is the first one with a complete history', async () => {
   const base = [
     ...marksOf('a', { op: 'update', tick: 4 }, { op: 'update', tick: 8 }),
     ...marksOf('b', { op: 'create', tick: 3 }),
@@ -70,7 +70,7 @@ test('where first versions were removed the oldest clock is the first that is wh
   await assert.rejects(past.scope('also'), { code: 'conflict', message: /since clock 7,/u });
 });
 
-test('too many versions are refused, and a restore of the estate in between', async () => {
+test('fails if there are too many versions, or if the estate is restored between reads', async () => {
   await assert.rejects(openPast(storeOf({}), 4, ['base']), { code: 'unprocessable', field: 'at' });
   const store = storeOf({ base: [], other: [] }, ['one', 'two']);
   await assert.rejects(openPast(store, 4, ['base', 'other']), { code: 'unavailable' });

@@ -3,22 +3,26 @@ import type { Clock, EstateStore, HistoryFloor, VersionMark } from '@colonnade/e
 import type { z } from 'zod';
 import { tickAt } from '../history/scope-plan.ts';
 
-/** Scopes as they were at one clock. */
+/** A view of scopes at a single past clock. */
 export type Past = {
-  /** The last tick that shows them. */
+  /** The last tick at which the scopes were in this state. */
   tick: number;
-  /** What stood in a scope. @throws ColonnadeError as openPast */
+  /**
+   * Returns the versions that were in a scope.
+   * @throws ColonnadeError see openPast
+   */
   scope(pillarenv: string): Promise<readonly VersionMark[]>;
 };
 
 type Known = { clock: Clock; floor: HistoryFloor; marks: readonly VersionMark[] };
 
 /**
- * Scopes as they were, all at the same clock. A purged pillar appears at no clock.
- * @param pillarenvs the scopes that turn a time into a clock: the tick before their first change after that time
- * @param others changes of other records, which count for a time in the same way
- * @throws ColonnadeError `unprocessable` (the future, too many versions) | `conflict` (the retention has removed those
- * versions; names the oldest clock) | `unavailable`
+ * Opens a view of scopes at a single past clock. Purged pillars never appear.
+ * @param pillarenvs the scopes used to convert a time to a clock, which is the tick before their first change after
+ * that time
+ * @param others changes to other records, which affect that conversion in the same way
+ * @throws ColonnadeError `unprocessable` (a future moment, or too many versions) | `conflict` (retention has removed
+ * those versions; the message gives the oldest clock) | `unavailable`
  */
 export async function openPast(
   store: Pick<EstateStore, 'readScopeHistory'>,
@@ -56,7 +60,7 @@ function createReader(store: Pick<EstateStore, 'readScopeHistory'>) {
     if (marks === undefined) throw tooManyVersions();
     const [first] = held.values();
     if (first !== undefined && first.clock.incarnation !== clock.incarnation) {
-      throw new ColonnadeError('unavailable', 'the estate was restored meanwhile: try again');
+      throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
     }
     room -= marks.length;
     const known = { clock, marks, floor: lastOf([historyFloor, ...trimmedOf(marks)]) };
@@ -65,7 +69,7 @@ function createReader(store: Pick<EstateStore, 'readScopeHistory'>) {
   };
 }
 
-/** For each pillar whose first versions the retention has removed, the clock from which it is known. */
+/** Returns the oldest known clock of each pillar whose first versions were removed by retention. */
 function trimmedOf(marks: readonly VersionMark[]): HistoryFloor[] {
   const firsts = [...Map.groupBy(marks, ({ pid }) => pid).values()].map(([first]) => first as VersionMark);
   const trimmed = firsts.filter(({ op }) => op !== 'create');
@@ -85,7 +89,7 @@ function standingAt(tick: number, pillarenv: string, marks: readonly VersionMark
 }
 
 function tooManyVersions(): ColonnadeError {
-  const what = `the history of what this minion may have has more than ${LIMITS.scopeVersions} versions`;
+  const what = `the history of this minion's scopes has more than ${LIMITS.scopeVersions} versions`;
   return new ColonnadeError('unprocessable', `at: ${what}: ask for some of its environments with pillarenv`, {
     field: 'at',
   });

@@ -18,17 +18,17 @@ import { checkOpenValue } from '../secrets/pillar-value.ts';
 
 type Lookup = Parameters<typeof resolveTarget>[0];
 
-/** The pillar at a place, at the moment that is explained. */
+/** Finds a pillar by target and name, as of the moment being explained. */
 export type FindPillar = (
   ...place: Parameters<EstateStore['findPillar']>
 ) => Promise<{ isSecret: boolean; value?: Value } | undefined>;
 
-/** A secret's value is left out. `outline` is as it would be stored, but without any secret. */
+/** Secret values are omitted. `outline` has its stored form, minus the secrets. */
 export type SupposedChange = UnsavedChange & { value: Value | undefined; outline?: Value };
 
 /**
- * Resolves a preview's changes as if they were made. It refuses what the API would refuse to write, except for missing
- * rights and names that Salt acts on.
+ * Resolves a preview's changes as if they had been saved. Rejects whatever a real write would, except that it checks
+ * neither permissions nor names that are special to Salt.
  * @throws ColonnadeError `unprocessable` | `value_invalid` | `unknown_master` | `unknown_minion`, naming the change
  */
 export async function supposeChanges(
@@ -95,7 +95,7 @@ async function suppose(
   return { ...place, is_secret: false, value };
 }
 
-/** A client's state of a generated value does not count either. */
+/** Strips secret fields, along with any state that the client sent for generated values. */
 function withoutSecrets(sent: Value): Value {
   return mapMarkers(withoutState(sent), (found) => {
     if (found.tag === '!generate') readRecipe(found);
@@ -103,7 +103,7 @@ function withoutSecrets(sent: Value): Value {
   });
 }
 
-/** The same error, with the position of the change it is about. */
+/** Prefixes an error with the index of the change that caused it. */
 function atChange(index: number, thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError) || thrown.field === undefined) return thrown;
   const at = `changes.${index}.`;

@@ -3,7 +3,7 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { refuse } from '../estate/refuse.ts';
 
 /**
- * Where a minion would stand if a collection had another parent.
+ * Computes a minion's memberships and tree as they would be if a collection had a different parent.
  * @throws ColonnadeError `unknown_minion` | `unprocessable`
  */
 export async function placeAfterMove(
@@ -20,7 +20,7 @@ export async function placeAfterMove(
   if (parentId !== null && above.length === 0)
     throw refuse('moved.parent_id', 'no such collection', missing('collection'));
   if (above.some(({ id }) => id === movedId))
-    throw refuse('moved.parent_id', 'a collection cannot stand below itself');
+    throw refuse('moved.parent_id', 'a collection cannot be moved below itself');
   const records = new Map(above.map((one) => [one.id, one]));
   for (const id of minion.collections) for (const one of await store.getBranch(id)) records.set(one.id, one);
   const tree = [...records.values()].map((one) => {

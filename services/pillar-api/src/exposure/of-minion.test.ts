@@ -13,7 +13,7 @@ const outline = (value: Value, hidden: boolean) => joinOutline(WHOLE, { value, h
 const placeOf = (name: string, pillarenv: string) =>
   ({ tgtType: 'root', tgtId: 'root', name, pillarenv }) as const;
 
-test('a minion may know what was moved away, hidden, or referred to earlier', async () => {
+test('a minion may know secrets that were later moved, hidden or no longer referenced', async () => {
   await using dir = await tempDir('exposure');
   await using store = await openSqliteStore({ path: path.join(dir.path, 'estate.sqlite') });
   const write = async (mutation: Mutation) =>

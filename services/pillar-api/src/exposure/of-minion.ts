@@ -17,13 +17,14 @@ type Store = Pick<
 >;
 type Asked = { master: string; id: string; collections: readonly string[] };
 
-/** The ticks in which something held, without `until`. A span without end still holds. */
+/** A range of ticks that excludes `until`, which is Infinity while the state is current. */
 type Span = { from: number; until: number };
-/** Whether the minion still has each of its scopes. */
+/** Maps each scope that the minion ever had to whether it still has it. */
 type Reached = Map<string, boolean>;
 
 /**
- * The secrets of all scopes that a minion has or had, also overridden ones, and those that once stood there.
+ * Finds the secrets in every scope that a minion has or had, including overridden secrets and those that have since
+ * moved.
  * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection
  */
 export async function findForMinion(store: Store, asked: Asked): Promise<Found> {
@@ -33,7 +34,7 @@ export async function findForMinion(store: Store, asked: Asked): Promise<Found> 
     throw new ColonnadeError('not_found', 'there is no such master', missing('master'));
   const states = await store.readStates('minions', `${master}/${id}`);
   if (states.length === 0 && asked.collections.length === 0) {
-    const how = 'if it was deleted before its history began, name its former collections';
+    const how = 'if it was deleted before history was recorded, specify its former collections';
     throw new ColonnadeError('not_found', `there is no such minion, and no history of one: ${how}`);
   }
   const tree = createClimber(store);
@@ -87,9 +88,9 @@ export async function findForMinion(store: Store, asked: Asked): Promise<Found> 
 }
 
 type Past = {
-  /** The versions that stood in the scopes, of pillars that have changed and ever were secret. */
+  /** The versions that were in the scopes, for pillars that have changed and were secret at some point. */
   stood: PillarRecord[];
-  /** Those pillars as they are now, by pid. Undefined: it is deleted. */
+  /** The current state of those pillars by pid, or undefined if deleted. */
   now: Map<string, PillarRecord | undefined>;
   limits: string[];
 };
@@ -102,7 +103,7 @@ async function readPast(store: Store, pillarenvs: ReadonlySet<string>): Promise<
       limit: LIMITS.scopeVersions,
     });
     if (marks === undefined)
-      past.limits.push(`The history of ${pillarenv} is too long, so only its present pillars count.`);
+      past.limits.push(`The history of ${pillarenv} is too long, so only its current pillars are included.`);
     for (const [pid, own] of Map.groupBy(marks ?? [], (mark) => mark.pid)) {
       if (past.now.has(pid) || own.length === 1 || !own.some(({ isSecret }) => isSecret)) continue;
       const versions = await store.listVersions(pid);
@@ -113,7 +114,10 @@ async function readPast(store: Store, pillarenvs: ReadonlySet<string>): Promise<
   return past;
 }
 
-/** What the scopes deliver, and the pillars that they delivered before a move, a hiding, or the end of a reference. */
+/**
+ * Returns the pillars that the scopes deliver, plus those they delivered until they were moved, hidden or no longer
+ * referenced.
+ */
 function withEarlier(present: ReadonlyMap<PillarRecord, Why>, past: Past): [PillarRecord, Why][] {
   const found = new Map([...delivered(present)].map((entry) => [entry[0].pid, entry]));
   const ever = new Map([...present, ...past.stood.map((version) => [version, 'former-scope'] as const)]);
@@ -127,7 +131,7 @@ function withEarlier(present: ReadonlyMap<PillarRecord, Why>, past: Past): [Pill
 
 const EVER_BEFORE: Span = { from: 0, until: Number.MAX_SAFE_INTEGER };
 
-/** The states that overlap a span, each with that overlap. A state also stands for the gap before it. */
+/** Returns the states that overlap a span, along with the overlap. Each state also covers any gap before it. */
 function spansOf<R>(states: readonly State<R>[], within: Span = { from: 0, until: Infinity }) {
   return states.flatMap(({ record, end }, i) => {
     const from = Math.max(within.from, states[i - 1]?.end?.tick ?? 0);
@@ -150,7 +154,7 @@ function gapsOf(what: string, states: readonly State<{ tick: number }>[]): strin
   });
 }
 
-/** Collects the collections that stood above a membership while it held. */
+/** Collects the ancestors that a collection had while the minion was a member. */
 function createClimber(store: Store) {
   const read = new Map<string, readonly State<CollectionRecord>[]>();
   const climbed = new Set<string>();
@@ -173,13 +177,13 @@ function createClimber(store: Store) {
   return { reached, gaps, statesOf, climb };
 }
 
-/** Leaves out the hidden pillars that nothing visible refers to. A minion's own generated values stay. */
+/** Drops hidden pillars that no visible pillar refers to. Per-minion generated values are kept. */
 function delivered(pillars: ReadonlyMap<PillarRecord, Why>): Map<PillarRecord, Why> {
   const isHidden = ({ value }: PillarRecord) =>
     readOutline(value)?.hidden === true && !readOutline(value)?.generated;
   const hidden = Map.groupBy([...pillars.keys()].filter(isHidden), ({ name }) => name);
   const found = new Map([...pillars].filter(([pillar]) => !isHidden(pillar)));
-  // The loop also visits what it adds.
+  // The loop also visits the entries that it adds.
   for (const { value } of found.keys()) {
     for (const name of readOutline(value)?.refersTo ?? [])
       for (const pillar of hidden.get(name) ?? []) found.set(pillar, 'referred');

@@ -13,15 +13,15 @@ type Deps = {
 export type Found = { findings: Finding[]; limits: string[]; next: string | undefined };
 
 const TARGETS = ['root', 'collection', 'minion', 'task', 'task_tpl'] as const;
-/** Pillars or reveals of one step. Each may need a read of its history. */
+/** The number of pillars or reveals per step. Each may require a history read. */
 const STEP = 100;
 const AUDIT = 'audit:';
 const PILLARS = 'pillars:';
 
 /**
- * One page of what a user may know. The pages go through the audit log for reveals, then through the history of all
- * secrets. A page ends when half of the request's time is used.
- * @throws ColonnadeError `unprocessable` for a wrong cursor | `unavailable`
+ * Returns one page of the secrets that a user may know. Paging covers the reveals in the audit log first, then the
+ * history of all secrets. A page ends once half of the request's time is spent.
+ * @throws ColonnadeError `unprocessable` for an invalid cursor | `unavailable`
  */
 export async function findForUser(deps: Deps, user: string, after = AUDIT): Promise<Found> {
   if (!after.startsWith(AUDIT) && !after.startsWith(PILLARS))
@@ -53,7 +53,8 @@ async function readReveals(
     ...(after && { after }),
   };
   const page = await searchAudit(bus, asked, call).catch((thrown) => {
-    // This installation has no log to search. Any other failure may pass, and must not look like a short list.
+    // These codes mean that there is no log to search. Other failures may be temporary, and must not look like a short
+    // list.
     if (thrown instanceof ColonnadeError && ['conflict', 'not_found'].includes(thrown.code)) return thrown;
     throw thrown;
   });
@@ -67,7 +68,7 @@ async function readReveals(
     findings.push(...traced.filter(({ why }) => why.includes('revealed')));
   }
   const limits =
-    page.unverified > 0 ? ['Some lines of the audit log fail its hash chain, and were left out.'] : [];
+    page.unverified > 0 ? ['Some lines of the audit log failed the hash chain check and were skipped.'] : [];
   if (page.next !== undefined) return { findings, limits, next: AUDIT + page.next };
   const since = page.oldest ?? 'the start of its oldest file';
   return { findings, limits: [...limits, `The audit log reaches back to ${since}.`], next: PILLARS };
@@ -80,7 +81,7 @@ async function readHistories({ store }: Deps, user: string, after: string | unde
     const versions = await store.listVersions(pid);
     found.findings.push(...traceUser(versions, user, []));
     if (versions[0]?.op !== 'create')
-      found.limits.push('The retention has removed versions of some secrets, and with them their writers.');
+      found.limits.push('Retention has removed versions of some secrets, so their authors are unknown.');
   }
   return found;
 }

@@ -5,15 +5,15 @@ import { everyRow } from '../estate/estate.ts';
 
 export type Why = Exposed['why'][number];
 
-/** What one command replaces: a whole secret, a secret field, or a generated value with its previous one. */
+/** The unit that one command replaces: a whole secret, a secret field, or a generated value and its predecessor. */
 export type Secret = {
   field: string;
-  /** Its sealed fields. Empty for a whole secret. */
+  /** The IDs of the encrypted fields. Empty for a whole secret. */
   ids: readonly string[];
   isGenerated: boolean;
 };
 
-/** A present secret that somebody may know. */
+/** A current secret that someone may know. */
 export type Finding = { pillar: PillarRecord; secret: Secret; why: readonly Why[] };
 
 export function secretsOf(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Secret[] {
@@ -28,7 +28,7 @@ export function secretsOf(pillar: Pick<PillarRecord, 'value' | 'isSecret'>): Sec
     .filter(({ ids }) => ids.length > 0);
 }
 
-/** Findings as the API shows them, each with its command. */
+/** Formats findings for the API, adding the command that replaces each secret. */
 export async function viewFindings(
   store: Pick<EstateStore, 'listOutlines'>,
   findings: readonly Finding[],
@@ -48,7 +48,7 @@ export async function viewFindings(
 
 type Recipe = { pillar: PillarRecord; field: string };
 
-/** The recipes with `per: minion`, by the name of the minions' own pillars. */
+/** Returns the `per: minion` recipes, keyed by the name of the pillars that they generate. */
 async function readRecipes(store: Pick<EstateStore, 'listOutlines'>): Promise<Map<string, Recipe>> {
   const recipes = new Map<string, Recipe>();
   for await (const pillar of everyRow((page) => store.listOutlines(page))) {
@@ -60,7 +60,7 @@ async function readRecipes(store: Pick<EstateStore, 'listOutlines'>): Promise<Ma
   return recipes;
 }
 
-/** Empty if the recipe is gone: no minion gets the value any more. */
+/** Returns no command if the recipe is gone, because minions no longer receive the value. */
 function rotateOwn({ pillarenv }: PillarRecord, recipe: Recipe | undefined): string[] {
   const env = parseEnv(pillarenv);
   if (recipe === undefined || env.kind !== 'minion') return [];
@@ -78,7 +78,7 @@ function commandFor(isGenerated: boolean, place: readonly string[], field: strin
   ];
 }
 
-/** The words that name a pillar. A name that looks like an option cannot be an argument. */
+/** Returns the CLI arguments that identify a pillar. A name that looks like an option is replaced by the pid. */
 function placeOf({ pid, name, tgtType, tgtId, pillarenv }: PillarRecord): string[] {
   const env = parseEnv(pillarenv);
   if (name.startsWith('-')) return [pid];

@@ -98,7 +98,7 @@ const CASES: Record<string, [Partial<PillarVersion>[], string, Reveal?]> = {
   ],
 };
 
-test('what a user may know follows each plaintext through the history', () => {
+test('follows each plaintext through the history to find what a user may know', () => {
   for (const [name, [drafts, expected, reveal]] of Object.entries(CASES)) {
     const found = traceUser(versionsOf(drafts), 'ada', reveal ? [reveal] : []);
     assert.equal(found.map(({ secret, why }) => `${secret.field} ${why}`).join(';'), expected, name);

@@ -3,16 +3,16 @@ import type { PillarVersion } from '@colonnade/estate-store';
 import { findField, markersIn, outlineOf, parsePath } from '@colonnade/value/outline';
 import { type Finding, type Secret, secretsOf, type Why } from './secrets.ts';
 
-/** Follows the secrets of one pillar through its versions. No I/O, and no plaintext. */
+/** Follows one pillar's secrets through its versions, without I/O or access to plaintext. */
 
-/** A reveal in the audit log. An earlier release recorded only its time. */
+/** A reveal in the audit log. Older releases recorded only the time. */
 export type Reveal = { atMs: number; clock?: number | undefined; fields?: readonly string[] | undefined };
 
-/** Why the user may know one plaintext. Versions with the same plaintext share one set. */
+/** The reasons a user may know a plaintext. Versions with the same plaintext share one set. */
 type Known = Set<Why>;
 
 /**
- * The present secrets of a pillar that a user may know.
+ * Returns a pillar's current secrets that the user may know.
  * @param versions oldest first
  */
 export function traceUser(
@@ -41,7 +41,7 @@ export function traceUser(
     // A restore brings the same plaintext back as a secret.
     if (before && isWholeSecret(before) && !version.isSecret) whole.add('was-plain');
     for (const id of unsealedIds(before, version)) fields.get(id)?.add('was-plain');
-    // Nobody can tell which fields the purged versions had.
+    // There is no way to tell which fields the purged versions had.
     const wasShown = before?.purged === true && [...wholes.values()].some((known) => known.has('revealed'));
     for (const { ids, isGenerated } of secretsOf(version)) {
       for (const id of ids) {
@@ -59,7 +59,7 @@ export function traceUser(
     .filter(({ why }) => why.length > 0);
 }
 
-/** The secret fields in whose place a version has a plain value. */
+/** Returns the IDs of the secret fields that this version replaces with plain values. */
 function unsealedIds(before: PillarVersion | undefined, version: PillarVersion): string[] {
   if (before === undefined || version.purged) return [];
   const outline = readOutline(version.value)?.value ?? outlineOf(version.value);
@@ -69,7 +69,7 @@ function unsealedIds(before: PillarVersion | undefined, version: PillarVersion):
   });
 }
 
-/** If that version is removed, the oldest one that is kept may still hold the same secrets. */
+/** If the revealed version has been removed, the oldest remaining one may still hold the same secrets. */
 function versionShown(
   versions: readonly PillarVersion[],
   { clock, atMs }: Reveal,
@@ -80,17 +80,17 @@ function versionShown(
   return then ?? versions[0];
 }
 
-/** The oldest version that is kept may still hold what its creator wrote. */
+/** The oldest remaining version may still hold what the pillar's creator wrote. */
 function isAuthor(version: PillarVersion, before: PillarVersion | undefined, user: string): boolean {
   return version.updatedBy === user || (before === undefined && version.createdBy === user);
 }
 
-/** A rewrap changes only the wrapping of the key. */
+/** The ciphertext identifies a value even across a rewrap, which changes only the wrapped key. */
 function ciphertextOf({ value }: PillarVersion): string | undefined {
   return (value as { $enc?: { ct_b64?: string } } | null)?.$enc?.ct_b64;
 }
 
-/** For a whole secret with a new ciphertext. One that was restored and encrypted again may be any earlier one. */
+/** Handles a whole secret with a new ciphertext. A restore encrypts again, so the value could be any earlier one. */
 function knownOfWhole(
   { op }: PillarVersion,
   before: PillarVersion | undefined,
@@ -103,10 +103,13 @@ function knownOfWhole(
   return new Set(op === 'restore' ? [...all.values()].flatMap((known) => [...known]) : wrote);
 }
 
-/** What a new field takes over from the version before. Sealing a plain field purges that version. */
+/**
+ * Returns the reasons that a new field inherits from the previous version. Encrypting a plain field purges that
+ * version.
+ */
 function inherited(before: PillarVersion | undefined, whole: Known, wrote: readonly Why[]): Why[] {
   if (before?.purged) return [before.isSecret ? 'purged' : 'was-plain'];
   if (before === undefined || !isWholeSecret(before)) return [];
-  // Its writer has revealed the whole secret to split it.
+  // The author had to reveal the whole secret to split it.
   return [...whole, ...(wrote.length > 0 ? (['revealed'] as const) : [])];
 }

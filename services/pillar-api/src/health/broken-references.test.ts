@@ -23,7 +23,7 @@ function join(id: string, collections: readonly string[], expect?: 'absent'): Mu
 
 const remove = (pid: string): Mutation => ({ kind: 'pillar.delete', pid, expectTick: undefined });
 
-test('a change of one minion is checked without reading the others, and each break is still found', async (t) => {
+test('a change to one minion is checked without reading the others, and every broken reference is still found', async (t) => {
   await using dir = await tempDir('references');
   await using store = await openSqliteStore({ path: `${dir.path}/estate.sqlite` });
   const { openView } = store;
@@ -75,7 +75,7 @@ test('a change of one minion is checked without reading the others, and each bre
     await titleAfter({ kind: 'minion.delete', master: 'm', id: 'c', expect: undefined }),
     undefined,
   );
-  // Only the members of a collection show that its pillar is broken.
+  // A collection's broken pillar shows up only through its members.
   const ofMembers = refer(collectionTarget('idle', 'ann'), 'used', 'gone');
   assert.equal(await titleAfter(ofMembers), 'References are broken for 1 minion');
   assert.equal(await titleAfter(remove('used')), undefined);

@@ -9,8 +9,8 @@ import type { Finding } from './finding.ts';
 const DETAIL_CHARS = 1500;
 
 /**
- * Finds the minions whose references are broken. It resolves them again only after the estate has changed, and callers
- * at the same time share that work. While nothing is broken, a change of single minions costs only these minions.
+ * Finds the minions with broken references. References are resolved again only after the estate changes, and concurrent
+ * callers share the work. While nothing is broken, a change to individual minions rechecks only those minions.
  */
 export function watchReferences(store: EstateStore, references: ReferenceCache): () => Promise<Finding[]> {
   let last: { clock: Clock; findings: Finding[] } | undefined;
@@ -36,7 +36,7 @@ export function watchReferences(store: EstateStore, references: ReferenceCache):
   };
 }
 
-/** The scope of a changed pillar or minion. Other keys stay as they are, and none of them is a minion's scope. */
+/** Returns the scope of a changed pillar or minion. Other keys pass through, and never look like a minion's scope. */
 function scopeOf(key: ChangeKey): string {
   if (!key.startsWith('minion:')) return key.replace(/^scope:/u, '');
   const { master, id } = splitMinionKey(key.slice('minion:'.length));
@@ -47,7 +47,7 @@ async function judge(store: EstateStore, references: ReferenceCache): Promise<Fi
   const { affected, broken } = await findAllBroken(store, references);
   if (broken.length === 0) return [];
   const who = affected === 0 ? 'new minions' : quantity(affected, 'minion');
-  const advice = 'Such a minion gets no pillar. Mend the reference, or restore what it refers to.';
+  const advice = 'Affected minions get no pillar. Fix the reference, or restore what it refers to.';
   const problem = {
     urgency: affected === 0 ? 'soon' : 'now',
     title: `References are broken for ${who}`,

@@ -39,9 +39,9 @@ type Parts = SubscriberParts & {
   generator: Pick<Generator, 'lastPass'>;
 };
 
-/** `survey` is undefined if NATS could not be asked. */
+/** `survey` is undefined if NATS was unreachable. */
 export type Examination = { findings: Finding[]; survey: Survey | undefined };
-/** Asks every part how it is, and sets the metrics. A part that cannot answer is a finding, not an error. */
+/** Checks every component and updates the metrics. An unreachable component is reported as a finding, not an error. */
 export type Examine = (call: Call) => Promise<Examination>;
 
 const SURVEY_KEPT_MS = 3000;
@@ -56,7 +56,7 @@ export function createExaminer(parts: Parts): Examine {
     const ask = <T>(who: string, answer: Promise<T>) =>
       answer.catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError)) throw thrown;
-        findings.push(unanswering(who, `${who} cannot be asked`, thrown.message));
+        findings.push(unanswering(who, `${who} is unreachable`, thrown.message));
         return undefined;
       });
     const survey = await ask('NATS', askBus());
@@ -84,7 +84,7 @@ export function createExaminer(parts: Parts): Examine {
   };
 }
 
-/** A survey asks every process, so callers within three seconds share one. */
+/** A survey queries every process, so callers within three seconds share the result. */
 function shareSurvey(bus: Pick<Bus, 'survey'>): Bus['survey'] {
   let kept: { untilMs: number; found: ReturnType<Bus['survey']> } | undefined;
   return () => {
@@ -118,7 +118,10 @@ async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonl
   ];
 }
 
-/** The ends of the sources of tls-rotator, and its rotations that need a person. @throws ColonnadeError `unavailable` */
+/**
+ * Checks when tls-rotator's source certificates expire, and which rotations need attention.
+ * @throws ColonnadeError `unavailable`
+ */
 async function examineIngressCertificates(bus: Parts['bus'], call: Call): Promise<Finding[]> {
   const { items } = await bus.request(tlsStatus, {}, call);
   const ends = items.flatMap(({ name, source }) => {
@@ -141,7 +144,7 @@ async function examineStore(store: EstateStore, vitals: readonly Vitals[], outbo
   const ageMs = oldest === undefined ? 0 : Date.now() - oldest.timeMs;
   if (ageMs <= outboxMaxAgeMs) return findings;
   const title = `An event has waited ${Math.round(ageMs / 1000)} s for NATS`;
-  const detail = `Hooks, generations and subscribers wait too. The log of pillar-api says why NATS does not take it.`;
+  const detail = `Hooks, generations and subscribers are waiting too. Check pillar-api's log to see why NATS does not accept the event.`;
   const waiting: Finding = { check: 'outbox', about: 'outbox', problem: { urgency: 'now', title, detail } };
   return [...findings, waiting];
 }

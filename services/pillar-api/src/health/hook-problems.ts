@@ -21,12 +21,13 @@ const DAY_MS = 86_400_000;
 const DETAIL_CHARS = 400;
 
 /**
- * Hooks that failed within a day and have not succeeded since, and a last generation that left minions behind.
+ * Reports hooks that failed in the past day and have not succeeded since, and the last generation if it left minions
+ * out of date.
  * @throws ColonnadeError `unavailable`
  */
 export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): Promise<Finding[]> {
   const { events } = await bus.request(hooksList, {}, call);
-  // A hook that refuses a deletion does its job.
+  // A hook that vetoes a deletion is doing its job.
   const used = events.filter(
     ({ event, hooks }) => hooks.length > 0 && !VETO_EVENTS.some((veto) => veto === event),
   );
@@ -39,30 +40,30 @@ export async function findHookProblems(bus: Pick<Bus, 'request'>, call: Call): P
   const behind = plural(last.failed_count, 'One minion keeps its', `${last.failed_count} minions keep their`);
   const title = last.status === 'failed' ? 'The last generation failed' : `${behind} old policies`;
   const outcome = last.failed_count > 0 ? `${behind} old policies` : last.reason;
-  const said = [last.status === 'failed' && outcome, `"colonnade generation get ${last.id}" says why.`];
+  const said = [last.status === 'failed' && outcome, `Run "colonnade generation get ${last.id}" to see why.`];
   const detail = clipText(said.filter(Boolean).join('. '), DETAIL_CHARS);
   return [...problems, { check: 'generation', about: 'last', problem: { urgency: 'now', title, detail } }];
 }
 
-/** The events of services whose hooks have not succeeded. The success of another event does not mend them. */
+/** Reports service events whose hooks have not succeeded. A successful run for another event does not clear them. */
 export function judgeFailedEvents(vitals: readonly Pick<Vitals, 'failed_events'>[]): Finding[] {
   const { waiting = 0, given_up: givenUp = 0 } = vitals.find((one) => one.failed_events)?.failed_events ?? {};
   const findings: Finding[] = [];
   if (waiting > 0) {
-    const title = `hook-runner retries the failed hooks of ${quantity(waiting, 'event')}`;
-    const detail = '"colonnade hooks history external-event" says why they failed.';
+    const title = `hook-runner is retrying the failed hooks of ${quantity(waiting, 'event')}`;
+    const detail = 'Run "colonnade hooks history external-event" to see why they failed.';
     findings.push({ check: 'failed_events', about: 'retried', problem: { urgency: 'soon', title, detail } });
   }
   if (givenUp > 0) {
-    const title = `hook-runner has given up the hooks of ${quantity(givenUp, 'event')}`;
+    const title = `hook-runner has given up on the hooks of ${quantity(givenUp, 'event')}`;
     const detail =
-      '"colonnade events dead" says why. Mend the hook, then run "colonnade events retry-hooks NUMBER".';
+      'Run "colonnade events dead" to see why. Fix the hook, then run "colonnade events retry-hooks NUMBER".';
     findings.push({ check: 'failed_events', about: 'given up', problem: { urgency: 'now', title, detail } });
   }
   return findings;
 }
 
-/** @param runs of one event, the newest first */
+/** @param runs the runs of one event, newest first */
 function judgeRuns(runs: readonly Run[]): Finding[] {
   const failed = runs.find(
     (run, index) =>
@@ -82,7 +83,7 @@ function judgeRuns(runs: readonly Run[]): Finding[] {
   ];
 }
 
-/** A success mends a failure about the same thing. A run by hand, or of a later generation, mends any. */
+/** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */
 function mends({ status, subject, event }: Run, failed: Run): boolean {
   if (status === null || status === 'error') return false;
   return (

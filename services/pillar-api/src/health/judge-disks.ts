@@ -6,7 +6,6 @@ const FULL_BYTES = 16 * MIB;
 
 type Space = { freeBytes: number; totalBytes: number };
 
-/** The disks that services write to. */
 export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
   const all = vitals.flatMap(({ service, host, disks }) =>
     disks.map((disk) => [`${service} on ${host}`, disk] as const),
@@ -16,14 +15,17 @@ export function judgeDisks(vitals: readonly Vitals[]): Finding[] {
   );
 }
 
-/** A large disk may be mostly full, and a small one has never much room: both must hold. */
+/**
+ * Both the fraction used and the free bytes must be bad: a large disk can be mostly full, and a small one never has
+ * much room.
+ */
 export function judgeDisk(about: string, folder: string, { freeBytes, totalBytes }: Space): Finding {
   const used = totalBytes === 0 ? 0 : 1 - freeBytes / totalBytes;
   if (used < FILLING || freeBytes >= LIMITS.freeDiskBytes) return { check: 'disk', about, used };
   const problem = {
     urgency: freeBytes < FULL_BYTES ? 'now' : 'soon',
     title: `The disk of ${about} has ${Math.floor(freeBytes / MIB)} MiB free`,
-    detail: `Free space on the file system of ${folder}, or enlarge it.`,
+    detail: `Free up space on the file system of ${folder}, or enlarge it.`,
   } as const;
   return { check: 'disk', about, used, problem };
 }

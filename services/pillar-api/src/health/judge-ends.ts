@@ -7,14 +7,14 @@ const DAY_MS = 86_400_000;
 const ENDS = {
   ingress_certificate: 'Put a newer certificate into its source Secret.',
   own_certificate:
-    'Renew it, and restart its server. "colonnade deploy apply" does both for the certificates that it issued.',
+    'Renew it and restart its server. "colonnade deploy apply" does both for the certificates that it issued.',
   token: '"colonnade token list" shows its user. Create a new token for that user.',
   master_token:
-    'Salt then gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
+    'Without a valid token, Salt gets no pillars. Give the master a new token with "colonnade master token create", and revoke this one.',
 };
 const NEW_CA = 'It is a CA. Replace it, and every certificate that it issued.';
 
-/** A certificate or token, which is a problem from two weeks before its end. */
+/** Reports a certificate or token as a problem starting two weeks before it expires. */
 export function judgeEnd(
   check: keyof typeof ENDS,
   about: string,
@@ -24,12 +24,12 @@ export function judgeEnd(
   const leftMs = endsAtMs - Date.now();
   if (leftMs > LIMITS.healthWarningMs) return { check, about, endsAtMs };
   const days = Math.ceil(leftMs / DAY_MS);
-  const when = days <= 0 ? 'has ended' : `ends within ${plural(days, 'a day', `${days} days`)}`;
+  const when = days <= 0 ? 'has expired' : `expires within ${plural(days, 'a day', `${days} days`)}`;
   const title = `The ${HEALTH_CHECKS[check].kind} ${about} ${when}`;
   return { check, about, endsAtMs, problem: { urgency: days <= 0 ? 'now' : 'soon', title, detail } };
 }
 
-/** The certificates of the installation itself. If several share a name, the first to expire counts. */
+/** Checks the installation's own certificates. If several share a name, the first to expire is used. */
 export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>[]): Finding[] {
   const all = seen.flatMap((one) => one.certificates).sort((a, b) => b.ends_at_ms - a.ends_at_ms);
   return Array.from(new Map(all.map((one) => [one.name, one])).values(), ({ name, is_ca, ends_at_ms }) =>
@@ -37,7 +37,7 @@ export function judgeOwnCertificates(seen: readonly Pick<Vitals, 'certificates'>
   );
 }
 
-/** A backup that is too old. Nothing where nobody expects backups. */
+/** Reports a backup that is too old, unless the installation does not expect backups. */
 export function judgeBackup(last: LastBackup | undefined): Finding[] {
   if (last === undefined) return [];
   const endsAtMs = last.sinceMs + LIMITS.backupAgeMs;

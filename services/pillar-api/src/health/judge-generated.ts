@@ -3,10 +3,10 @@ import type { Generator } from '../generated/generator.ts';
 import type { Finding } from './finding.ts';
 import { judgeEnd } from './judge-ends.ts';
 
-/** The generated values that the last pass could not make, and the ends of the CAs. */
+/** Reports the values that the last pass could not generate, and when the CAs expire. */
 export function judgeGenerated(pass: ReturnType<Generator['lastPass']>): Finding[] {
   const overdue = Array.from(pass?.overdue ?? [], ([about, { count, example, isUrgent }]): Finding => {
-    const title = `${quantity(count, 'generated value')} of ${about} cannot be made`;
+    const title = `${quantity(count, 'generated value')} of ${about} cannot be created`;
     const detail = `${example}. Colonnade keeps trying.`;
     return { check: 'generated', about, problem: { urgency: isUrgent ? 'now' : 'soon', title, detail } };
   });

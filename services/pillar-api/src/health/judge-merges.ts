@@ -6,7 +6,7 @@ type FailedMerge = NonNullable<Vitals['failed_merges']>[number];
 const DETAIL_CHARS = 1500;
 const MINIONS_NAMED = 5;
 
-/** One finding for the merges that the mergers saw fail, grouped by their cause. */
+/** Combines all failed merges into one finding, grouped by cause. */
 export function judgeMerges(vitals: readonly Pick<Vitals, 'failed_merges'>[]): Finding[] {
   const failed = vitals.flatMap((one) => one.failed_merges ?? []);
   if (failed.length === 0) return [];

@@ -1,7 +1,7 @@
 import type { Vitals } from '@colonnade/contracts';
 import { type Finding, unanswering } from './finding.ts';
 
-/** One finding for all mergers that are to answer on Salt.Box's channel, and cannot. */
+/** Returns a single finding for all the mergers that should answer on Salt.Box's channel but cannot. */
 export function judgeSaltBox(vitals: readonly Pick<Vitals, 'host' | 'salt_box_fault'>[]): Finding[] {
   const failing = vitals.filter((one) => one.salt_box_fault !== undefined);
   if (failing[0] === undefined) return [];

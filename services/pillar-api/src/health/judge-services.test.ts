@@ -24,7 +24,7 @@ const runnerOn = (host: string, role: 'leader' | 'standby') => ({
   hook_runner: { role, can_lead: true, hooks_digest: '' },
 });
 
-test('a lost host is urgent only if something has stopped with it', () => {
+test('a lost host is urgent only if something stopped as a result', () => {
   assert.equal(judge(PLACEMENT), '');
   assert.match(judge([...A, ...C]), /^soon: The host b does not answer\..*The copy of the audit log is not/u);
   assert.match(
@@ -33,7 +33,7 @@ test('a lost host is urgent only if something has stopped with it', () => {
   );
 });
 
-test('one of two mergers on a host is noticed', () => {
+test('notices when one of two mergers on a host is missing', () => {
   assert.match(judge(PLACEMENT.slice(0, -1)), /^soon: A process is missing on c: pillar-merger\./u);
 });
 
@@ -43,12 +43,12 @@ test('a process that answers the ping is not missing, even if its vitals are lat
   assert.match(judge(oneMerger, [], ['pillar-merger']), /missing on c/u);
 });
 
-test('processes that report other host names are not taken for missing', () => {
+test('processes that report different host names are not considered missing', () => {
   assert.equal(judge([...A, ...C, ...on('b.internal', 'audit-sink', 'pillar-api')]), '');
   assert.doesNotMatch(judge(on('laptop', 'pillar-api'), ['pillar-merger']), /host/u);
 });
 
-test('a standby is not a second leader, and is named while nobody leads', () => {
+test('a standby is not a second leader, and is mentioned while there is no leader', () => {
   assert.equal(judge([...PLACEMENT, runnerOn('b', 'standby')]), '');
   assert.match(
     judge([...PLACEMENT, runnerOn('b', 'leader')]),

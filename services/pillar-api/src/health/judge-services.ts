@@ -4,22 +4,22 @@ import { type Finding, unanswering } from './finding.ts';
 
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
-const START = 'Start it, or look in its log for why it cannot reach NATS.';
+const START = 'Start it, or check its log to see why it cannot reach NATS.';
 const WITHOUT_HOOK_RUNNER =
   'Hooks, generations and refreshes of minions have stopped, and so have deletions of minions. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but no minion is told.';
 const WITHOUT_LOG = 'AUDIT keeps the records for it, and refuses changes and merges once it is full.';
 
-/** What the loss of every process of a service stops, where its name doesn't make that obvious. */
+/** The effect of losing every process of a service, where that isn't obvious from its name. */
 const STOPS: Readonly<Record<string, string>> = {
   'hook-runner': WITHOUT_HOOK_RUNNER,
   'audit-sink': `No audit log is being written, and audit searches fail. ${WITHOUT_LOG}`,
 };
 
 /**
- * The services and hosts that do not answer, and what has stopped because of them.
- * @param silent the services of which no process answers
- * @param placement the processes that `colonnade deploy` has installed, if it did
- * @param pinged the service of each process that answered a ping, which takes less time than reading its vitals
+ * Reports the services and hosts that do not respond, and what has stopped as a result.
+ * @param silent the services with no responding process
+ * @param placement the processes installed by `colonnade deploy`, if it was used
+ * @param pinged the service of each process that answered a ping, which is faster than reading its vitals
  */
 export function judgeServices(
   silent: readonly string[],
@@ -45,7 +45,7 @@ function findMissing(running: readonly Process[], placement: Placement): Placeme
   const hosts = new Set(placement.map(({ host }) => host));
   // The placement came with a backup of another installation.
   if (!running.some(({ host }) => hosts.has(host))) return [];
-  // A process of an earlier release reports the system's host name, so it could be any of its service.
+  // Older releases report the system's host name, so such a process could be any instance of its service.
   const unsure = new Set(running.filter(({ host }) => !hosts.has(host)).map(({ service }) => service));
   const unmatched = [...running];
   return placement.filter(({ service, host }) => {
@@ -72,7 +72,7 @@ function judgeHost(
     missing.length === placement.filter((one) => one.host === host).length &&
     !running.some((one) => one.host === host);
   const stopped = services.filter((service) => silent.includes(service));
-  // A service without any process has a finding of its own.
+  // A service with no processes at all gets its own finding.
   if (!isGone && stopped.length === services.length) return [];
   const effects = stopped.map((service) => STOPS[service] ?? `No other ${service} is running.`);
   if (services.includes('audit-sink') && !stopped.includes('audit-sink')) {
@@ -99,7 +99,7 @@ function describeStandbys(running: readonly Process[]): string | undefined {
   return standby && `The standby on ${standby.host} should take over within about 30 seconds.`;
 }
 
-/** A hook-runner of an earlier release reports no role, and answers only while it leads. */
+/** An older hook-runner reports no role, and answers only while it is the leader. */
 function judgeLeaders(running: readonly Process[]): Finding[] {
   const leaders = running.filter(
     (one) => one.service === 'hook-runner' && one.hook_runner?.role !== 'standby',

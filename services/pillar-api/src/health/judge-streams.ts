@@ -19,17 +19,17 @@ import {
 } from '@colonnade/contracts';
 import { describeFill, FILLING, type Finding } from './finding.ts';
 
-/** The next message may not fit any more. */
+/** Above this fraction, the next message may not fit. */
 const FULL = 0.95;
 /** AUDIT is nearly empty while its readers work, and replacing a lost host can take days. */
 const AUDIT_FILLING = 0.1;
 const HOUR_MS = 3_600_000;
-/** One service may hold 80 % of the stream of services' events. The bytes of both sides are estimates. */
+/** One service may use 80% of the service event stream. The margin allows for both byte counts being estimates. */
 const SHARE_OF_ONE = 0.79;
 const PROVISION = '"colonnade deploy apply" or "node lib/provision.cjs streams"';
 const RAISE_EVENTS = adviseMoreSpace('events');
 
-/** What a full stream stops, and what to do. The streams that are not here drop their oldest messages. */
+/** The effect of each stream being full, and the remedy. Streams that are not listed drop their oldest messages. */
 const WHEN_FULL: Readonly<Record<string, string>> = {
   [AUDIT_STREAM]:
     'When it is full, changes and merges are refused. It keeps each record until every audit-sink has it, so check that all of them run, and look in their logs.',
@@ -41,17 +41,17 @@ const WHEN_FULL: Readonly<Record<string, string>> = {
   [KMS_STATE_STREAM]:
     'When it is full, crypto-kms cannot change its keys. Destroy key versions that no value uses.',
   [KMS_USED_STREAM]:
-    'When it is full, crypto-kms refuses changes of keys and tokens. It empties by itself: slow down the program that makes so many.',
+    'When it is full, crypto-kms refuses changes to keys and tokens. It drains on its own, so slow down the program that is making so many changes.',
   [SHARED_FILES_STREAM]:
     'When it is full, minions cannot share files. Raise SHARED_FILES_MAX_MIB for "node lib/provision.cjs streams", or streams.shared_files_mib in colonnade.yaml.',
 };
 
-/** What the slowest reader of services' events has not handled. Only that takes space which cannot be freed. */
+/** The slowest reader's backlog of service events, which is the only space that cannot be freed. */
 export type Unhandled = { reader: string; bytes: number };
 
 type Fill = Pick<StreamFill, 'name' | 'bytes' | 'maxBytes'> & { firstAtMs?: number };
 
-/** How full each stream is that refuses messages when it is full. */
+/** Checks the usage of every stream that rejects messages when full. */
 export function judgeFill(streams: readonly Fill[], unhandled: Unhandled): Finding[] {
   return streams.flatMap((stream): Finding[] => {
     const { name, bytes, maxBytes } = stream;
@@ -60,7 +60,7 @@ export function judgeFill(streams: readonly Fill[], unhandled: Unhandled): Findi
     const isAudit = name === AUDIT_STREAM;
     const isOfServices = name === SERVICE_EVENTS_STREAM;
     const used = (isOfServices ? unhandled.bytes : bytes) / maxBytes;
-    const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events that wait for ${unhandled.reader}` : ''}`;
+    const title = `The stream ${name} is ${describeFill(used)}${isOfServices ? ` of events waiting for ${unhandled.reader}` : ''}`;
     const isFull = isOfServices ? used + LIMITS.serviceEventBytes / maxBytes >= SHARE_OF_ONE : used >= FULL;
     const detail = isAudit && !isFull ? `${describeTimeLeft(stream)}${advice}` : advice;
     const problem = { urgency: isFull ? 'now' : 'soon', title, detail } as const;
@@ -75,7 +75,7 @@ export function judgeFill(streams: readonly Fill[], unhandled: Unhandled): Findi
   });
 }
 
-/** Assumes that messages keep arriving as fast as since the oldest one, and that none is removed. */
+/** Assumes that messages keep arriving at the average rate since the oldest one, and that none are removed. */
 function describeTimeLeft({ bytes, maxBytes, firstAtMs }: Fill): string {
   if (firstAtMs === undefined || bytes === 0) return '';
   const hours = Math.floor(((Date.now() - firstAtMs) * (maxBytes / bytes - 1)) / HOUR_MS);
@@ -84,7 +84,7 @@ function describeTimeLeft({ bytes, maxBytes, firstAtMs }: Fill): string {
   return `At this rate, it will be full in about ${left}. `;
 }
 
-/** The streams and readers that every installation needs, and NATS lacks. */
+/** Reports the required streams and readers that are missing from NATS. */
 export function judgeProvisioned(streams: readonly StreamFill[], readers: readonly ConsumerLag[]): Finding[] {
   const there = new Set([...streams.map(({ name }) => name), ...readers.map(nameOf)]);
   const needed = CONSUMERS.filter(({ stream, optional }) => !optional && there.has(stream));
@@ -105,13 +105,17 @@ export function judgeStoring(streams: readonly StreamFill[], vitals: readonly Vi
   }));
 }
 
-/** One problem for each server that lacks copies. @param kind such as `NATS server` */
+/**
+ * Returns one problem for each server with missing copies.
+ * @param kind for example, `NATS server`
+ */
 export function judgeCopies(kind: string, streams: readonly Pick<StreamFill, 'behind'>[]): Finding[] {
   const lost = Map.groupBy(
     streams.flatMap(({ behind }) => behind),
     (server) => `${kind} ${server}`,
   );
-  const detail = 'If one more server fails, they stop. Start it, or look in its log for a full disk.';
+  const detail =
+    'If one more server fails, these streams stop working. Start the server, or check its log for a full disk.';
   return Array.from(lost, ([about, { length }]) => ({
     check: 'copies',
     about,
@@ -123,7 +127,10 @@ export function judgeCopies(kind: string, streams: readonly Pick<StreamFill, 'be
   }));
 }
 
-/** The readers that take nothing or are far behind. @param silent the services that have a problem of their own */
+/**
+ * Reports readers that are absent or far behind.
+ * @param silent the services that are already reported as down
+ */
 export function judgeReaders(readers: readonly ConsumerLag[], silent: readonly string[]): Finding[] {
   return readers.flatMap((reader): Finding[] => {
     const { stream, name, pending } = reader;
@@ -133,10 +140,10 @@ export function judgeReaders(readers: readonly ConsumerLag[], silent: readonly s
     if (!isAway && pending < LIMITS.healthBacklog) return [];
     const who = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
     const told = isAway
-      ? { title: `Nobody reads ${nameOf(reader)}`, detail: `Start ${who}, or look in its log.` }
+      ? { title: `Nobody reads ${nameOf(reader)}`, detail: `Start ${who}, or check its log.` }
       : {
-          title: `${pending} messages of ${stream} wait for ${name}`,
-          detail: `The reader is slow or stopped. Look in the log of ${who}.`,
+          title: `${pending} messages in ${stream} are waiting for ${name}`,
+          detail: `The reader is slow or has stopped. Check the log of ${who}.`,
         };
     return [{ check: 'reader', about: nameOf(reader), problem: { urgency: 'soon', ...told } }];
   });

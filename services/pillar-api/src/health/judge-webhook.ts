@@ -5,8 +5,9 @@ import { isPaused, type WebhookState } from '../subscriptions/webhook-state.ts';
 import type { Finding } from './finding.ts';
 
 /**
- * A webhook that gets no events. Only admins may see its URL and its errors, so the problem names neither.
- * @param events in its inbox
+ * Reports a webhook that is not receiving events. Only admins may see its URL and errors, so the problem includes
+ * neither.
+ * @param events the number of events in its inbox
  */
 export function judgeWebhook(
   about: string,
@@ -29,8 +30,8 @@ export function judgeWebhook(
   if (isPaused(state) && pausedUntilMs - failingSinceMs >= LIMITS.healthWebhookMs)
     return found(
       `is paused until ${viewTime(pausedUntilMs)}`,
-      `${get} says why. "subscription set" ends the pause. If the receiver is gone, use "subscription delete".`,
+      `Run ${get} to see why, and "subscription set" to resume. If the receiver is gone, use "subscription delete".`,
     );
   if (events === 0 || failedMs - failingSinceMs < LIMITS.healthWebhookMs) return [];
-  return found(`has failed since ${viewTime(failingSinceMs)}`, `${get} says why.`);
+  return found(`has failed since ${viewTime(failingSinceMs)}`, `Run ${get} to see why.`);
 }

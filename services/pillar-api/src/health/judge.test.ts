@@ -11,19 +11,19 @@ import { examineSubscribers, type SubscriberParts } from './subscriber-problems.
 const GIB = 1024 ** 3;
 const titlesOf = (findings: readonly Finding[]) => findings.flatMap(({ problem }) => problem?.title ?? []);
 
-test('a reader is a problem when it is far behind or away, and not while it works', () => {
+test('a reader is a problem when it is absent or far behind, but not while it is working', () => {
   const judge = (lag: Partial<ConsumerLag>, silent: string[] = []) => {
     const idle = { pending: 0, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
     return titlesOf(judgeReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
   };
-  assert.deepEqual(judge({ pending: 10_000, readers: 1 }), ['10000 messages of AUDIT wait for file']);
+  assert.deepEqual(judge({ pending: 10_000, readers: 1 }), ['10000 messages in AUDIT are waiting for file']);
   assert.deepEqual(judge({ pending: 5 }), ['Nobody reads AUDIT/file']);
   assert.deepEqual(judge({ pending: 5 }, ['audit-sink']), []);
   assert.deepEqual(judge({ pending: 5, unacknowledged: 1 }), []);
   assert.deepEqual(judge({}), []);
 });
 
-test('AUDIT is a problem from a tenth of its space, with the time that is left', () => {
+test('AUDIT is a problem once it is 10% full, and the report estimates the time left', () => {
   const judge = (name: string, percent: number, hours: number) => {
     const stream = { name, bytes: percent, maxBytes: 100, firstAtMs: Date.now() - hours * 3_600_000 };
     return judgeFill([stream], { reader: '', bytes: 0 })[0]?.problem?.detail ?? '';
@@ -33,7 +33,7 @@ test('AUDIT is a problem from a tenth of its space, with the time that is left',
   assert.match(judge('AUDIT', 10, 25), /full in about 9 days/u);
 });
 
-test('a large disk with room and a small one that is nearly empty are no problem', () => {
+test('a large disk with free space and a nearly empty small disk are both fine', () => {
   const judge = (freeGib: number, totalGib: number) => {
     const disks = [{ folder: '/state', free_bytes: freeGib * GIB, total_bytes: totalGib * GIB }];
     const rest = { certificates: [], master_tokens: [], unanswered: [] };
@@ -43,21 +43,21 @@ test('a large disk with room and a small one that is nearly empty are no problem
   assert.deepEqual(judge(1, 10), ['The disk of audit-sink on a has 1024 MiB free']);
 });
 
-test('a stream stores nothing only if it has one copy, and has stored nothing since its silence', () => {
+test('a stream is reported as not storing only if it has one copy and has stored nothing since it failed to answer', () => {
   const vitals = [{ unanswered: [{ stream: 'AUDIT', sent_at_ms: 100 }] }];
   const find = (copies: number, lastAtMs: number) =>
     findUnstored([{ name: 'AUDIT', copies, lastAtMs }], vitals);
   assert.deepEqual([find(1, 99), find(1, 101), find(3, 99)], [['AUDIT'], [], []]);
 });
 
-test("the stream of services' events is urgent as soon as one service may be refused", () => {
+test('the service event stream is urgent as soon as one service could be rejected', () => {
   const judge = (used: number) =>
     judgeFill([{ name: 'EVENTS_EXTERNAL', bytes: GIB, maxBytes: GIB }], { reader: 'a', bytes: used * GIB })[0]
       ?.problem?.urgency;
   assert.deepEqual([0.6, 0.75, 0.795].map(judge), [undefined, 'soon', 'now']);
 });
 
-test('a webhook is a problem when it is not allowed, or fails or pauses for long', () => {
+test('a webhook is a problem if it is not allowed, or has been failing or paused for a long time', () => {
   const [url, now, hour] = ['https://a.example/events', Date.now(), 3_600_000];
   const judge = (state: object, events = 1, origins = ['https://a.example']) =>
     titlesOf(judgeWebhook('shop', { url, error: { why: '', atMs: now }, ...state }, events, origins)).join();
@@ -77,11 +77,11 @@ const subscription = JSON.stringify({
 });
 const store = { listServices: async () => ({ rows: [{ id: 'billing', subscription }] }) };
 
-test('while the exchange is missing or silent, all events since a subscription began wait for it', async () => {
+test('while the exchange is missing or unreachable, every event since a subscription began counts as waiting', async () => {
   const subscriptions = { ping: () => Promise.reject(new Error('timeout')) };
   for (const [exchangeUrl, title] of [
     [undefined, 'There are subscriptions, but no exchange'],
-    ['nats://exchange', 'The exchange cannot be asked'],
+    ['nats://exchange', 'The exchange is unreachable'],
   ]) {
     const parts = { store, subscriptions, config: { exchangeUrl } } as unknown as SubscriberParts;
     const { findings, reached } = await examineSubscribers(parts);
@@ -90,7 +90,7 @@ test('while the exchange is missing or silent, all events since a subscription b
   }
 });
 
-test('health and a refused publisher are told why an inbox cannot be read', async () => {
+test('the health report and a rejected publisher both learn why an inbox cannot be read', async () => {
   const inbox = { readFill: () => Promise.reject(new Error('stream is offline')) };
   const exchange = { inboxOf: () => inbox, listCopies: async () => [] } as unknown as Exchange;
   const subscriptions = { ping: async () => {}, deliveryParts: () => ({ exchange }) };

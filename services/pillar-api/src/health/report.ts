@@ -3,7 +3,7 @@ import type { Principal } from '../auth/authenticate.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import type { Examination } from './examine.ts';
 
-/** What a caller may see of an examination. Only admins and auditors see the API tokens of others. */
+/** Builds the report that this caller may see. Only admins and auditors see other users' API tokens. */
 export function reportHealth(
   { findings, survey }: Examination,
   { access, tokenId }: Principal,

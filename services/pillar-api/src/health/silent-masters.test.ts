@@ -20,19 +20,19 @@ const merger = (started: number, asked: Record<string, number> = {}) => ({
 const silent = async (vitals: Parameters<ReturnType<typeof watchSilentMasters>>[0], hours = 24) =>
   (await watchSilentMasters(store, hours * HOUR_MS)(vitals)).map(({ about }) => about);
 
-test('a master with minions is silent if no merger has heard of it', async () => {
+test('a master with minions is silent if no merger has heard from it', async () => {
   assert.deepEqual(await silent([merger(48, { east: 30 }), merger(48, { east: 1, west: 25 })]), ['west']);
   assert.deepEqual(await silent([merger(48), { service: 'audit-sink' }]), ['east', 'west']);
 });
 
-test('no master is silent if a merger may have answered it unseen, or the check is off', async () => {
+test('no master is reported if a merger may have answered it without a record, or if the check is off', async () => {
   assert.deepEqual(await silent([merger(48), merger(1)]), []);
   assert.deepEqual(await silent([merger(48), { service: 'pillar-merger' }]), []);
   assert.deepEqual(await silent([]), []);
   assert.deepEqual(await silent([merger(48)], 0), []);
 });
 
-test('a new master has its time to begin', async () => {
+test('a new master gets a grace period', async () => {
   const examine = watchSilentMasters(store, HOUR_MS);
   const before = await examine([merger(48)]);
   masters.push({ id: 'new' });

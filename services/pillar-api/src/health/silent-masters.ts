@@ -7,16 +7,16 @@ type Store = Pick<EstateStore, 'listMasters' | 'listMinions'>;
 type Heard = readonly Pick<Vitals, 'service' | 'served'>[];
 
 /**
- * Finds the masters with minions that have got no pillar for so long. Salt skips a pillar module that it cannot
- * find, and then only this silence shows that minions lack their pillars.
- * The result throws ColonnadeError `unavailable`.
+ * Finds masters that have minions but have not received a pillar for `limitMs`. Salt skips a pillar module that it
+ * cannot find, so this silence is the only sign that minions are missing their pillars. The returned function throws
+ * ColonnadeError `unavailable`.
  */
 export function watchSilentMasters(store: Store, limitMs: number): (vitals: Heard) => Promise<Finding[]> {
-  // The store does not know when a master was created. Those of the first look count as old.
+  // The store does not record when a master was created, so those found by the first check count as old.
   let appearedMs: ReadonlyMap<string, number> | undefined;
   return async (vitals) => {
     const mergers = vitals.filter(({ service }) => service === 'pillar-merger');
-    // An older merger does not tell whom it has answered.
+    // An older merger does not report which masters it has answered.
     if (limitMs === 0 || mergers.length === 0 || mergers.some(({ served }) => !served)) return [];
     const masters = await store.listMasters();
     const known = appearedMs;
@@ -37,8 +37,8 @@ export function watchSilentMasters(store: Store, limitMs: number): (vitals: Hear
 }
 
 function describeSilence(master: string, sinceMs: number): Finding {
-  const title = `The master ${master} has got no pillar since ${viewTime(sinceMs)}`;
+  const title = `The master ${master} has not received a pillar since ${viewTime(sinceMs)}`;
   const detail =
-    'It has stopped asking, or is refused. If Salt has lost the module, its minions run without their pillars. Try "salt-run pillar.show_pillar MINION" on the master, and read the log of pillar-merger. If the master is only quiet, raise MASTER_SILENCE_S.';
+    'It has stopped asking, or is being refused. If Salt has lost the module, its minions run without their pillars. Try "salt-run pillar.show_pillar MINION" on the master, and check the log of pillar-merger. If the master is just idle, raise MASTER_SILENCE_S.';
   return { check: 'silent_master', about: master, problem: { urgency: 'soon', title, detail } };
 }

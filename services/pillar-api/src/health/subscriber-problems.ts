@@ -23,17 +23,17 @@ type Fill = Awaited<ReturnType<Inbox['readFill']>>;
 const NO_EXCHANGE = unanswering(
   'The exchange',
   'There are subscriptions, but no exchange',
-  `No event of a service can make room. To get an exchange, ${ADD_EXCHANGE}. Otherwise run "colonnade subscription delete SERVICE".`,
+  `Service events cannot be removed to free up space. To get an exchange, ${ADD_EXCHANGE}. Otherwise run "colonnade subscription delete SERVICE".`,
 );
 const SILENT_EXCHANGE = unanswering(
   'The exchange',
-  'The exchange cannot be asked',
-  'Subscribers get no events. Start or restart its nats-server, or look in the log of pillar-api.',
+  'The exchange is unreachable',
+  'Subscribers get no events. Start or restart its nats-server, or check the log of pillar-api.',
 );
 
-/** Looks at every inbox, and changes none. */
+/** Inspects every inbox without changing any. */
 export async function examineSubscribers({ store, subscriptions, config }: SubscriberParts): Promise<Seen> {
-  // A store that does not answer has a finding of its own.
+  // An unreachable store gets its own finding.
   const subscribers = await readSubscribers(store).then(
     (all) => [...all.values()],
     () => [],
@@ -51,7 +51,7 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
     try {
       return (await examineInbox(one, exchange.inboxOf(one.service), config)) ?? unseen;
     } catch (thrown) {
-      // An inbox that is just being made or deleted is not there.
+      // The inbox may be in the middle of being created or deleted.
       return isNotFound(thrown) ? unseen : { ...unseen, findings: [unreadable(one, thrown)] };
     }
   });
@@ -63,18 +63,18 @@ export async function examineSubscribers({ store, subscriptions, config }: Subsc
   };
 }
 
-/** While an inbox cannot be asked, no event since the start of its subscription makes room. */
+/** While an inbox is unreachable, no event since the start of its subscription can be removed. */
 function unasked({ start }: Subscriber, reader: string): Reached {
   return { reader, handledUntil: () => start[SERVICE_EVENTS_STREAM].seq };
 }
 
 function unreadable({ service }: Subscriber, thrown: unknown): Finding {
   const about = `The inbox of ${service}`;
-  const detail = `Its subscriber may get no events. Look in the log of the exchange. The error: ${(thrown as Error).message}`;
+  const detail = `Its subscriber may not be getting events. Check the log of the exchange. The error was: ${(thrown as Error).message}`;
   return unanswering(about, `${about} cannot be read`, detail);
 }
 
-/** Undefined for the inbox of an earlier subscription. */
+/** Returns undefined if the inbox belongs to an earlier subscription. */
 async function examineInbox(
   subscriber: Subscriber,
   inbox: Inbox,

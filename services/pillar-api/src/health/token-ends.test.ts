@@ -7,7 +7,7 @@ import { measureTokenEnds } from './token-ends.ts';
 
 const DAY_MS = 86_400_000;
 
-test('the metric names the lasting tokens that expire soon, until they are deleted', async () => {
+test('the metric lists long-lived tokens that expire soon, until they are deleted', async () => {
   const nowMs = Math.floor(Date.now() / 1000) * 1000;
   const token = (id: string, from: number, to: number) =>
     ({ id, createdAtMs: nowMs + from * DAY_MS, expiresAtMs: nowMs + to * DAY_MS }) as ApiTokenRecord;

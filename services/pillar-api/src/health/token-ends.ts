@@ -6,7 +6,8 @@ import type { Events } from '../telemetry.ts';
 type Store = Pick<EstateStore, 'listTokens'>;
 
 /**
- * The tokens that will expire, with that time in milliseconds since 1970. A token made for a few days is meant to end, and is left out.
+ * Returns the tokens that will expire, with the time in epoch milliseconds. Short-lived tokens are meant to expire, so
+ * they are left out.
  * @throws ColonnadeError `unavailable`
  */
 export async function readTokenEnds(store: Store): Promise<{ id: string; atMs: number }[]> {
@@ -18,7 +19,10 @@ export async function readTokenEnds(store: Store): Promise<{ id: string; atMs: n
   );
 }
 
-/** Sets the metric of the tokens that expire soon. @throws ColonnadeError `unavailable`; the metric then stays as it was */
+/**
+ * Updates the metric for tokens that expire soon.
+ * @throws ColonnadeError `unavailable`, leaving the metric unchanged
+ */
 export async function measureTokenEnds(store: Store, events: Pick<Events, 'tokensEndSoon'>): Promise<void> {
   const ends = await readTokenEnds(store);
   events.tokensEndSoon(ends.filter(({ atMs }) => atMs - Date.now() <= LIMITS.healthWarningMs));

@@ -3,14 +3,14 @@ import { slowestReader } from '../service-events/trim.ts';
 import { bytesOf } from '../service-events/usage.ts';
 import type { Unhandled } from './judge-streams.ts';
 
-/** How far a reader has handled the events of all services. */
+/** A reader's position in the service event stream. */
 export type Reached = { reader: string; handledUntil(): number };
 
 const SAMPLES = 16;
 
 /**
- * Estimates the bytes that the slowest reader has not handled. NATS counts no bytes for a part of a stream, and the mean
- * of the whole would hide large events behind many small ones. So this reads some of the waiting events.
+ * Estimates the slowest reader's backlog in bytes by sampling the waiting events. NATS has no byte count for part of a
+ * stream, and the overall average would hide large events behind many small ones.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function estimateUnhandled(

@@ -8,7 +8,7 @@ import { diffValues } from './diff.ts';
 
 const diff = (before: string, after: string) => diffValues(parseValue(before), parseValue(after));
 
-test('what was added, removed and changed is named by its place', () => {
+test('reports additions, removals and changes by path', () => {
   assert.deepEqual(diff('{"a":{"b":[1,2,3]},"gone":null,"~/":1}', '{"a":{"b":[1,5]},"new":{},"~/":1.0}'), {
     changes: [
       { path: '/a/b/1', before: 2n, after: 5n },
@@ -21,7 +21,7 @@ test('what was added, removed and changed is named by its place', () => {
   });
 });
 
-test('an item that comes into a list, or leaves it, is one change', () => {
+test('inserting or removing a list item is a single change', () => {
   assert.deepEqual(diff('["a","b","c","d",{"x":1}]', '["a","new","b","d",{"x":2}]').changes, [
     { path: '/1', after: 'new' },
     { path: '/2', before: 'c' },
@@ -29,7 +29,7 @@ test('an item that comes into a list, or leaves it, is one change', () => {
   ]);
 });
 
-test('another kind is a change of the whole; the same is none', () => {
+test('a different type replaces the whole value, and an identical value is no change', () => {
   assert.deepEqual(diff('[]', '{}').changes, [{ path: '', before: [], after: parseValue('{}') }]);
   assert.deepEqual(diff('"1"', '1').changes, [{ path: '', before: '1', after: 1n }]);
   const [before, after] = ['{"a":1,"b":2}', '{"b":2,"a":1}'] as const;
@@ -40,7 +40,7 @@ test('another kind is a change of the whole; the same is none', () => {
   assert.deepEqual(diff('{"__proto__":1}', '{}').changes, [{ path: '/__proto__', before: 1n }]);
 });
 
-test('it is cut where it would be too long', () => {
+test('truncates a diff that would be too long', () => {
   const zeros: Value = Array.from({ length: 5000 }, () => 0n);
   const many = diffValues([], zeros);
   assert.deepEqual([many.changes.length, many.more], [LIMITS.diffChanges, true]);

@@ -5,8 +5,8 @@ import { findDifferences, type IsLeaf } from '@colonnade/value/diff';
 export type Diff = { changes: Change[]; more: boolean };
 
 /**
- * Where two values differ, each place as a JSON Pointer.
- * @returns at most LIMITS.diffChanges of them, and LIMITS.diffBytes
+ * Lists the differences between two values, with JSON Pointer paths.
+ * @returns at most LIMITS.diffChanges changes, totaling at most LIMITS.diffBytes
  */
 export function diffValues(before: Value, after: Value, isLeaf: IsLeaf = () => false): Diff {
   const changes: Change[] = [];

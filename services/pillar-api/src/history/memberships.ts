@@ -2,7 +2,7 @@ import type { MinionState } from '@colonnade/contracts';
 import { type MinionRecord, namedCollections, type State } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 
-/** A minion's states as the changes that led to them. Each state knows only who ended it. */
+/** Presents a minion's states as the changes that led to them. Each state records only who ended it. */
 export function viewMemberships(states: readonly State<MinionRecord>[]): MinionState[] {
   return states.flatMap(({ record, end }, i): MinionState[] => {
     const before = states[i - 1]?.end;
@@ -15,7 +15,7 @@ export function viewMemberships(states: readonly State<MinionRecord>[]): MinionS
       before?.tick === record.tick
         ? { ...held, op: 'update', by: before.by, at: viewTime(before.atMs) }
         : { ...held, op: before === undefined || before.isDeleted ? 'known' : 'gap', by: null, at: null };
-    // An earlier program has changed or deleted the last state, if nothing follows it.
+    // If an ended state has no successor, an older release changed or deleted the minion.
     if (end === undefined || (!end.isDeleted && i < states.length - 1)) return [begun];
     const gone = { clock: end.tick, collections: [], rule_collections: [] };
     if (!end.isDeleted) return [begun, { ...gone, op: 'gap', by: null, at: null }];

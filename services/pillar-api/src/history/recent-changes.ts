@@ -6,9 +6,10 @@ import { cutPage, fillPage } from '../http/pages.ts';
 type Store = Pick<EstateStore, 'readScopeHistory' | 'listVersions'>;
 
 /**
- * One page of the versions that entered, changed or left these scopes, the newest first, each with the version before.
- * @param span epoch milliseconds, `untilMs` excluded
- * @throws ColonnadeError `unprocessable`: a scope has too many versions
+ * Returns one page of the versions that entered, changed in or left these scopes, newest first, each with its
+ * predecessor.
+ * @param span in epoch milliseconds, excluding `untilMs`
+ * @throws ColonnadeError `unprocessable` if a scope has too many versions
  */
 export async function listRecentChanges(
   store: Store,
@@ -56,7 +57,7 @@ async function readMarks(store: Store, scopes: readonly string[]): Promise<Versi
   return [...found.values()];
 }
 
-/** Sorts the newest first. */
+/** Builds a key that sorts the newest version first. */
 function keyOf({ tick, pid }: VersionMark): string {
   return `${Number.MAX_SAFE_INTEGER - tick}/${pid}`;
 }

@@ -15,7 +15,7 @@ import { findUnopenable } from '../kms/kms-check.ts';
 import { findClock, type PartPlan, type PartStart, planPart, readStart, writeStart } from './scope-part.ts';
 import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
 
-/** `now`: the newest version, of a deleted pillar its deletion. */
+/** `now` is the latest version, which for a deleted pillar is the deletion. */
 export type ScopeChange = { past: PillarVersion; now: PillarVersion };
 
 export type ScopeChanges = {
@@ -36,18 +36,19 @@ export type ScopePart = {
   /** The clock of the first preview, when this is a later part of one. */
   since: number | undefined;
   changes: ScopeChanges;
-  /** Cursor of the next part; null: nothing is left. */
+  /** The cursor for the next part, or null if this is the last. */
   next: string | null;
 };
 
-/** The most pillars in one transaction, including those that come early to free a name. */
+/** The maximum number of pillars in one transaction, including those restored early to free a name. */
 const MAX_PLACED = 2 * LIMITS.batchPillars;
-/** Versions that are read at once. */
+/** The number of versions to read concurrently. */
 const READ_AT_ONCE = 20;
 
 /**
- * The part that the cursor names, or the first: up to `limit` changes, and of values up to `LIMITS.batchBytes`.
- * @throws ColonnadeError `unprocessable` (the future, no cursor of this list) | `conflict` (forgotten) | `kms_unavailable`
+ * Loads the part at the cursor, or the first part. It has at most `limit` changes and `LIMITS.batchBytes` of values.
+ * @throws ColonnadeError `unprocessable` (a future moment, or an invalid cursor) | `conflict` (trimmed history) |
+ * `kms_unavailable`
  */
 export async function loadPart(deps: Deps, asked: z.output<typeof zScopeRestore>): Promise<ScopePart> {
   const { pillarenv, pids, limit = LIMITS.batchPillars } = asked;
@@ -73,7 +74,9 @@ export async function loadPart(deps: Deps, asked: z.output<typeof zScopeRestore>
 
 type Settled = ScopeChanges & { same: readonly ScopeChange[] };
 
-/** Values up to so many bytes, and one at least. `last`: the pid up to which it goes, when it is not the whole part. */
+/**
+ * Keeps up to `max` bytes of values, but at least one value. If the part was cut short, `last` is the last pid kept.
+ */
 function cutAt(
   max: number,
   pillarenv: string,
@@ -104,7 +107,9 @@ function cutAt(
   };
 }
 
-/** Compares the values. An unchanged pillar is left out, and a secret that no longer opens is a conflict. */
+/**
+ * Compares the values. Unchanged pillars are dropped, and a secret that can no longer be decrypted becomes a conflict.
+ */
 async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
   const read = (marks: readonly { pid: string; tick: number }[]) => readVersions(deps.store, marks);
   const pairUp = async (marks: ScopePlan['update']): Promise<ScopeChange[]> => {
@@ -182,7 +187,7 @@ function tooEntangled(): ColonnadeError {
   return new ColonnadeError('unprocessable', `${why}: rename some of them first`);
 }
 
-/** What would become of one pillar, if it is changed at all. */
+/** Returns the change that the restore would make to one pillar, if any. */
 async function findOne(
   deps: Deps,
   { pillarenv, at }: { pillarenv: string; at: number },
@@ -206,7 +211,7 @@ async function readVersions(
       if (found === undefined || found.purged)
         throw new ColonnadeError(
           'conflict',
-          'the history of the scope was purged or trimmed meanwhile: try again',
+          "the scope's history was purged or trimmed during this request: try again",
         );
       versions.push(found);
     }
@@ -214,7 +219,7 @@ async function readVersions(
   return versions;
 }
 
-/** @throws ColonnadeError `conflict` that names what is in the way */
+/** @throws ColonnadeError `conflict`, naming the first pillar that cannot be restored */
 export function checkFree({ conflicts }: ScopeChanges): void {
   const [first] = conflicts;
   if (first === undefined) return;

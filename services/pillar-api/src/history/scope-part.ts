@@ -3,13 +3,13 @@ import type { Clock, EstateStore, HistoryFloor, VersionMark } from '@colonnade/e
 import { planScope, type ScopePlan, tickAt } from './scope-plan.ts';
 
 /**
- * A whole scope is restored in parts, one request each. All deletions come first, since they free names. Then come the
- * pillars that are changed or created again. Both phases go by pid.
+ * A scope is restored in parts, one per request. All deletions come first, because they free up names, followed by the
+ * pillars to update or recreate. Both phases are ordered by pid.
  */
 
 type Store = Pick<EstateStore, 'readScopePage' | 'findScopeChange'>;
 
-/** Where a part begins. `since`: the clock of the first preview, or undefined in the first part. */
+/** The start of a part. `since` is the clock of the first preview, or undefined in the first part. */
 export type PartStart = {
   phase: 'delete' | 'put';
   at: number;
@@ -23,17 +23,17 @@ export type PartPlan = {
   plan: ScopePlan;
   /** All versions that were read, so that a smaller plan can be made from them. */
   marks: readonly VersionMark[];
-  /** Undefined: nothing is left. */
+  /** Undefined if this is the last part. */
   next: Pick<PartStart, 'phase' | 'after'> | undefined;
 };
 
-/** Pillars whose versions are read at once, and in one request. */
+/** The number of pillars whose versions are loaded per read, and per request. */
 const PILLARS_AT_ONCE = 250;
 const PILLARS_IN_PART = 10_000;
 
 /**
- * The clock that `at` means, for all parts.
- * @throws ColonnadeError `unprocessable` for the future | `conflict` for what is forgotten
+ * Resolves `at` to the clock that all parts use.
+ * @throws ColonnadeError `unprocessable` for a future moment | `conflict` for trimmed history
  */
 export async function findClock(
   store: Store,
@@ -55,8 +55,8 @@ export async function findClock(
 }
 
 /**
- * Looks for up to `limit` changes from where a part begins.
- * @throws ColonnadeError `conflict` for what is forgotten
+ * Plans up to `limit` changes, beginning at `start`.
+ * @throws ColonnadeError `conflict` for trimmed history
  */
 export async function planPart(
   store: Store,
@@ -89,11 +89,11 @@ export async function planPart(
 
 function checkFloor(page: { clock: Clock; historyFloor: HistoryFloor }, at: number, first: Clock): void {
   if (page.clock.incarnation !== first.incarnation)
-    throw new ColonnadeError('unavailable', 'the estate was restored meanwhile: try again');
+    throw new ColonnadeError('unavailable', 'the estate was restored during this request: try again');
   tickAt({ tick: at }, { marks: [], now: page.clock.tick, nowMs: 0, floor: page.historyFloor });
 }
 
-/** Takes at most so many changes of one phase. Conflicts are reported with the deletions. */
+/** Takes up to `limit` changes from one phase. Conflicts are reported with the deletions. */
 function takeUpTo(
   limit: number,
   pillarenv: string,
@@ -134,12 +134,12 @@ function addTo(all: ScopePlan, plan: ScopePlan): void {
   all.unchanged += plan.unchanged;
 }
 
-/** As text for a cursor. */
+/** Serializes the start of a part for use in a cursor. */
 export function writeStart({ phase, at, since, after }: PartStart): string {
   return [phase, at, since ?? '', after ?? ''].join(':');
 }
 
-/** @throws ColonnadeError `unprocessable` for the cursor of something else */
+/** @throws ColonnadeError `unprocessable` if the cursor belongs to another list */
 export function readStart(text: string): PartStart {
   const [, phase, at, since, after] = /^(delete|put):(\d{1,15}):(\d{0,15}):(.*)$/su.exec(text) ?? [];
   if (phase === undefined || after === undefined || after.length > LIMITS.idBytes)

@@ -30,7 +30,7 @@ const planOf = (tick: number, ...marks: VersionMark[][]) => {
 
 const nothing = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
 
-test('what was deleted, changed and made since comes back, goes back and goes', () => {
+test('recreates deleted pillars, reverts changed ones and deletes new ones', () => {
   const marks = [
     history('deleted', { op: 'create', tick: 1 }, { op: 'delete', tick: 7 }),
     history('changed', { op: 'create', tick: 2 }, { op: 'update', tick: 4 }, { op: 'update', tick: 8 }),
@@ -54,7 +54,7 @@ test('what was deleted, changed and made since comes back, goes back and goes', 
   assert.equal(planOf(0, ...marks).delete.length, 4);
 });
 
-test('what cannot be brought back is named, with the reason', () => {
+test('lists the pillars that cannot be restored, with the reason', () => {
   const elsewhere = { pillarenv: 'minion_id:a;master:m1' };
   const plan = planOf(
     5,
@@ -82,7 +82,7 @@ test('what cannot be brought back is named, with the reason', () => {
   assert.deepEqual([plan.update, plan.delete], [[['renamed', 1, 6]], [['came-new', 7]]]);
 });
 
-test('a time is the last clock that shows it; neither the future nor a forgotten past can be had', () => {
+test('a time resolves to the last matching clock, and future or trimmed moments are rejected', () => {
   const marks = history('p', { op: 'create', tick: 2 }, { op: 'update', tick: 5 }, { op: 'update', tick: 9 });
   const at = (asked: Parameters<typeof tickAt>[0], floor = { tick: 0, atMs: 0 }) =>
     tickAt(asked, { marks, now: 20, nowMs: 20_000, floor });

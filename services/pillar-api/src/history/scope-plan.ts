@@ -6,7 +6,7 @@ export type ScopeConflict = { pid: string; name: string; reason: (typeof SCOPE_C
 
 /** The changes that restore a scope. */
 export type ScopePlan = {
-  /** Deleted since: `now` marks the deletion. */
+  /** Pillars that have since been deleted. `now` marks the deletion. */
   create: { past: VersionMark; now: VersionMark }[];
   update: { past: VersionMark; now: VersionMark }[];
   delete: VersionMark[];
@@ -15,9 +15,9 @@ export type ScopePlan = {
 };
 
 /**
- * The last tick that shows the scope as it was at a clock or a time (epoch ms).
+ * Returns the last tick at which the scope was as it was at a given clock or time (in epoch milliseconds).
  * @param marks every version of every pillar that was in the scope
- * @throws ColonnadeError `unprocessable` for the future | `conflict` if versions of that time were removed
+ * @throws ColonnadeError `unprocessable` for a future moment | `conflict` if versions from that time were removed
  */
 export function tickAt(
   at: { tick: number } | { timeMs: number },
@@ -37,7 +37,7 @@ export function tickAt(
     const since = `clock ${floor.tick}, ${new Date(floor.atMs).toISOString()}`;
     throw new ColonnadeError(
       'conflict',
-      `there is no complete history of that moment: the retention keeps it since ${since}`,
+      `there is no complete history of that moment: it is retained only since ${since}`,
     );
   }
   if (isTick) return at.tick;
@@ -45,7 +45,7 @@ export function tickAt(
   return later.reduce((first, tick) => Math.min(first, tick - 1), now);
 }
 
-/** Plans from the versions' marks alone, so it does not know yet whether a value differs. */
+/** Plans from version marks alone, so it cannot tell yet whether values differ. */
 export function planScope(pillarenv: string, tick: number, marks: readonly VersionMark[]): ScopePlan {
   const plan: ScopePlan = { create: [], update: [], delete: [], unchanged: 0, conflicts: [] };
   for (const versions of Map.groupBy(marks, ({ pid }) => pid).values()) {
@@ -54,7 +54,7 @@ export function planScope(pillarenv: string, tick: number, marks: readonly Versi
   return plan;
 }
 
-/** `versions` of one pillar, oldest first. */
+/** @param versions the versions of one pillar, oldest first */
 function planPillar(
   plan: ScopePlan,
   pillarenv: string,

@@ -16,7 +16,7 @@ import { readerOfReach } from './reach.ts';
 
 type Counts = Awaited<ReturnType<typeof countMinions>>;
 
-/** Gives a function that counts the minions. It counts again only after a minion, a master or a collection has changed. */
+/** Returns a function that counts minions. It recounts only after a minion, master or collection has changed. */
 export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promise<Counts> {
   let last: { clock: Clock; counts: Counts } | undefined;
   return async () => {
@@ -29,7 +29,7 @@ export function createMinionCounter(estate: Pick<Estate, 'store'>): () => Promis
   };
 }
 
-/** Counts all minions, those of each master, and those in or below each collection. It reads every minion once. */
+/** Counts minions in total, per master, and per collection including its descendants. Reads each minion once. */
 async function countMinions(store: Estate['store']) {
   const all = await store.listCollections();
   const tree = createCollectionTree(all);
@@ -49,7 +49,10 @@ async function countMinions(store: Estate['store']) {
   return { minions, masters: listOf(masters), collections: listOf(collections) };
 }
 
-/** Counts the minions that a pillar reaches, and those of them for which a later scope replaces it instead of merging with it. */
+/**
+ * Counts the minions that a pillar reaches, and for how many of them a later scope replaces it instead of merging with
+ * it.
+ */
 export async function measureImpact(store: Estate['store'], pillar: PillarRecord) {
   const asked = pillar.tgtType === 'root' ? `${AUTO_ENV},${pillar.pillarenv}` : AUTO_ENV;
   const scopesOf = createScopeFinder(asked, createCollectionTree(await store.listCollections()));
@@ -74,7 +77,7 @@ export async function measureImpact(store: Estate['store'], pillar: PillarRecord
   return impact;
 }
 
-/** For each scope that has a pillar of this name, what `pick` keeps of it. */
+/** Maps each scope that has a pillar with this name to the result of `pick`. */
 async function readByScope<T>(store: Estate['store'], name: string, pick: (pillar: PillarRecord) => T) {
   const found = new Map<string, T>();
   await visitAll(
@@ -84,7 +87,10 @@ async function readByScope<T>(store: Estate['store'], name: string, pick: (pilla
   return found;
 }
 
-/** Gives the scopes of a minion in the order of the merge. Minions with equal memberships share all scopes but the last. */
+/**
+ * Returns a function that lists a minion's scopes in merge order. Minions with the same memberships share all scopes
+ * but the last.
+ */
 function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: MinionRecord) => string[] {
   const byMemberships = new Map<string, readonly string[]>();
   return (minion) => {
@@ -99,7 +105,7 @@ function createScopeFinder(pillarenv: string, tree: CollectionTree): (minion: Mi
   };
 }
 
-/** Other requests get their turn between two pages. */
+/** Yields between pages so that other requests are not starved. */
 export async function visitAll<T>(
   read: (page: { after: string | undefined; limit: number }) => Promise<Filled<T, string>>,
   visit: (row: T) => void,

@@ -14,13 +14,13 @@ import type { Estate } from '../estate/estate.ts';
 import { minionPath } from '../estate/estate-events.ts';
 import { waitForHooks } from '../estate/wait-for-hooks.ts';
 
-/** What happens around the registration and the deletion of a minion. */
+/** The extra steps involved in registering and deleting a minion. */
 export type Lifecycle = {
-  /** What its inventory says; undefined where there is none. */
+  /** Returns the facts from the minion's inventory, if it has one. */
   factsOf(master: string, id: string): Promise<InventoryFacts | undefined>;
   /**
-   * Asks the hooks of `node-pre-deletion`.
-   * @throws ColonnadeError `conflict` naming the hook that refuses, `unavailable` where nobody answers: then nothing is deleted
+   * Runs the `node-pre-deletion` hooks. If this throws, nothing is deleted.
+   * @throws ColonnadeError `conflict` naming the hook that refused | `unavailable` if hook-runner does not respond
    */
   beforeDeletion(minion: MinionRecord, by: string, call: Call): Promise<void>;
 };
@@ -69,7 +69,7 @@ function parametersOf({ master, id }: MinionRecord, facts: InventoryFacts | unde
 function refusalOf({ results, fault }: HookRun): ColonnadeError {
   const last = results.at(-1);
   if (last === undefined) {
-    const why = `the hooks before a deletion could not be run: ${fault ?? 'no reason given'}`;
+    const why = `the pre-deletion hooks could not be run: ${fault ?? 'no reason given'}`;
     return new ColonnadeError('conflict', why);
   }
   const said = last.message === '' ? undefined : clipText(last.message, 2000);

@@ -11,7 +11,7 @@ import { withAllBelow } from './reach.ts';
 
 type Store = Pick<EstateStore, 'getMinion' | 'listMinions' | 'listCollections' | 'getInventory'>;
 
-/** The bus endpoint that tells hook-runner which minions a change touches, with the facts that hooks get. */
+/** The bus endpoint that tells hook-runner which minions a change affects, along with the facts to pass to hooks. */
 export function listTouchedRoute(store: Store): Route {
   return route(estateListTouched, async ({ touched, after, limit }) => {
     const { rows, next } = await pageOf(store, touched, { after, limit });

@@ -18,7 +18,9 @@ type Rows = { rows: readonly Reached[]; next: string | undefined };
 
 type Read = (page: Page) => Promise<Rows>;
 
-/** Reads the minions that may have a pillar, by the tree and the memberships as they are now, in the order of master and id. */
+/**
+ * Pages through the minions that can receive a pillar under the current tree and memberships, ordered by master and ID.
+ */
 export async function readerOfReach(store: Store, pillar: PillarRecord): Promise<Read> {
   switch (pillar.tgtType) {
     case 'root':
@@ -43,7 +45,7 @@ function namedIn(pillarenv: string): TaskTargets['minions'] {
   return env.kind === 'minion' ? [{ master: env.master, id: env.minionId }] : [];
 }
 
-/** Every minion gets `base`. Another environment is for the masters that list it. */
+/** Every minion gets `base`. Other environments apply only to the masters that list them. */
 async function readRoot(store: Store, pillarenv: string): Promise<Read> {
   const masters = await store.listMasters();
   const isFor = pillarenv === BASE_ENV ? () => true : ({ envs }: MasterRecord) => envs.includes(pillarenv);
@@ -55,7 +57,7 @@ async function readRoot(store: Store, pillarenv: string): Promise<Read> {
   };
 }
 
-/** The minions that are named and there, and the members of these collections and of all below them. */
+/** Pages through the named minions that exist, and the members of these collections and their descendants. */
 async function readTargets(store: Store, { minions, collections }: TaskTargets): Promise<Read> {
   const within = await withAllBelow(store, collections);
   const { minions: found } = await pickSnapshot(store, { minions });
@@ -73,7 +75,7 @@ async function readTargets(store: Store, { minions, collections }: TaskTargets):
   };
 }
 
-/** These collections, and all below them. */
+/** Returns these collections and all their descendants. */
 export async function withAllBelow(
   store: Pick<Store, 'listCollections'>,
   ids: readonly string[],
@@ -86,7 +88,7 @@ export async function withAllBelow(
   return found;
 }
 
-/** The collection through which a minion gets it. If there are several, the one that is applied last. */
+/** Returns the collection through which a minion gets the pillar. If there are several, the one applied last wins. */
 function lastIn({ collections }: MinionRecord, within: ReadonlySet<string>): string | undefined {
   return collections.findLast((id) => within.has(id));
 }
@@ -104,7 +106,7 @@ function isAfter(after: string | undefined): (minion: MinionRecord) => boolean {
   return (minion) => byStoreOrder(minion, at) > 0;
 }
 
-/** Both stores compare the bytes of UTF-8, which is not how JavaScript compares text. */
+/** Both stores sort by UTF-8 bytes, which differs from JavaScript's string order. */
 function byStoreOrder(a: MinionKey, b: MinionKey): number {
   return compareBytes(a.master, b.master) || compareBytes(a.id, b.id);
 }

@@ -23,10 +23,10 @@ import type { Events } from '../telemetry.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { findRuled } from './membership/settle.ts';
 
-/** The author of a registration that a merger asked for. */
+/** The author recorded for registrations that a merger requests. */
 const REGISTRAR = 'pillar-merger';
 
-/** The bus endpoint by which a merger has a minion registered that it sees for the first time. */
+/** The bus endpoint through which a merger registers a minion that it sees for the first time. */
 export function registerMinionRoute(parts: {
   estate: Estate;
   keys: KeySet;
@@ -39,7 +39,7 @@ export function registerMinionRoute(parts: {
 }): Route {
   const { estate, keys, lifecycle, auditor, events, minionsPerMaster: maxOfMaster } = parts;
   const { minionsPerMinute: perMinute } = parts;
-  // The holder of a master's token could name any number of minions.
+  // Anyone with a master's token could make up any number of minions.
   const registrations = createRateLimiter({ perMinute, burst: perMinute });
   const checkMaster = createMasterCheck(estate.store, keys);
   return route(estateRegisterMinion, async ({ token, master: masterId, minion_id: id, register = true }) => {
@@ -53,11 +53,11 @@ export function registerMinionRoute(parts: {
       return { collections: [...(await findRuled(estate.store, { master: masterId, id, facts }))] };
     }
     if (!registrations.take(masterId).allowed) {
-      const why = `the master has more than ${quantity(perMinute, 'new minion')} a minute`;
+      const why = `the master registers more than ${quantity(perMinute, 'new minion')} a minute`;
       throw new ColonnadeError('rate_limited', why);
     }
     const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };
-    // The change needs its first record, and the answer needs the record of its end.
+    // The first audit record must be stored before the change, and the final one before the response.
     const span = auditor.begin(describe(masterId, id));
     await span.received();
     try {
@@ -68,7 +68,7 @@ export function registerMinionRoute(parts: {
       });
       events.minionRegistered({ master: masterId, minionId: id });
     } catch (thrown) {
-      // Two requests of one new minion came at once.
+      // `already_exists` just means that two requests for the same new minion raced.
       if (!(thrown instanceof ColonnadeError && thrown.code === 'already_exists')) {
         await span.complete(failureOf(thrown));
         throw thrown;
@@ -79,7 +79,7 @@ export function registerMinionRoute(parts: {
   });
 }
 
-/** In the words of `PUT /masters/:master/minions/:id`, on behalf of the master whose token came. */
+/** Describes the request for the audit log as if the token's master had called `PUT /masters/:master/minions/:id`. */
 function describe(master: string, id: string): Parameters<Auditor['begin']>[0] {
   return {
     verb: 'update',
@@ -94,7 +94,10 @@ function failureOf(thrown: unknown): { code: number; reason: string } {
   return { code: PROBLEMS[code].status, reason: code };
 }
 
-/** @returns what gives the master of a valid token, or throws ColonnadeError `unauthorized` | `unknown_master` */
+/**
+ * @returns a function that resolves a valid token to its master, or throws ColonnadeError `unauthorized` |
+ * `unknown_master`
+ */
 export function createMasterCheck(store: Pick<Estate['store'], 'getMaster'>, keys: KeySet) {
   const verify = createMasterVerifier({
     findKey: keys.findOfMasters,

@@ -27,7 +27,10 @@ export type AcceptParts = {
 
 export type Sender = { service: ServiceRecord; enrolment: string; rateKey: string };
 
-/** The service that calls. @throws ColonnadeError `forbidden`, `unauthorized` */
+/**
+ * Identifies the calling service.
+ * @throws ColonnadeError `forbidden`, `unauthorized`
+ */
 export async function callingService(estate: Estate, { workload, rateKey }: Principal): Promise<Sender> {
   const identity = workload?.kind === 'identity' ? workload.identity : undefined;
   if (identity?.workload.kind !== 'service')
@@ -39,8 +42,8 @@ export async function callingService(estate: Estate, { workload, rateKey }: Prin
 }
 
 /**
- * Reads and checks a CloudEvent, or an event in the short form, which has no `specversion`.
- * @throws ColonnadeError why it is refused. If it would always be refused, its dead letter is stored first
+ * Parses and validates a CloudEvent, or a short-form event, which has no `specversion`.
+ * @throws ColonnadeError if the event is rejected. A permanent rejection stores a dead letter first
  */
 export async function acceptEvent(
   { bus, schemas, events }: AcceptParts,
@@ -64,7 +67,7 @@ export async function acceptEvent(
   }
 }
 
-/** In CloudEvents' JSON format, an attribute that is null is not set. Data may be null. */
+/** In the CloudEvents JSON format, a null attribute counts as unset, but the data may be null. */
 function decodeEvent(body: Value): SentEvent {
   if (!isMapping(body) || !('specversion' in body)) return decodeInput(zEventPublish, body);
   const hasBytes = typeof body.data_base64 === 'string';
@@ -74,7 +77,10 @@ function decodeEvent(body: Value): SentEvent {
   return decodeInput(zCloudEventPublish, Object.fromEntries(set));
 }
 
-/** Stores an accepted event, and counts it. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Stores an accepted event and counts it in the metrics.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function storeEvent(
   parts: AcceptParts,
   { service, enrolment }: Sender,
@@ -97,6 +103,6 @@ function warningsOf({ data: _, ...attributes }: SentEvent): string[] {
     .filter(([, value]) => typeof value === 'bigint' && BigInt.asIntN(32, value) !== value)
     .map(
       ([name]) =>
-        `${name}: an integer of CloudEvents has 32 bits, so subscribers may refuse it; send it as text`,
+        `${name}: CloudEvents integers have 32 bits, so subscribers may reject this one; send it as a string`,
     );
 }

@@ -16,17 +16,17 @@ import type { ServiceRecord } from '@colonnade/estate-store';
 import { canonicalText, type Value } from '@colonnade/value';
 import { marksSecrets } from './own-types.ts';
 
-/** Fields of an event that are kept where its data is not. */
+/** The fields that are kept even when an event's data is dropped. */
 const PLAIN = ['id', 'type', 'subject', 'time'] as const;
 const DETAIL_CHARS = 512;
-/** An event that is too long loses so many characters at a time, until it fits. */
+/** An oversized event is shortened by this many characters at a time until it fits. */
 const CUT_CHARS = 256;
 
 /**
- * Stores a refused event for the service's developers (`colonnade events dead`). The same event, refused again at once,
- * makes no second letter.
- * @param body as it came; it may be no event at all
- * @throws ColonnadeError `bus_unavailable`: it is not stored
+ * Stores a rejected event for the service's developers (`colonnade events dead`). An immediate retry of the same event
+ * does not create a second dead letter.
+ * @param body the body as received, which may not be an event at all
+ * @throws ColonnadeError `bus_unavailable` if it could not be stored
  */
 export async function deadLetterServiceEvent(
   bus: Pick<Bus, 'publishDurable'>,
@@ -56,7 +56,10 @@ export async function deadLetterServiceEvent(
   );
 }
 
-/** The event as JSON. If it is too long, its envelope and the `beginning` of its text, so that it still names its id. */
+/**
+ * Serializes the event as JSON. If it is too long, keeps the envelope, which has the ID, and the `beginning` of the
+ * JSON.
+ */
 function shortened(body: Value): string {
   const whole = canonicalText(body);
   const fits = (text: string) => Buffer.byteLength(text) <= LIMITS.serviceEventDeadBytes;
@@ -70,7 +73,7 @@ function fieldsOf(body: Value): Readonly<Record<string, Value>> {
   return typeof body === 'object' && body !== null && !Array.isArray(body) ? body : {};
 }
 
-/** The data may hold a secret under any name, so only the envelope's fields are kept, as text. */
+/** The data may hold a secret under any name, so only the envelope's string fields are kept. */
 function withoutData(body: Value): Record<string, string> {
   const fields = fieldsOf(body);
   return Object.fromEntries(

@@ -17,9 +17,9 @@ const STRUCTURED = 'application/cloudevents+json';
 const BATCHED = 'application/cloudevents-batch+json';
 
 /**
- * Reads a request in any mode of the HTTP binding of CloudEvents, or plain JSON.
- * @returns one event in its JSON form, or a list of events; undefined if the request has none. `orderedText` writes the
- *   numbers of each event as they were sent
+ * Parses a request in any mode of the CloudEvents HTTP binding, or as plain JSON. `orderedText` will write each event's
+ * numbers exactly as they were sent.
+ * @returns one event in JSON form, a list of events, or undefined if the request has none
  * @throws ColonnadeError `unsupported_media_type`, `bad_request`, `value_invalid`
  */
 export function readEventRequest(headers: IncomingHttpHeaders, body: Buffer): Value | undefined {
@@ -35,7 +35,9 @@ export function readEventRequest(headers: IncomingHttpHeaders, body: Buffer): Va
   );
 }
 
-/** Has `orderedText` write an event, or each of a list, with the numbers of the JSON that it was parsed from. */
+/**
+ * Makes `orderedText` write the numbers of an event, or a list of events, exactly as they appear in the original JSON.
+ */
 export function keepNumbers(tree: Value, json: Buffer): Value {
   if (isMapping(tree)) return keepJson(tree, jsonOfParts(partsOfJson(json.toString())));
   if (!Array.isArray(tree)) return tree;
@@ -50,8 +52,8 @@ export function isBinaryMode(headers: IncomingHttpHeaders): boolean {
 }
 
 /**
- * Reads an event in binary mode, which HTTP and NATS share.
- * @param textOf undoes what the transport has done to the value of a header
+ * Parses an event in binary mode, which HTTP and NATS share.
+ * @param textOf reverses the transport's encoding of a header value
  * @throws ColonnadeError `bad_request`, `value_invalid`
  */
 export function readBinaryEvent(
@@ -74,7 +76,7 @@ function mediaTypeOf(contentType: string | undefined): string {
   return contentType?.split(';', 1)[0]?.trim().toLowerCase() ?? '';
 }
 
-/** Some SDKs send UTF-8 without percent-encoding. Node.js has read it as Latin-1. */
+/** Some SDKs send UTF-8 without percent-encoding, which Node.js decodes as Latin-1. */
 function fromLatin1(value: string): string {
   const bytes = Buffer.from(value, 'latin1');
   return isUtf8(bytes) ? bytes.toString() : value;
@@ -85,7 +87,7 @@ function unquote(value: string): string {
   return /^"((?:[^"\\]|\\.)*)"$/u.exec(value)?.[1]?.replaceAll(/\\(.)/gu, '$1') ?? value;
 }
 
-/** The members that carry the body. A body that is JSON comes as `json`. */
+/** Returns the event fields that carry the body. A JSON body is returned as `json`. */
 function dataIn(contentType: string | undefined, body: Buffer): ValueObject {
   if (body.length === 0) return {};
   const bytes = {

@@ -17,7 +17,7 @@ type PublishParts = AcceptParts & {
   config: { eventsPerMinute: number };
 };
 
-/** `POST /events`: one event or a batch. The answer comes when the stream has them all. */
+/** `POST /events` accepts one event or a batch, and responds once all of them are in the stream. */
 export function publishRoute(parts: PublishParts): Route {
   const operation = operationOf('POST /events');
   const { body: request, answer, floor, query } = operation;
@@ -25,7 +25,7 @@ export function publishRoute(parts: PublishParts): Route {
     operation,
     audit: { request, response: answer, floor },
     rates: parts.eventRates,
-    sizeHint: `the data of one event can have ${LIMITS.serviceEventBytes} bytes`,
+    sizeHint: `an event's data is limited to ${LIMITS.serviceEventBytes} bytes`,
     parse: readEventRequest,
     async run({ body: parsed, headers, query: asked }, reply, principal, call) {
       decodeInput(query, asked);
@@ -42,8 +42,9 @@ export function publishRoute(parts: PublishParts): Route {
         return writeAnswer(reply, answer, { status: stored.duplicate ? 200 : 201, body: stored });
       }
       const most = Math.min(LIMITS.eventsPerRequest, parts.config.eventsPerMinute);
-      if (body.length > most) throw new ColonnadeError('too_large', `a batch has at most ${most} events`);
-      // The request itself has counted as one event.
+      if (body.length > most)
+        throw new ColonnadeError('too_large', `a batch may have at most ${most} events`);
+      // The request itself already counted as one event.
       if (body.length > 1) limitRate(parts.eventRates, sender.rateKey, reply, body.length - 1);
       const items = await Promise.all((await acceptBatch(parts, sender, body, call)).map(store));
       return writeAnswer(reply, answer, {
@@ -54,12 +55,12 @@ export function publishRoute(parts: PublishParts): Route {
   };
 }
 
-/** A CloudEvent without a trace of its own continues that of its request, also while tracing is off here. */
+/** A CloudEvent without its own trace context inherits the request's, even if tracing is off in this service. */
 function traceOf(event: SentEvent, { traceparent, tracestate }: IncomingHttpHeaders): Record<string, string> {
   if (!('specversion' in event) || 'traceparent' in event) return {};
   if (typeof traceparent !== 'string' || !/^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/u.test(traceparent))
     return {};
-  // W3C Trace Context asks to pass on 512 characters.
+  // W3C Trace Context requires propagating up to 512 characters.
   const hasState = typeof tracestate === 'string' && /^[\x20-\x7e]{1,512}$/u.test(tracestate);
   return { traceparent: currentTraceparent() ?? traceparent, ...(hasState && { tracestate }) };
 }

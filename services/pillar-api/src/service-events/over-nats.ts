@@ -16,12 +16,12 @@ import { isBinaryMode, keepNumbers, readBinaryEvent } from './http-binding.ts';
 
 export type IntakeParts = AcceptParts & { store: Pick<EstateStore, 'getService'>; eventRates: RateLimiter };
 
-/** The events of one service that wait for their check, and how many have no answer yet. */
+/** One service's queue of events awaiting validation, and the number not yet answered. */
 type Line = { waiting: Publication[]; unanswered: number; isMoving: boolean };
 
 /**
- * Takes events that services publish to the exchange, with the checks and the rate of `POST /events`. The events of one
- * service keep their order, and those that come together share one look at the store.
+ * Accepts events that services publish to the exchange, with the same checks and rate limit as `POST /events`. Each
+ * service's events stay in order, and events that arrive together share one store lookup.
  */
 export function createIntake(parts: IntakeParts, budgetMs: number): (publication: Publication) => void {
   const lines = new Map<string, Line>();
@@ -50,7 +50,7 @@ export function createIntake(parts: IntakeParts, budgetMs: number): (publication
         publication,
         new ColonnadeError(
           'overloaded',
-          `${line.unanswered} events wait for their answers: send fewer at once`,
+          `${line.unanswered} events are still waiting for a reply: send fewer at once`,
         ),
       );
     if (!parts.eventRates.take(rateKeyOf(service)).allowed)
@@ -81,7 +81,10 @@ async function check(
   return () => storeEvent(parts, sender, event, call);
 }
 
-/** One event: in binary mode, or else as JSON. @throws ColonnadeError `bad_request`, `unprocessable`, `value_invalid` */
+/**
+ * Parses one event, in binary mode or as JSON.
+ * @throws ColonnadeError `bad_request`, `unprocessable`, `value_invalid`
+ */
 function readPublication({ headers, payload }: Publication): Value {
   const body = Buffer.from(payload);
   if (isBinaryMode(headers)) return readBinaryEvent(headers, body);

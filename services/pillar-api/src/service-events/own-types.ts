@@ -3,17 +3,20 @@ import type { ServiceRecord } from '@colonnade/estate-store';
 import { canonicalText, type Value, type ValueObject } from '@colonnade/value';
 import type { Schemas } from '../schemas/schemas.ts';
 
-/** The types a service may publish; the record holds what `valueOfTypes` made. */
+/** Returns the types that a service may publish. The cast is safe because `valueOfTypes` produced the stored value. */
 export function typesOf({ types }: Pick<ServiceRecord, 'types'>): readonly ServiceType[] {
   return types as unknown as readonly ServiceType[];
 }
 
-/** As a store keeps them. */
+/** Converts types to their stored form. */
 export function valueOfTypes(types: readonly ServiceType[]): Value {
   return types.map(({ type, schema }): ValueObject => (schema === undefined ? { type } : { type, schema }));
 }
 
-/** @throws ColonnadeError `unprocessable` naming the type whose schema is none, `too_large` | as `Schemas.check` */
+/**
+ * @throws ColonnadeError `unprocessable` naming the type with an invalid schema | `too_large` | any error from
+ * `Schemas.check`
+ */
 export async function checkTypes(
   schemas: Pick<Schemas, 'check'>,
   caller: string,
@@ -32,8 +35,8 @@ export async function checkTypes(
 }
 
 /**
- * Whether a schema of the service marks a secret (`writeOnly`). A refused event may then hold it anywhere, whatever its
- * type, so none of its data is kept.
+ * Whether any of the service's schemas marks a secret (`writeOnly`). If so, a rejected event of any type could hold the
+ * secret anywhere, so none of its data is kept.
  */
 export function marksSecrets(service: Pick<ServiceRecord, 'types'>): boolean {
   return typesOf(service).some(({ schema }) => schema !== undefined && isMarked(schema));

@@ -4,16 +4,22 @@ import type { EstateStore } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 import { marksSecrets } from './own-types.ts';
 
-/** Why an event is a dead letter. */
+/** The reason an event became a dead letter. */
 type Failure = { attempts?: number | undefined; reason?: string | undefined };
 
-/** The sequence number after which a page begins. @throws ColonnadeError `unprocessable` */
+/**
+ * Converts a cursor to the sequence number after which the page begins.
+ * @throws ColonnadeError `unprocessable`
+ */
 export function seqOfCursor(cursor = '0'): number {
   if (/^\d{1,15}$/u.test(cursor)) return Number(cursor);
   throw new ColonnadeError('unprocessable', 'cursor: is not from this list', { field: 'cursor' });
 }
 
-/** Stored events for an admin. The data is left out if the event's service marks secrets in a schema, or was deleted. */
+/**
+ * Formats stored events for an admin. The data is omitted if the event's service marks secrets in a schema or has been
+ * deleted.
+ */
 export async function viewEvents(
   store: Pick<EstateStore, 'getService'>,
   messages: readonly (StoredMessage & Failure)[],

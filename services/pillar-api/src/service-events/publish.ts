@@ -19,13 +19,14 @@ import type { Room } from './room.ts';
 
 const NAMED_TYPES = 10;
 
-/** An event that was read, and its data as JSON with the numbers that were sent. */
+/** A parsed event, and its data as JSON with the numbers exactly as sent. */
 export type Incoming = { event: SentEvent; dataJson: string };
 
 /**
  * Checks an event against what its service may publish.
- * @param caller as `Schemas` counts callers
- * @throws EventRefusal a foreign type, too large, or against its schema | ColonnadeError `overloaded`, `unavailable`
+ * @param caller the key by which `Schemas` tells callers apart
+ * @throws EventRefusal if the type is not allowed, or the event is too large or violates its schema | ColonnadeError
+ * `overloaded`, `unavailable`
  */
 export async function checkServiceEvent(
   schemas: Pick<Schemas, 'faultsOf'>,
@@ -71,7 +72,7 @@ function nameTypes(service: ServiceRecord): string {
   return `Its types: ${types.slice(0, NAMED_TYPES).join(', ') || 'none'}${more}`;
 }
 
-/** An event that takes too long to validate is refused for good, since it would do so again. */
+/** An event that takes too long to validate is rejected permanently, because a retry would time out too. */
 async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, schema: Value, data: Value) {
   try {
     return await schemas.faultsOf(caller, schema, data);
@@ -82,8 +83,8 @@ async function faultsOf(schemas: Pick<Schemas, 'faultsOf'>, caller: string, sche
 }
 
 /**
- * Stores an event in its stream, and returns when the stream has it. It bypasses the outbox, which keeps the order of
- * the estate's own events. A repeated event is stored once.
+ * Stores an event and returns once the stream has it. This bypasses the outbox, which only orders the estate's own
+ * events. A repeated event is stored once.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function publishServiceEvent(
@@ -101,19 +102,20 @@ export async function publishServiceEvent(
     allowDuplicate: true,
   };
   return await room.store(message, call, async () => {
-    // The client would buffer the event and send it after a reconnect, although its service was told of a failure.
+    // Otherwise the client would buffer the event and send it after reconnecting, even though the service was told that
+    // it failed.
     if (!bus.isConnected()) throw new ColonnadeError('bus_unavailable', 'not connected to NATS');
     return await bus.publishDurable(message, call);
   });
 }
 
-/** A CloudEvent gets neither data nor a content type that it lacks, except that JSON is named as such. */
+/** Records which fields a CloudEvent omitted, so that none are added later. JSON data does get its content type. */
 function unsetIn(event: SentEvent): Record<string, string> {
   if (!('specversion' in event) || event.data !== undefined) return {};
   return { [UNSET_ATTRIBUTE]: 'datacontenttype' in event ? 'data' : 'data datacontenttype' };
 }
 
-/** An event that can never be taken as it is: it becomes a dead letter. */
+/** A permanent rejection, which turns the event into a dead letter. */
 class EventRefusal extends ColonnadeError {
   readonly deadLetter: DeadLetterReason;
 
@@ -123,10 +125,10 @@ class EventRefusal extends ColonnadeError {
   }
 }
 
-/** Why a request to publish leaves a dead letter; undefined: it may well be taken later, or is no event's fault. */
+/** Returns the reason for a dead letter, or undefined if the failure is temporary or not caused by the event. */
 export function refusalReason(thrown: unknown): DeadLetterReason | undefined {
   if (thrown instanceof EventRefusal) return thrown.deadLetter;
-  // A fault of the envelope: the body is no event at all.
+  // An invalid envelope means that the body is not an event at all.
   const isEnvelope = thrown instanceof ColonnadeError && thrown.code === 'unprocessable';
   return isEnvelope ? 'not_an_event' : undefined;
 }

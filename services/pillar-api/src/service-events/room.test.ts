@@ -11,7 +11,7 @@ const eventOf = (service: string) => ({
   payload: new Uint8Array(1000),
 });
 
-/** A stream of ten events that is full. An event's number is its place in `services`, from 1. */
+/** A full stream of ten events. An event's sequence number is its position in `services`, starting at 1. */
 function startRoom(services: readonly string[], inboxUntil: (service: string) => number) {
   const world = {
     stored: services.map((service, at) => ({ ...eventOf(service), seq: at + 1 })),
@@ -51,7 +51,7 @@ function startRoom(services: readonly string[], inboxUntil: (service: string) =>
 }
 type Range = { from: { afterSeq: number }; limit: number; subject?: string };
 
-test('an event makes room only when the hooks and every inbox have it, and only while space is short', async () => {
+test('an event is removed only once the hooks and every inbox have it, and only while space is short', async () => {
   const services = Array.from({ length: 10 }, (_, at) => (at % 2 === 0 ? 'shop' : 'mill'));
   const world = startRoom(services, (service) => (service === 'shop' ? 1 : 10));
   world.hooksUntil = 3;
@@ -60,7 +60,7 @@ test('an event makes room only when the hooks and every inbox have it, and only 
   assert.deepEqual(await world.makeRoom(), [3, 5, 7, 8, 9, 10]);
 });
 
-test('a service that was refused for long is not refused while room is being made', async (t) => {
+test('a service that has long been rejected is not rejected while space is being freed', async (t) => {
   let nowMs = 0;
   t.mock.method(performance, 'now', () => ++nowMs);
   const world = startRoom(Array(10).fill('shop'), () => 10);
@@ -77,7 +77,7 @@ test('a service that was refused for long is not refused while room is being mad
   world.hooksUntil = 10;
   const storing = world.store('shop');
   world.beforeTrim = async () => {
-    // Only the first trim meets a waiting publisher.
+    // Only the first trim runs while a publisher is waiting.
     world.beforeTrim = async () => {};
     await Promise.race([untilPolled(), storing]);
   };

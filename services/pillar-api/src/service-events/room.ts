@@ -16,51 +16,58 @@ import { bytesOf, createUsageMeter } from './usage.ts';
 
 export type RoomParts = {
   bus: Pick<Bus, 'readStream' | 'readStreamSpace' | 'trimStream' | 'consumerState'>;
-  /** How far the inbox of each subscriber is. */
+  /** Reads the position of each subscriber's inbox. */
   readInboxes(space: StreamSpace): Promise<Reader[]>;
   /** Wakes the job that calls `make`. */
   wake(): void;
   requestBudgetMs: number;
 };
 
-/** The space in the stream of services' events. */
+/** Manages the space in the service event stream. */
 export type Room = {
-  /** One round of the job: looks at the stream, and removes handled events if space is short. @throws ColonnadeError */
+  /**
+   * Runs one round of the job: checks the stream, and removes handled events if space is short.
+   * @throws ColonnadeError
+   */
   make(): Promise<NextRound>;
   /**
-   * Calls `publish` when the message's service has room. The messages of one service keep their order.
-   * @throws ColonnadeError `bus_unavailable` if no room comes within the time of the call; what `publish` throws
+   * Calls `publish` once there is room for the message's service. Each service's messages stay in order.
+   * @throws ColonnadeError `bus_unavailable` if there is no room before the call's deadline, or any error from
+   * `publish`
    */
   store<T>(message: DurableMessage, call: Call, publish: () => Promise<T>): Promise<T>;
 };
 
-/** Below the 70 % at which `health` warns, so that a warning always means events that somebody still needs. */
+/** Below the 70% at which `health` warns, so that a warning always refers to events that are still needed. */
 const TRIM_FROM = 0.65;
 const MEASURE_FROM = 0.7;
-/** A service may hold so many times the free space: 80 % of the stream if it is alone, and never all that is left. */
+/**
+ * A service may use this multiple of the free space. That is 80% of the stream if it is alone, and never all that is
+ * left.
+ */
 const SHARE_OF_FREE = 4;
-/** The job looks again when this process has stored such a part of the stream. */
+/** The job checks again after this process has filled this fraction of the stream. */
 const LOOK_AFTER = 0.02;
 const POLL_MS = 50;
-/** A service that has had no room for this part of a request's budget is refused without further waiting. */
+/** Once a service has had no room for this fraction of the request budget, it is rejected without waiting. */
 const PATIENCE = 0.8;
-/** What a call keeps for publishing and answering. */
+/** The time reserved for publishing and responding. */
 const RESERVE_MS = 750;
-/** The server logs each request that its configuration forbids. */
+/** Back off after a permission error, because the server logs every forbidden request. */
 const FORBIDDEN_PAUSE_MS = 60_000;
 
-/** The stream at one moment. */
+/** A snapshot of the stream's usage. */
 type Look = {
   atMs: number;
   bytes: number;
   maxBytes: number;
-  /** Undefined: not measured, so any service may hold all. */
+  /** Bytes per service. If not measured, each service is assumed to hold the entire contents. */
   usage: Map<string, number> | undefined;
-  /** The bytes that this process had finished publishing by then, for each service. */
+  /** The bytes per service that this process had finished publishing at that time. */
   finished: Map<string, number>;
 };
 
-/** Stands for all services in the counts of bytes. */
+/** The key for the total across all services in the byte counts. */
 const ALL = '*';
 
 export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomParts): Room {
@@ -69,7 +76,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   const lines = new Map<string, Promise<unknown>>();
   const waitingSince = new Map<string, number>();
   let look: Look | undefined;
-  /** When the last round began that has ended without removing anything. */
+  /** The start time of the last round that removed nothing. */
   let fruitlessMs = Number.NEGATIVE_INFINITY;
   let readers: readonly Reader[] = [];
   let forbidden: { error: ColonnadeError; untilMs: number } | undefined;
@@ -77,7 +84,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   const addedSince = (since: Look, service: string) =>
     (begun.get(service) ?? 0) - (since.finished.get(service) ?? 0);
 
-  // Without a look, or without the right to make room, only the server's own limit holds.
+  // Without a snapshot, or without permission to trim, only the server's own limit applies.
   const fits = (service: string, bytes: number): boolean => {
     if (look === undefined || forbidden !== undefined || look.maxBytes <= 0) return true;
     const held = (look.usage ? (look.usage.get(service) ?? 0) : look.bytes) + addedSince(look, service);
@@ -87,7 +94,7 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
   const refusal = (service: string) =>
     new NoRoom(service, forbidden?.error.message ?? whoIsBehind(slowestReader(readers, service)));
 
-  /** @param afterMs an early refusal needs a round that began after this, and made no room */
+  /** @param afterMs rejecting early requires a round that began after this time and freed no space */
   const admit = async (service: string, bytes: number, call: Call, afterMs: number, mustLook: boolean) => {
     const hasLooked = () => look === undefined || look.atMs > afterMs;
     while (!fits(service, bytes) || (mustLook && !hasLooked())) {
@@ -152,13 +159,13 @@ export function createRoom({ bus, readInboxes, wake, requestBudgetMs }: RoomPart
       const isMeasured = isOver(MEASURE_FROM) && look?.usage !== undefined;
       look = { ...before, bytes, maxBytes, usage: isMeasured ? await measure(space) : undefined };
       if (isOver(TRIM_FROM) && (await trim(space))) return 'more';
-      // The first measurement reads the whole stream, so it waits until nothing else helps.
+      // The first measurement reads the whole stream, so it is put off until trimming no longer helps.
       if (isOver(MEASURE_FROM) && !isMeasured && forbidden === undefined) look.usage = await measure(space);
       fruitlessMs = before.atMs;
       return undefined;
     },
     async store(message, call, publish) {
-      // Other processes may have filled the stream since the last look.
+      // Other processes may have filled the stream since the last snapshot.
       for (const mustLook of [false, true]) {
         try {
           return await attempt(message, call, publish, mustLook);

@@ -1,15 +1,15 @@
 import type { Bus, StreamSpace } from '@colonnade/bus';
 import { eventNameOf, SERVICE_EVENTS_STREAM, serviceEventSubject } from '@colonnade/contracts';
 
-/** One who reads the events of services: the hooks, or the inbox of a subscriber. */
+/** A consumer of service events: either the hooks or a subscriber's inbox. */
 export type Reader = {
-  /** What a publisher is told if this reader is the slowest. */
+  /** The explanation that a publisher gets if this reader is the slowest. */
   why: string;
-  /** The reader needs no event of this service up to the returned number. */
+  /** Returns the sequence number up to which the reader no longer needs this service's events. */
   handledUntil(service: string): number;
 };
 
-/** One step removes at most this part of the stream's numbers, so that the newer events can still be listed. */
+/** Each step removes at most this fraction of the sequence range, so that newer events can still be listed. */
 const STEP = 1 / 8;
 
 /** The number of events that each service has in the stream. */
@@ -31,11 +31,11 @@ export function slowestReader<R extends Pick<Reader, 'handledUntil'>>(
 }
 
 /**
- * Removes the oldest events that every reader has handled. Events that a reader still needs do not keep those of other
- * services in the stream.
- * @param space read before `readers`: a subscription that is set in between begins after its last event
- * @returns whether it removed any
- * @throws ColonnadeError as `trimStream`
+ * Removes the oldest events that every reader has handled. One service's unhandled events do not prevent removing those
+ * of other services.
+ * @param space must be read before `readers`, so that a subscription created in between starts after its last event
+ * @returns whether any events were removed
+ * @throws ColonnadeError see `trimStream`
  */
 export async function trimHandled(
   bus: Pick<Bus, 'readStream' | 'trimStream'>,
@@ -58,7 +58,7 @@ export async function trimHandled(
   if (removable.length === 0) return false;
   const from = Math.min(...removable.map(({ oldest }) => oldest));
   const until = from + Math.floor((space.lastSeq - from) * STEP);
-  // The server drops whole files if no subject is named.
+  // Without a subject filter, the server can drop whole files.
   if (services.every(({ handled }) => handled >= until)) await bus.trimStream(SERVICE_EVENTS_STREAM, until);
   else
     for (const { subject, handled, oldest } of removable)

@@ -2,17 +2,17 @@ import type { Bus, StoredMessage, StreamSpace } from '@colonnade/bus';
 import { eventNameOf, LIMITS, SERVICE_EVENTS_STREAM } from '@colonnade/contracts';
 import { countByService } from './trim.ts';
 
-/** The headers of an event, and the server's own record. */
+/** An allowance for an event's headers and the server's own record. */
 const OVERHEAD_BYTES = 128;
 
-/** About the space that an event takes in the stream. */
+/** Estimates the space that an event takes up in the stream. */
 export function bytesOf({ subject, payload }: Pick<StoredMessage, 'subject' | 'payload'>): number {
   return subject.length + payload.length + OVERHEAD_BYTES;
 }
 
 /**
- * Measures the bytes that each service has in the stream. The server only counts events, so each is read once. A service's
- * events leave oldest first, so its count says which are left.
+ * Measures each service's bytes in the stream. The server only counts events, so each event is read once for its size.
+ * A service's events are removed oldest first, so its count shows which ones remain.
  */
 export function createUsageMeter(bus: Pick<Bus, 'readStream'>) {
   const sizes = new Map<string, number[]>();

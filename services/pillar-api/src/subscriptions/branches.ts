@@ -16,20 +16,21 @@ export type BranchParts = {
   store: Pick<EstateStore, 'listCollections' | 'readOutbox'>;
 };
 
-/** Where a collection was, up to and including the clock `until`. */
+/** A collection's position in the tree, up to and including the clock `until`. */
 type Place = { id: string; parentId: string | undefined; until: number };
 
-/** The events that can end a place. */
+/** The events that can move or remove a collection. */
 const ENDING = ['collection.deleted', 'collection.updated'] as const;
 const zParents = EVENT_DATA['collection.updated'].pick({ id: true, parent_id: true, from: true });
 
 /**
- * The tree of collections as it was at each event after `afterSeq`. A collection that was moved or deleted since an
- * event keeps its place of that time, also if its id is in use again.
- * @throws ColonnadeError `bus_unavailable`, `unavailable`; the result throws `unavailable` while a long outbox may hide a deletion
+ * Reconstructs the collection tree as it was at each event after `afterSeq`. A collection that was later moved or
+ * deleted keeps the position it had at the time, even if its ID has been reused.
+ * @throws ColonnadeError `bus_unavailable`, `unavailable`. The returned function throws `unavailable` while a long
+ * outbox may hide a deletion
  */
 export async function readBranches({ bus, store }: BranchParts, afterSeq: number): Promise<BranchOf> {
-  // A change goes from the store through the outbox into the stream. Read in this order, none is missed.
+  // Changes flow from the store through the outbox into the stream, so reading in this order misses none.
   const present = await store.listCollections();
   const outbox = await store.readOutbox(LIMITS.pageRows);
   const published = await Promise.all(ENDING.map((type) => Array.fromAsync(readEnded(bus, type, afterSeq))));
@@ -45,7 +46,7 @@ export async function readBranches({ bus, store }: BranchParts, afterSeq: number
     if (id === undefined || below.includes(id)) return below;
     const place = places.get(id)?.find(({ until }) => until >= clock);
     if (place === undefined && outbox.length === LIMITS.pageRows)
-      throw new ColonnadeError('unavailable', 'the deletion of a collection still waits in the outbox');
+      throw new ColonnadeError('unavailable', 'the deletion of a collection is still waiting in the outbox');
     return branchOf(place?.parentId, clock, [...below, id]);
   };
   return branchOf;
@@ -65,7 +66,10 @@ async function* readEnded(bus: BranchParts['bus'], type: (typeof ENDING)[number]
   }
 }
 
-/** The place that an event ends, if any. A deletion belongs to the last place, and a move to the new one. */
+/**
+ * Returns the position that an event ends, if any. A deletion counts as part of the old position, and a move as part of
+ * the new one.
+ */
 function endedBy(type: string, data: Value, clock: number): Place[] {
   if (!ENDING.some((ending) => ending === type)) return [];
   const collection = zParents.safeParse(data).data;

@@ -13,7 +13,7 @@ export type DeliveryParts = FeedParts &
 
 type ReadEnds = (source: Source) => Promise<StreamEnds>;
 
-/** A request for the ends of a stream serves all subscribers for so long. */
+/** All subscribers share one request for a stream's first and last sequence numbers for this long. */
 const SHARE_ENDS_MS = 50;
 
 /** Disposing stops the job of every subscriber. */
@@ -32,7 +32,7 @@ export function createWorkers(
   let isDisposed = false;
   return {
     async match() {
-      // Inboxes first: one that is created meanwhile must not be taken for a leftover.
+      // List inboxes first, so that one created in between is not mistaken for a leftover.
       const inboxes = await exchange.listInboxes();
       const subscribers = await readSubscribers(store);
       if (isDisposed) return;
@@ -76,17 +76,23 @@ function shareEnds(bus: DeliveryParts['bus']): ReadEnds {
   };
 }
 
-/** The rounds of one subscriber's jobs. After a failure, open it again: it goes on from the stored position. */
+/** The steps of one subscriber's jobs. After a failure, reopen it to resume from the stored position. */
 export type Delivery = {
   /** Copies one page of each stream into the inbox. */
   fillInbox(): Promise<NextRound>;
-  /** Turns events that have had all their attempts into dead letters. @throws Error if the inbox was replaced */
+  /**
+   * Turns events that have used up their attempts into dead letters.
+   * @throws Error if the inbox was replaced
+   */
   moveDeadLetters(): Promise<void>;
-  /** Waits for events and posts them. The exchange delivers an event again if the webhook did not take it. */
+  /** Waits for events and posts them. The exchange redelivers any event that the webhook does not accept. */
   postToWebhook(signal: AbortSignal): Promise<NextRound>;
 };
 
-/** Prepares the inbox of a subscriber. @throws what the exchange throws */
+/**
+ * Prepares a subscriber's inbox.
+ * @throws any error from the exchange
+ */
 export async function openDelivery(
   parts: DeliveryParts,
   subscriber: Subscriber,

@@ -38,14 +38,20 @@ type ExchangeParts = IntakeParts & {
   logger: Logger;
 };
 
-/** What routes need of the exchange. A method that needs it throws ColonnadeError `conflict` if the installation has none. */
+/**
+ * The routes' interface to the exchange. Methods that need an exchange throw ColonnadeError `conflict` if the
+ * installation has none.
+ */
 export type Subscriptions = ReturnType<typeof createSubscriptions>;
 
 const LOGIN_MS = 4000;
 export const ADD_EXCHANGE =
   'use "colonnade start --exchange PORT", or set EXCHANGE_URL and EXCHANGE_KEY_FILE for pillar-api';
 
-/** A job connects to the exchange, so the rest of pillar-api works while it is away. @throws ColonnadeError `misconfigured` */
+/**
+ * A background job connects to the exchange, so the rest of pillar-api works while it is down.
+ * @throws ColonnadeError `misconfigured`
+ */
 export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts) {
   const access = readAccess(config);
   const link: Link = {};
@@ -53,7 +59,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
     if (access !== undefined) return access;
     throw new ColonnadeError('conflict', `subscriptions need an exchange: ${ADD_EXCHANGE}`);
   };
-  // It sends nothing: an exchange that hangs must not delay the probes of pillar-api.
+  // The check sends nothing, so that a hung exchange cannot delay pillar-api's probes.
   if (access) parts.health.addCheck('exchange', () => void connected(link), { isOptional: true });
   return {
     /** Connects to the exchange, if there is one. From then on this process answers logins and publications. */
@@ -71,7 +77,7 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
       });
       link.exchange = await link.connecting;
     },
-    /** What the delivery of events needs; undefined before the first connection. */
+    /** Returns the dependencies of event delivery, or undefined before the first connection. */
     deliveryParts(): DeliveryParts | undefined {
       const { exchange } = link;
       if (access === undefined || exchange === undefined) return undefined;
@@ -87,18 +93,27 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
         telemetry: events.delivery,
       };
     },
-    /** How far each subscriber has taken the events of services. @throws ColonnadeError `unavailable` */
+    /**
+     * Reads each subscriber's position in the service event stream.
+     * @throws ColonnadeError `unavailable`
+     */
     readReaders: (ends: StreamEnds) =>
       readInboxReaders(parts.store, link.exchange?.isConnected() ? link.exchange : undefined, ends),
     /** @throws ColonnadeError `bus_unavailable` */
     ping: () => withExchange(link, (exchange) => exchange.ping()),
-    /** Checks a subscription, and gives its text for the store. @throws ColonnadeError `unprocessable`, `bus_unavailable` */
+    /**
+     * Validates a subscription and serializes it for the store.
+     * @throws ColonnadeError `unprocessable`, `bus_unavailable`
+     */
     async plan(wants: Subscription, before?: Subscriber): Promise<string> {
       requireAccess();
       if (wants.webhook !== undefined) checkWebhook(wants.webhook, config.webhookOrigins);
       return await subscriptionText(parts.bus, wants, before);
     },
-    /** Works with a subscriber's inbox, which is created if need be. @throws ColonnadeError `bus_unavailable` */
+    /**
+     * Runs `work` on a subscriber's inbox, creating the inbox if necessary.
+     * @throws ColonnadeError `bus_unavailable`
+     */
     async withInbox<T>({ service, id }: Subscriber, work: (inbox: Inbox) => Promise<T>): Promise<T> {
       requireAccess();
       return await withExchange(link, async (exchange) => {
@@ -126,7 +141,7 @@ function connected({ exchange }: Link): Exchange {
 
 async function withExchange<T>(link: Link, work: (exchange: Exchange) => Promise<T>): Promise<T> {
   try {
-    // The log says why a connection fails. Callers are not told the addresses.
+    // Connection errors go only to the log, so that callers don't learn the addresses.
     await link.connecting?.catch(() => undefined);
     return await work(connected(link));
   } catch (cause) {
@@ -147,7 +162,7 @@ function readAccess({ exchangeUrl: servers, exchangeKey }: ExchangeConfig): Acce
   return { servers, key };
 }
 
-/** The store is asked first, so that a stranger's login costs crypto-kms nothing. */
+/** Checks the store first, so that a login from an unknown client puts no load on crypto-kms. */
 async function admit(
   { store, kms, rates, events }: ExchangeParts,
   service: string,

@@ -22,7 +22,7 @@ export type FeedParts = BranchParts & {
   bus: Pick<Bus, 'readStream' | 'readStreamEnds'>;
   store: Pick<EstateStore, 'getService'>;
   telemetry: DeliveryTelemetry;
-  /** Events and dead letters that one inbox holds. */
+  /** The maximum number of events and dead letters in one inbox. */
   inboxEvents: number;
 };
 
@@ -35,9 +35,9 @@ export function roomIn(
 }
 
 /**
- * Copies events from Colonnade's streams into one inbox. A full inbox only counts its events: they wait in the streams.
- * The position is stored after the events, so a crash repeats events and loses none.
- * @returns a function that copies one page of a stream, and says whether it got any further
+ * Copies events from Colonnade's streams into one inbox. While the inbox is full, its events are only counted and stay
+ * in the streams. The position is stored after the events, so a crash can repeat events but never loses any.
+ * @returns a function that copies one page of a stream and reports whether it made progress
  */
 export async function openFeed(
   { bus, store, telemetry, inboxEvents }: FeedParts,
@@ -92,7 +92,7 @@ export async function openFeed(
   };
   return async (source: Source, ends: StreamEnds): Promise<boolean> => {
     const isReplaced = looksReplaced(ends, progress, source);
-    // The ends may be older than the position, or come from a server that has only just become the leader.
+    // The stream info may be older than the position, or come from a newly elected leader, so check twice.
     if (
       isReplaced &&
       !looksReplaced(await sleep(DOUBT_MS).then(() => bus.readStreamEnds(source)), progress, source)
@@ -100,7 +100,8 @@ export async function openFeed(
       return false;
     if (!isReplaced && ends.lastSeq === position[source].seq) return false;
     const [fill, record] = await Promise.all([inbox.readFill(), store.getService(service)]);
-    // Read after the stream's end: an event that follows a change of the subscription is selected by the new one.
+    // Read after the stream's end, so that events that follow a subscription change are filtered by the new
+    // subscription.
     const latest = record && subscriberOf(record);
     if (latest?.id !== id || fill.incarnation !== incarnation) return false;
     const { wants } = latest;
@@ -111,14 +112,16 @@ export async function openFeed(
       return await advance(source, Math.max(0, ends.firstSeq - 1), ends.createdMs);
     }
     const room = roomIn(fill, inboxEvents);
-    // An inbox that stays behind goes on counting, or it would keep other services' events in the stream.
+    // A lagging inbox must keep counting, or it would prevent the removal of other services' events.
     const hasCounted =
       (room === 0 || Boolean(backlog[source]?.length)) && (await countAhead(source, ends, wants));
     return room === 0 ? hasCounted : await copy(source, ends, wants, room);
   };
 }
 
-/** Up to `limit` events after `afterSeq`, none beyond `endSeq`. All others up to `untilSeq` are gone. */
+/**
+ * Reads up to `limit` events after `afterSeq` and up to `endSeq`. Any other events up to `untilSeq` have been removed.
+ */
 async function readPage(
   bus: FeedParts['bus'],
   source: Source,
@@ -133,12 +136,12 @@ async function readPage(
   const page = found.filter(({ seq }) => seq <= endSeq);
   const last = found.at(-1);
   if (last !== undefined) return { page, untilSeq: Math.min(last.seq, endSeq) };
-  // A server of a cluster that is behind answers with nothing too. Only the leader knows that the events are gone.
+  // A lagging cluster member also returns nothing. Only the leader knows whether the events are really gone.
   const { firstSeq } = await bus.readStreamEnds(source);
   return { page, untilSeq: Math.min(endSeq, Math.max(afterSeq, firstSeq - 1)) };
 }
 
-/** @param missed events of any type that are gone; null if the whole stream was replaced */
+/** @param missed the number of lost events of any type, or null if the whole stream was replaced */
 function gapEvent(id: string, stream: Source, missed: number | null) {
   const event = {
     specversion: '1.0',

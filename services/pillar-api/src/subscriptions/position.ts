@@ -3,28 +3,28 @@ import { mayWant } from './select.ts';
 import type { Position, Source, Subscriber } from './subscriber.ts';
 
 /**
- * A part of a stream that a full inbox has looked at, but not taken. Its events for the subscriber are counted. So other
- * events can make room, and a loss still shows when the inbox catches up.
+ * A range of a stream that a full inbox has scanned but not yet copied. Counting the subscriber's events in it allows
+ * other events to be removed, while a loss can still be detected when the inbox catches up.
  */
 export type Stretch = {
   untilSeq: number;
-  /** The patterns by which it was counted. */
+  /** The patterns used for counting. */
   patterns: readonly string[];
-  /** Events that the inbox has yet to take. Those that were gone before they were counted are included. */
+  /** The number of events still to be copied, including any that were removed before they could be counted. */
   owed: number;
-  /** No owed event was stored before this time. */
+  /** None of the owed events was stored before this time. */
   sinceMs: number;
-  /** The inbox has begun to take it. It grows no more, so that its end comes. */
+  /** Set once copying has begun. The stretch then stops growing, so that it can be finished. */
   isBegun?: true;
 };
 
-/** How far an inbox is. The stretches of a stream follow its position, and each other. */
+/** An inbox's progress. Each stream's stretches are contiguous and start at its position. */
 export type Progress = { position: Position; backlog: Partial<Record<Source, Stretch[]>> };
 
-/** The servers of a cluster may differ by so much about when a stream was created. */
+/** Servers in a cluster may disagree by this much about when a stream was created. */
 export const DOUBT_MS = 2000;
 
-/** A position counts only in the inbox that it was reached in. Any other inbox is filled from the start. */
+/** A position is valid only for the inbox that recorded it. Any other inbox is filled from the start. */
 export async function readProgress(
   inbox: Inbox,
   { start }: Subscriber,
@@ -43,12 +43,12 @@ export function writeProgress(
   return inbox.writePosition(JSON.stringify({ incarnation, ...progress }));
 }
 
-/** The last event of a stream that was taken, passed over or counted. */
+/** Returns the sequence number of the last event that was copied, skipped or counted. */
 export function lookedUntil({ position, backlog }: Progress, source: Source): number {
   return backlog[source]?.at(-1)?.untilSeq ?? position[source].seq;
 }
 
-/** Whether the stream is another one than that in which the inbox got so far. */
+/** Whether the stream appears to have been replaced since the inbox recorded its progress. */
 export function looksReplaced(
   { lastSeq, createdMs }: Pick<StreamEnds, 'lastSeq' | 'createdMs'>,
   progress: Progress,
@@ -58,8 +58,8 @@ export function looksReplaced(
 }
 
 /**
- * Counts a page that follows the stretches.
- * @param range what the page stands for. It has fewer events if some are gone
+ * Counts the page that follows the stretches.
+ * @param range the range that the page covers. The page has fewer events if some were removed
  */
 export function countPage(
   stretches: readonly Stretch[],
@@ -83,8 +83,8 @@ export function countPage(
 }
 
 /**
- * Takes a page out of the first stretch.
- * @returns the stretches that are left, and the events that have proved to be gone
+ * Subtracts a page from the first stretch.
+ * @returns the remaining stretches, and the number of events that turned out to be lost
  */
 export function takePage(
   [first, ...later]: readonly [Stretch, ...Stretch[]],

@@ -15,16 +15,17 @@ export type PushParts = {
 
 /** How long one request waits for events. */
 const TAKE_MS = 1000;
-/** While requests are open, any of them may begin a pause. So the job then asks for events without waiting. */
+/** Any open request may start a pause, so while there are some, the job polls for events without blocking. */
 const BUSY_POLL_MS = 100;
-/** Half of the shortest pause of an attempt. */
+/** Half the shortest possible delay between attempts. */
 const PROLONG_MS = 500;
-/** How often the state is written at most, and read during a pause. */
+/** The minimum interval between state writes, and the interval between reads during a pause. */
 const STATE_MS = 1000;
 
 /**
- * Posts the events of an inbox to a webhook. Each request has its own place, so one that hangs holds up no other.
- * @returns one round of the job. The exchange delivers an event again if the webhook did not take it
+ * Posts an inbox's events to a webhook. Each request has its own slot, so one that hangs does not block the others. The
+ * exchange redelivers any event that the webhook does not accept.
+ * @returns a function that runs one round of the job
  */
 export async function openPush(
   { key, webhookOrigins, telemetry }: PushParts,
@@ -45,7 +46,7 @@ export async function openPush(
   try {
     checkWebhook(url, webhookOrigins);
   } catch (thrown) {
-    // The inbox is still filled, so that this subscriber keeps no events in the streams.
+    // Keep filling the inbox, so that this subscriber does not hold events in the streams.
     await writeWebhookState(inbox, {
       ...state,
       error: { why: toColonnadeError(thrown).message, atMs: Date.now() },

@@ -12,7 +12,7 @@ const store = {
 const stretch = { untilSeq: 90, patterns: ['mill:*'], owed: 1, sinceMs: 0 };
 const kept = { incarnation: 'one', position: at(20), backlog: { EVENTS_EXTERNAL: [stretch] } };
 
-/** How far the events of shop, mill and bank are handled. */
+/** Returns the position up to which the events of shop, mill and bank have been handled. */
 async function handled(readFill: (() => Promise<object>) | undefined, createdMs = 0) {
   const exchange = readFill && {
     inboxOf: () => ({ readFill, readPosition: async () => JSON.stringify(kept) }),
@@ -25,11 +25,11 @@ async function handled(readFill: (() => Promise<object>) | undefined, createdMs 
   return ['shop', 'mill', 'bank'].map((service) => reader?.handledUntil(service));
 }
 
-test('a full inbox keeps the events of the services that it names or has counted, and no others', async () => {
+test('a full inbox holds back only the events of services that it subscribes to or has counted', async () => {
   assert.deepEqual(await handled(async () => ({ subscription: 'now', incarnation: 'one' })), [20, 20, 90]);
 });
 
-test('an inbox that is missing, new, outdated or out of reach keeps all events since its subscription began', async () => {
+test('a missing, new, outdated or unreachable inbox holds back all events since its subscription began', async () => {
   for (const readFill of [
     undefined,
     () => Promise.reject(new Error('stream not found')),
@@ -44,7 +44,7 @@ test('without an exchange, no subscriber is blamed', async () => {
   assert.match(reader?.why ?? '', /^the exchange /u);
 });
 
-test('a position in an earlier stream frees no event of the present one', async () => {
+test('a position in an earlier stream frees no events in the current one', async () => {
   assert.deepEqual(
     await handled(async () => ({ subscription: 'now', incarnation: 'one' }), 60_000),
     [0, 0, 0],

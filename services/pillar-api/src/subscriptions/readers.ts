@@ -8,9 +8,9 @@ import { readSubscribers, type Subscriber } from './subscriber.ts';
 const UNASKED = 'the exchange does not say which events its subscribers have taken';
 
 /**
- * How far each subscriber has taken the events of services. One whose inbox is missing, or cannot be asked, still needs
- * all events since its subscription began.
- * @param exchange undefined while there is none
+ * Reads each subscriber's position in the service event stream. A subscriber whose inbox is missing or unreachable
+ * still needs every event since its subscription began.
+ * @param exchange undefined if there is no connection
  * @throws ColonnadeError `unavailable`
  */
 export async function readInboxReaders(
@@ -36,13 +36,13 @@ async function findProgress(exchange: Exchange, subscriber: Subscriber): Promise
   return subscription === subscriber.id ? await readProgress(inbox, subscriber, incarnation) : undefined;
 }
 
-/** A full inbox needs only the events of the services that it names, as far as it has counted them. */
+/** Within the range that it has counted, a full inbox needs only the events of the services that it subscribes to. */
 function readerOf(
   { service: name, wants }: Pick<Subscriber, 'service' | 'wants'>,
   progress: Progress,
   { createdMs }: Pick<StreamEnds, 'createdMs'>,
 ): Reader {
-  // The inbox may have passed the last event since the ends were read, so only the time tells of another stream.
+  // The inbox may have moved past `lastSeq` since it was read, so only the creation time can reveal a replaced stream.
   const isReplaced = looksReplaced({ createdMs, lastSeq: Number.POSITIVE_INFINITY }, progress, SOURCE);
   const patterns = [wants.events, ...(progress.backlog[SOURCE] ?? []).map((one) => one.patterns)].flat();
   return {

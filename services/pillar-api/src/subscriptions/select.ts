@@ -15,7 +15,7 @@ import {
 import { targetOfEnv } from '@colonnade/merge';
 import { isMapping, type Value, type ValueObject } from '@colonnade/value';
 
-/** The ids of a collection and of all above it, for an event with this clock. */
+/** Returns the IDs of a collection and its ancestors as of an event's clock. */
 export type BranchOf = (id: string, clock: number) => readonly string[];
 
 const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
@@ -27,10 +27,13 @@ const TARGET_TYPES: Readonly<Record<string, TgtType>> = {
 
 const zPlace = zPillarEventPlace.omit({ pillarenv: true });
 const zScopes = EVENT_DATA['estate.imported'].pick({ scopes: true });
-/** Events of collections, minions, templates and tasks name their subject in `id`. That of a failed inventory has none. */
+/**
+ * Collection, minion, template and task events identify their subject in `id`. The event for a failed inventory has
+ * none.
+ */
 const zId = EVENT_DATA['minion.updated'].pick({ id: true }).partial();
 
-/** Events that change many pillars at once, each without an event of its own. A subscriber of pillars gets these too. */
+/** Events that change many pillars at once without an event for each. Subscribers to pillar events get these too. */
 const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
   'estate.imported': ['pillar.created', 'pillar.updated', 'pillar.deleted'],
   // Only if the collection enters or leaves the subscriber's scope.
@@ -40,14 +43,14 @@ const STANDS_FOR: Readonly<Record<string, readonly EventType[]>> = {
 /** Whether a target is in the scope after an event, or else just before it. */
 type MaySee = (target: ScopeTarget, when?: 'before') => boolean;
 
-/** Whether patterns name a message, or an event that it stands for. A scope may still leave it out. */
+/** Whether the patterns match a message, or an event that it implies. A scope may still filter it out. */
 export function mayWant(patterns: readonly string[], { subject }: Pick<StoredMessage, 'subject'>): boolean {
   const { service, type } = eventNameOf(subject);
   const types = [type, ...((service === undefined && STANDS_FOR[type]) || [])];
   return types.some((one) => patterns.some((pattern) => matchesEvent(pattern, { service, type: one })));
 }
 
-/** The events that a subscriber gets of these messages: those it has named, and that a viewer with its scope may see. */
+/** Selects the events that match a subscriber's patterns and that a viewer with its scope may see. */
 export function selectEvents(
   { events: patterns, scope }: Subscription,
   messages: readonly StoredMessage[],
@@ -78,27 +81,27 @@ function crossesScope(data: ValueObject, maySee: MaySee): boolean {
 }
 
 /**
- * The part of an event's data that is in the scope. An event without a target, such as that of a key, is in no scope.
- * Fields of later releases are passed on.
+ * Returns the part of an event's data that is in scope. Events without a target, such as key events, are in no scope.
+ * Fields added by later releases are passed through.
  */
 function withinScope(type: string, whole: ValueObject, maySee: MaySee): ValueObject | undefined {
   const { from = null, ...data } = whole;
   if (type === 'estate.imported') {
     const all = zScopes.safeParse(data).data?.scopes ?? [];
     const scopes = all.filter((env) => maySee(targetOfEnv(env) ?? rootTarget));
-    // The numbers of parts and of pillars are about the whole estate.
+    // Drop the part and pillar counts, which describe the whole estate.
     return scopes.length === 0 ? undefined : { import_id: data.import_id ?? null, scopes };
   }
   const [kind = ''] = type.split('.');
   const { now, before } = targetsOf(kind, whole);
-  // If a pillar or a collection enters or leaves the scope, the subscriber sees only the place inside.
+  // If a pillar or collection enters or leaves the scope, the subscriber sees only the location that is in scope.
   const origin = before !== undefined && maySee(before, 'before') ? { from } : undefined;
   if (now !== undefined && maySee(now)) return { ...data, ...origin };
   const key = kind === 'pillar' ? 'pid' : 'id';
   return origin && { [key]: data[key] ?? null, ...origin };
 }
 
-/** What an event is about, and where that was before a move. Data that cannot be read has no target. */
+/** Returns an event's target, and its previous target if it moved. Unreadable data has no target. */
 function targetsOf(kind: string, data: ValueObject): { now?: ScopeTarget; before?: ScopeTarget } {
   if (kind === 'pillar') return { now: pillarTarget(data), before: pillarTarget(data.from) };
   const tgtType = TARGET_TYPES[kind];

@@ -11,7 +11,6 @@ import {
   wholeNumber,
 } from '@colonnade/service-kit';
 
-/** The settings of pillar-api for the exchange and its subscribers. */
 export const exchangeSettings = {
   exchangeUrl: optionalSetting('EXCHANGE_URL', plainText, {
     help: 'NATS servers for outside services, separated by commas. Unset: no subscriptions',
@@ -28,11 +27,11 @@ export const exchangeSettings = {
   }),
   inboxEvents: setting('INBOX_EVENTS', wholeNumber({ min: 1 }), {
     default: '10000',
-    help: 'Events and dead letters in the inbox of one subscriber. Further events wait in their streams',
+    help: 'Maximum number of events and dead letters in one inbox. Additional events wait in their streams',
   }),
   deliveryAttemptsS: setting('DELIVERY_ATTEMPTS_S', listOf(seconds({ min: 1 }), { min: 1 }), {
     default: '30,60,300,1800,7200,21600,43200,60',
-    help: 'For each attempt, the seconds until an unacknowledged event comes again or becomes a dead letter',
+    help: 'Seconds to wait after each attempt before an unacknowledged event is redelivered or becomes a dead letter',
   }),
   webhookOrigins: optionalSetting('WEBHOOK_ORIGINS', listOf(urlOf('https:', 'http:')), {
     help: 'Origins to which events may be pushed, such as `https://shop.example`, separated by commas. Unset: none',

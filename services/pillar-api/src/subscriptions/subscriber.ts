@@ -6,13 +6,13 @@ import type { EstateStore, ServiceRecord } from '@colonnade/estate-store';
 export const SOURCES = [EVENTS_STREAM, SERVICE_EVENTS_STREAM] as const;
 export type Source = (typeof SOURCES)[number];
 
-/** For each stream, the last event that was looked at, and a time at which the stream already existed. */
+/** For each stream, the last event scanned, and a time at which the stream already existed. */
 export type Position = Record<Source, { seq: number; atMs: number }>;
 
-/** A subscription as the store keeps it. From `start`, an exchange that has lost its disk is filled again. */
+/** A stored subscription. If the exchange loses its disk, the inbox is refilled from `start`. */
 export type Subscriber = { service: string; id: string; wants: Subscription; start: Position };
 
-/** Undefined for a service that receives nothing. */
+/** Returns undefined if the service has no subscription. */
 export function subscriberOf({
   id,
   subscription,
@@ -20,7 +20,10 @@ export function subscriberOf({
   return subscription === undefined ? undefined : { service: id, ...JSON.parse(subscription) };
 }
 
-/** The text for the store. A new subscription begins now; a changed one keeps its inbox. @throws ColonnadeError `bus_unavailable` */
+/**
+ * Serializes a subscription for the store. A new subscription starts now, and a changed one keeps its inbox.
+ * @throws ColonnadeError `bus_unavailable`
+ */
 export async function subscriptionText(
   bus: Pick<Bus, 'readStreamEnds'>,
   wants: Subscription,
@@ -34,7 +37,10 @@ export async function subscriptionText(
   return JSON.stringify({ id: randomUUID(), wants, start: Object.fromEntries(await Promise.all(ends)) });
 }
 
-/** All subscribers, by the name of their service. @throws ColonnadeError `unavailable` */
+/**
+ * Returns all subscribers, keyed by service name.
+ * @throws ColonnadeError `unavailable`
+ */
 export async function readSubscribers(
   store: Pick<EstateStore, 'listServices'>,
 ): Promise<Map<string, Subscriber>> {
@@ -42,7 +48,7 @@ export async function readSubscribers(
   return new Map(subscribers.map((one) => [one.service, one]));
 }
 
-/** All services. @throws ColonnadeError `unavailable` */
+/** @throws ColonnadeError `unavailable` */
 export async function readServices(store: Pick<EstateStore, 'listServices'>): Promise<ServiceRecord[]> {
   const found: ServiceRecord[] = [];
   let after: string | undefined;

@@ -5,7 +5,10 @@ import { type Progress, readProgress } from './position.ts';
 import { SOURCES, type Subscriber } from './subscriber.ts';
 import { isPaused, readWebhookState, type WebhookState } from './webhook-state.ts';
 
-/** A subscription with the state of its inbox and its webhook. @throws what the exchange throws */
+/**
+ * Formats a subscription with the state of its inbox and webhook.
+ * @throws any error from the exchange
+ */
 export async function viewSubscription(
   bus: Pick<Bus, 'readStreamEnds'>,
   subscriber: Subscriber,

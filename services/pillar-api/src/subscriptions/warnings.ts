@@ -6,7 +6,8 @@ import { readServices } from './subscriber.ts';
 const NAMED_MOST = 20;
 
 /**
- * A warning for each pattern that matches no type of any service. It is no error, since the service may be registered later.
+ * Warns about each pattern that matches no service's event types. This is not an error, because the service may be
+ * registered later.
  * @throws ColonnadeError `unavailable`
  */
 export async function warnOfIdlePatterns(

@@ -1,6 +1,9 @@
 import type { Inbox } from '@colonnade/bus';
 
-/** How a webhook has answered. Its inbox keeps this, so that every pillar-api can show it and a pause survives a restart. */
+/**
+ * A webhook's recent results. They are stored with the inbox, so that every pillar-api can show them and a pause
+ * survives a restart.
+ */
 export type WebhookState = {
   url: string;
   error?: { why: string; atMs: number };
@@ -10,7 +13,7 @@ export type WebhookState = {
   pausedUntilMs?: number;
 };
 
-/** What is known of another URL does not count. */
+/** State recorded for a different URL is ignored. */
 export async function readWebhookState(inbox: Inbox, url: string): Promise<WebhookState> {
   const kept: Partial<WebhookState> = JSON.parse((await inbox.readWebhookState()) ?? '{}');
   return kept.url === url ? { ...kept, url } : { url };
@@ -24,7 +27,7 @@ export function isPaused({ pausedUntilMs = 0 }: WebhookState): boolean {
   return pausedUntilMs > Date.now();
 }
 
-/** Lets requests go on. The job that posts them sees it within a second. */
+/** Resumes delivery. The job that posts events notices within a second. */
 export async function endPause(inbox: Inbox, url: string): Promise<void> {
   const state = await readWebhookState(inbox, url);
   if (isPaused(state)) await writeWebhookState(inbox, { ...state, pausedUntilMs: 0 });

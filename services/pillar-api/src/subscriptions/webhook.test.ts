@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '@colonnade/contracts';
 import { pauseAskedBy } from './webhook.ts';
 
-test('Retry-After counts as seconds or as a date, up to a limit', () => {
+test('Retry-After is read as seconds or as a date, up to a limit', () => {
   const nowMs = Date.UTC(2026, 0, 31, 12);
   const asked = [
     '45',

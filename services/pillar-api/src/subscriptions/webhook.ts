@@ -5,7 +5,10 @@ import type { Subscriber } from './subscriber.ts';
 
 const WHY_CHARACTERS = 300;
 
-/** Requests go only where the operator of pillar-api allows them. @throws ColonnadeError `unprocessable` */
+/**
+ * Webhooks may only point to origins that the operator has allowed.
+ * @throws ColonnadeError `unprocessable`
+ */
 export function checkWebhook(webhook: string, origins: readonly string[] = []): void {
   const refuse = (why: string) =>
     new ColonnadeError('unprocessable', `webhook: ${why}`, { field: 'webhook' });
@@ -22,15 +25,15 @@ export function isAllowedOrigin(webhook: string, origins: readonly string[] = []
   return origins.some((one) => new URL(one).origin === URL.parse(webhook)?.origin);
 }
 
-/** The secret that signs a subscriber's requests. It changes with the URL, and is stored nowhere. */
+/** Derives the secret that signs a subscriber's requests. It changes with the URL and is never stored. */
 export function webhookSecret(exchangeKey: string, { id, wants }: Subscriber): Buffer {
   return deriveExchangeSecret(exchangeKey, `webhook ${id} ${wants.webhook ?? ''}`);
 }
 
-/** Why a receiver did not take an event, and for how long it wants no request. */
+/** The reason a receiver rejected an event, and how long it wants requests to pause. */
 export type Refusal = { why: string; pauseMs: number };
 
-/** The pause that an answer asks for: `Retry-After` in seconds or as a date, or the longest one after 410. */
+/** Returns the pause that a response asks for: `Retry-After` in seconds or as a date, or the maximum for a 410. */
 export function pauseAskedBy(status: number, retryAfter: string | null, nowMs: number): number {
   if (status === 410) return LIMITS.webhookPauseMs;
   const text = retryAfter ?? '';
@@ -39,8 +42,8 @@ export function pauseAskedBy(status: number, retryAfter: string | null, nowMs: n
 }
 
 /**
- * Posts one CloudEvent, signed as Standard Webhooks describes it. Redirects are not followed.
- * @returns why the receiver did not take it; undefined if it did
+ * Posts one CloudEvent, signed according to Standard Webhooks. Redirects are not followed.
+ * @returns the reason for a rejection, or undefined on success
  */
 export async function postEvent(
   url: string,

@@ -2,8 +2,9 @@ import { DOTTED_VERSION, type RuleValue } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 
 /**
- * Orders a fact against the value of a rule: negative if the fact is lower, 0 if equal, and NaN if they cannot be
- * compared. The rule's value decides how "3.10" is read: it is above the version "3.9", but below the number 3.9.
+ * Compares a fact with a rule's value. Returns a negative number if the fact is lower, 0 if they are equal, and NaN if
+ * they cannot be compared. The rule's value decides how "3.10" is read: it is above the version "3.9", but below the
+ * number 3.9.
  */
 export function compare(fact: Value, bound: RuleValue): number {
   const isVersion = typeof bound === 'string' && bound.includes('.');

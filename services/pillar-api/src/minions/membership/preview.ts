@@ -1,4 +1,4 @@
-// What a rule or a registration would do to memberships. Nothing here writes.
+// Read-only previews of how a rule or registration would change memberships.
 import { type CollectionRule, decodeTree, type RulePreview, zInventoryFacts } from '@colonnade/contracts';
 import { joinMemberships, type MinionRecord, namedCollections } from '@colonnade/estate-store';
 import type { Estate } from '../../estate/estate.ts';
@@ -11,7 +11,10 @@ type Store = Estate['store'];
 
 const MINIONS_NAMED = 100;
 
-/** The registered minions that a rule of a collection matches, and those that would join or leave. Null: no rule. */
+/**
+ * Lists the registered minions that a collection's rule matches, and those that would join or leave. Pass null for no
+ * rule.
+ */
 export async function previewRule(
   store: Store,
   collection: string,
@@ -39,7 +42,7 @@ export async function previewRule(
   return preview;
 }
 
-/** Judges each inventory as it is read, so that only the verdicts stay in memory. */
+/** Evaluates each inventory as it is read, so that only the results stay in memory. */
 async function createMatcher(store: Store, rule: CollectionRule): Promise<(minion: MinionRecord) => boolean> {
   const verdicts = new Map<string, boolean>();
   await visitAll(
@@ -54,8 +57,8 @@ async function createMatcher(store: Store, rule: CollectionRule): Promise<(minio
 }
 
 /**
- * All memberships that a minion would have, be it registered or not.
- * @param wanted its memberships by name; undefined: the present ones
+ * Returns all the memberships that a minion would have, whether or not it is registered.
+ * @param wanted its explicit memberships, or undefined to keep the current ones
  */
 export async function previewMemberships(
   store: Store,

@@ -3,14 +3,14 @@ import type { Estate } from '../../estate/estate.ts';
 import { readChanges } from '../../estate/read-snapshot.ts';
 import { rulingOf, settleAll } from './settle.ts';
 
-/** By then, the writes that began under the former rules have ended. */
+/** Long enough for writes that began under the previous rules to finish. */
 const SECOND_PASS_MS = 60_000;
 
 export type MembershipRepair = ReturnType<typeof createMembershipRepair>;
 
 /**
- * Finishes the memberships by rule that a write has left undone, in this process or in one that died. It goes over all
- * minions at the start, and whenever it sees other rules.
+ * Completes rule-based memberships that a write left unfinished, whether in this process or in one that crashed. It
+ * checks all minions at startup and whenever the rules change.
  */
 export function createMembershipRepair(estate: Estate, onRepaired: (changed: number) => void) {
   let seen: { clock: Clock; mark: string } | undefined;

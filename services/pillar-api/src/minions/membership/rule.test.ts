@@ -18,13 +18,13 @@ const facts: InventoryFacts = decodeTree(
 const read = (text: string): CollectionRule => decodeTree(zCollectionRule, parseValue(text));
 const holds = (text: string) => ruleHolds(read(text), { master: 'east', id: 'web-1', facts });
 
-describe('a rule over an inventory', () => {
+describe('a rule applied to an inventory', () => {
   const cases: readonly (readonly [rule: string, holds: boolean])[] = [
     ['{"field":"os.name","op":"eq","value":"Debian"}', true],
     ['{"field":"os.name","op":"eq","value":"debian"}', false],
     ['{"field":"os.name","op":"ne","value":"Ubuntu"}', true],
     ['{"field":"os.name","op":"ne","value":"Debian"}', false],
-    // Nobody knows, so nobody is let in.
+    // An unknown fact never grants membership.
     ['{"field":"os.service_pack","op":"ne","value":"1"}', false],
     ['{"field":"os.service_pack","op":"eq","value":""}', false],
     ['{"field":"os.service_pack","op":"absent"}', true],
@@ -69,13 +69,13 @@ describe('a rule over an inventory', () => {
   for (const [rule, expected] of cases) test(rule, () => assert.equal(holds(rule), expected));
 });
 
-describe('a rule over a minion without an inventory', () => {
+describe('a rule applied to a minion without an inventory', () => {
   const candidate = { master: 'east', id: 'web-1', facts: undefined };
   const cases: readonly (readonly [rule: string, holds: boolean])[] = [
     ['{"field":"minion_id","op":"glob","pattern":"web-*"}', true],
     ['{"field":"minion_id","op":"ne","value":"web-1"}', false],
     ['{"field":"master","op":"eq","value":"east"}', true],
-    // Nobody knows yet whether it has one.
+    // Without an inventory, it is unknown whether the fact is absent.
     ['{"field":"os.name","op":"absent"}', false],
     ['{"any":[{"field":"os.name","op":"exists"},{"field":"master","op":"eq","value":"east"}]}', true],
     ['{"all":[{"field":"roles","op":"absent"},{"field":"master","op":"eq","value":"east"}]}', false],
@@ -137,7 +137,7 @@ test('comparisons order numbers and dotted versions', () => {
   }
 });
 
-test('a refused rule names the faulty field', () => {
+test('the error for an invalid rule names the field', () => {
   const wrong = '{"field":"roles","op":"gte","value":1}';
   const ops = 'must be one of exists, absent, eq, ne, in, glob, gt, ge, lt, le';
   const cases = [
@@ -150,7 +150,7 @@ test('a refused rule names the faulty field', () => {
     assert.throws(() => read(rule), { field, message: `${field}: ${why}` });
 });
 
-describe('what is no rule', () => {
+describe('invalid rules', () => {
   const many = (count: number) =>
     `{"any":[${Array.from({ length: count }, (_, i) => `{"field":"roles","op":"eq","value":"r${i}"}`).join()}]}`;
   const nested = (levels: number): string =>
@@ -178,7 +178,7 @@ describe('what is no rule', () => {
   for (const text of cases) test(text.slice(0, 80), () => assert.throws(() => read(text)));
 });
 
-test('globs: every part counts, and a hostile pattern takes no time', () => {
+test('every part of a glob must match, and a hostile pattern is still fast', () => {
   const cases: readonly (readonly [string, string, boolean])[] = [
     ['*', '', true],
     ['', '', true],

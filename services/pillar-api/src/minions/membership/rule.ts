@@ -10,12 +10,12 @@ import {
 import { canonicalText, parseValue, type Value, valuesEqual } from '@colonnade/value';
 import { compare } from './compare.ts';
 
-/** A minion as rules see it. `facts` are those of its inventory; undefined: it has none. */
+/** A minion as seen by rules. `facts` is undefined if it has no inventory. */
 export type Candidate = { master: string; id: string; facts: InventoryFacts | undefined };
 
 /**
- * Whether a minion is a member by this rule. A field that the inventory lacks satisfies only `absent`, not even `ne`.
- * On a list, one matching item is enough; for `ne`, no item may be equal.
+ * Checks whether a minion matches a rule. A field missing from the inventory satisfies only `absent`, not even `ne`.
+ * For a list, one matching item is enough, and `ne` requires that no item is equal.
  */
 export function ruleHolds(rule: CollectionRule, candidate: Candidate): boolean {
   return truthOf(rule, candidate) === true;
@@ -35,7 +35,9 @@ function truthOf(rule: CollectionRule, candidate: Candidate): boolean | undefine
   return facts && conditionHolds(rule, itemsOf(factOf(rule.field, facts)));
 }
 
-/** @param decisive the answer of a part that settles the whole group, even if other parts are unknown */
+/**
+ * @param decisive the result that decides the whole group as soon as one part has it, even if other parts are unknown
+ */
 function combine(
   parts: readonly CollectionRule[],
   decisive: boolean,
@@ -99,8 +101,8 @@ function propertyOf(properties: Value | undefined, path: readonly string[]): Val
 }
 
 /**
- * `*` stands for any characters, `?` for one, everything else for itself. Goes back to the last `*` only, so it takes at most the product of
- * both lengths, whatever the pattern.
+ * `*` matches any sequence of characters, `?` matches one, and everything else is literal. It backtracks only to the
+ * last `*`, so the time is at most the product of the two lengths for any pattern.
  */
 export function matchesGlob(pattern: string, text: string): boolean {
   const [wanted, given] = [[...pattern], [...text]];
@@ -124,12 +126,12 @@ export function matchesGlob(pattern: string, text: string): boolean {
   return wanted.slice(at).every((one) => one === '*');
 }
 
-/** A rule as the store keeps it: canonical JSON; null: there is none. */
+/** Serializes a rule as canonical JSON for the store. Null means no rule. */
 export function ruleText<T extends CollectionRule | null>(rule: T): string | Extract<T, null> {
   return rule === null ? (null as Extract<T, null>) : canonicalText(encodeTree(zCollectionRule, rule));
 }
 
-/** The same, read. It was checked on its way in. */
+/** Parses a stored rule, which was validated when it was saved. */
 export function readRule(text: string): CollectionRule {
   return decodeTree(zCollectionRule, parseValue(text));
 }

@@ -26,10 +26,10 @@ type Store = Pick<
 type Ruling = { rules: readonly { id: string; rule: CollectionRule }[]; mark: string };
 type Change = { minion: MinionRecord; facts: InventoryFacts | undefined; collections: readonly string[] };
 
-/** Each further try means that another change came in between. */
+/** A retry is needed only when a concurrent change gets in between. */
 const TRIES = 20;
 
-/** The memberships by rule that a minion would have besides those by name, in the order of their ids. */
+/** Returns the rule-based memberships that a minion would have besides its explicit ones, sorted by ID. */
 export async function findRuled(
   store: Pick<Store, 'listCollections'>,
   candidate: Candidate,
@@ -38,15 +38,15 @@ export async function findRuled(
   return besides(named, heldBy(candidate, await readRules(store)));
 }
 
-/** Memberships by name come first, and those by rule fill the room that is left. */
+/** Explicit memberships take priority, and rule-based ones fill the remaining slots. */
 function besides(named: readonly string[], held: readonly string[]): string[] {
   const room = Math.max(0, LIMITS.collectionsPerMinion - named.length);
   return held.filter((id) => !named.includes(id)).slice(0, room);
 }
 
 /**
- * The memberships by rule that an imported minion has before its facts are known.
- * @param minion with its new memberships by name
+ * Returns an imported minion's rule-based memberships before its facts are known.
+ * @param minion the minion with its new explicit memberships
  */
 export function withJoined(
   ruling: Ruling,
@@ -59,9 +59,9 @@ export function withJoined(
 }
 
 /**
- * Sets a minion's memberships by rule from its inventory and the rules. Call it after changing either. It checks again
- * after writing, so that the later of two simultaneous changes wins.
- * @throws ColonnadeError `conflict`: they kept changing
+ * Updates a minion's rule-based memberships from its inventory and the rules. Call it after changing either. It checks
+ * again after writing, so that the later of two concurrent changes wins.
+ * @throws ColonnadeError `conflict` if they keep changing
  */
 export async function settleMinion(estate: Estate, master: string, id: string, by: string): Promise<void> {
   let seen = '';
@@ -79,8 +79,8 @@ export async function settleMinion(estate: Estate, master: string, id: string, b
 }
 
 /**
- * The same for all minions, after a rule has changed. Goes over them until nothing is left to change.
- * @returns how many minions it changed
+ * Updates the memberships of all minions after a rule change, repeating until nothing is left to change.
+ * @returns the number of minions changed
  * @throws ColonnadeError `conflict`
  */
 export async function settleAll(estate: Estate, by: string): Promise<number> {
@@ -90,7 +90,7 @@ export async function settleAll(estate: Estate, by: string): Promise<number> {
     if (changes.length === 0) return changed;
     for (let at = 0; at < changes.length; at += LIMITS.batchPillars) {
       const some = changes.slice(at, at + LIMITS.batchPillars);
-      // One minion that changed meanwhile fails its whole batch. The batch's minions are then settled one by one.
+      // A concurrent change to one minion fails the whole batch, so fall back to one minion at a time.
       if (await write(estate, some, by)) changed += some.length;
       else for (const one of some) await settleMinion(estate, one.minion.master, one.minion.id, by);
     }
@@ -121,19 +121,19 @@ async function readRules(store: Pick<Store, 'listCollections'>): Promise<Ruling>
   return rulingOf(await store.listCollections());
 }
 
-/** @param collections in the order of their ids */
+/** @param collections sorted by ID */
 export function rulingOf(collections: readonly CollectionRecord[]): Ruling {
   const ruled = collections.filter(({ rule }) => rule !== undefined);
   const rules = ruled.map(({ id, rule = '' }) => ({ id, rule: readRule(rule) }));
   return { rules, mark: ruled.map(({ id, tick }) => `${id}@${tick}`).join() };
 }
 
-/** In the order of the collections' ids. */
+/** Returns the IDs of the collections whose rule matches, in sorted order. */
 function heldBy(candidate: Candidate, { rules }: Ruling): readonly string[] {
   return rules.filter(({ rule }) => ruleHolds(rule, candidate)).map(({ id }) => id);
 }
 
-/** The memberships by rule that a minion should have. Undefined: it has them. */
+/** Returns the rule-based memberships that a minion should have, or undefined if it already has them. */
 export function changeOf(
   minion: MinionRecord,
   inventory: Pick<InventoryRecord, 'facts'> | undefined,
@@ -146,7 +146,10 @@ export function changeOf(
   return { minion, facts, collections };
 }
 
-/** The write that gives minions their memberships by rule. A minion with the tick 0 is written earlier in the same change. */
+/**
+ * Builds the write that sets rule-based memberships. A tick of 0 means that the minion is written earlier in the same
+ * change.
+ */
 export function writeRuled(changes: readonly Change[]): Required<Write> {
   return {
     mutations: changes.map(({ minion: { master, id, tick }, collections }) => {
@@ -159,10 +162,10 @@ export function writeRuled(changes: readonly Change[]): Required<Write> {
   };
 }
 
-/** @returns false: one of them has changed since it was read */
+/** @returns false if any of the minions has changed since it was read */
 async function write(estate: Estate, changes: readonly Change[], by: string): Promise<boolean> {
   try {
-    // The write that changed a rule or an inventory has passed the guard.
+    // The write that changed the rule or inventory has already passed the guard.
     await estate.submit({ door: 'automatic', actor: actorNamed(by), ...writeRuled(changes) });
     return true;
   } catch (thrown) {
@@ -171,7 +174,7 @@ async function write(estate: Estate, changes: readonly Change[], by: string): Pr
   }
 }
 
-/** Whether the store may have refused a write because a minion has changed or is gone, or a collection is. */
+/** Whether the store may have rejected a write because a minion was changed or deleted, or a collection was deleted. */
 export function isOutdated(thrown: unknown): boolean {
   return (
     thrown instanceof ColonnadeError &&
