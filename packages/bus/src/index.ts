@@ -9,6 +9,7 @@ export { INBOX_PREFIX, renderExchangeAccounts } from './exchange/config.ts';
 export { connectExchange, type Exchange, type Inbox } from './exchange/exchange.ts';
 export type { InboxEvent } from './exchange/inbox.ts';
 export { deriveExchangeSecret, userOf as exchangeUser } from './exchange/keys.ts';
+export { HEARTBEAT_MS } from './exchange/peers.ts';
 export {
   type ConsumerLag,
   connectInspector,

@@ -1,5 +1,6 @@
 // The background jobs of pillar-api. packages/service-kit/README.md explains the fields.
 
+import { HEARTBEAT_MS } from '@colonnade/bus';
 import { startCall, toColonnadeError } from '@colonnade/contracts';
 import type { EstateStore } from '@colonnade/estate-store';
 import { untilAborted } from '@colonnade/service-kit';
@@ -132,6 +133,12 @@ export function pillarApiJobs(parts: JobParts) {
     connectExchange: {
       run: () => subscriptions.connect().then(parts.wakeDelivery),
       ...reportDelivery(events.delivery),
+    },
+    // Lets the other instances notice a lost host, and disconnects those that have gone silent.
+    exchangeHeartbeat: {
+      everyMs: HEARTBEAT_MS,
+      run: subscriptions.heartbeat,
+      logFailure: (error) => events.jobFailed('exchangeHeartbeat', error),
     },
     // Each round lasts as long as the lease is held, and runs the jobs in `deliverEvents` below.
     deliverEvents: {

@@ -144,8 +144,17 @@ export async function disconnectClients(
       (one) => one.authorized_user ?? '',
     )) {
       if (!name.includes('/') || !(await isRevoked(clientNamed(name)))) continue;
-      for (const { cid } of connections)
-        await system.request(`$SYS.REQ.SERVER.${server.id}.KICK`, JSON.stringify({ cid }));
+      for (const { cid } of connections) await kick(system, server.id, cid);
     }
   }
+}
+
+/**
+ * Has a server close one connection.
+ * @returns false if the server has no such connection
+ * @throws the NATS client's error
+ */
+export async function kick(system: NatsConnection, server: string, cid: number): Promise<boolean> {
+  const answer = await system.request(`$SYS.REQ.SERVER.${server}.KICK`, JSON.stringify({ cid }));
+  return answer.json<{ error?: unknown }>().error === undefined;
 }

@@ -14,6 +14,7 @@ import { type InboxSettings, inboxReader, inboxWriter, placeOfInbox, prepareInbo
 import { inboxLetters } from './inbox-letters.ts';
 import { type OwnAccount, userOf } from './keys.ts';
 import { passOnDelayedNaks } from './naks.ts';
+import { watchPeers } from './peers.ts';
 
 type ExchangeOptions = Pick<BusOptions, 'servers' | 'caFile' | 'hostName' | 'logger'> &
   InboxSettings & { key: string; admit: Admit; take: (publication: Publication) => void };
@@ -42,10 +43,13 @@ export async function connectExchange(options: ExchangeOptions) {
   servePublications(connection, options.take);
   passOnDelayedNaks(connection);
   serveLogins(auth, options.key, options.admit);
+  const heartbeat = watchPeers({ connection, auth, system }, options.logger);
   await Promise.all([connection.flush(), auth.flush()]);
   const opened = opening.move();
   return {
     isConnected: watch.isConnected,
+    /** Call this every `HEARTBEAT_MS`. Once called, other instances disconnect this one if it stops. */
+    heartbeat,
     /** Resolves if JetStream answers, which in a cluster needs a majority. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {

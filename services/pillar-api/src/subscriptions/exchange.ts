@@ -77,6 +77,9 @@ export function createSubscriptions(config: ExchangeConfig, parts: ExchangeParts
       });
       link.exchange = await link.connecting;
     },
+    heartbeat(): void {
+      if (link.exchange?.isConnected()) link.exchange.heartbeat();
+    },
     /** Returns the dependencies of event delivery, or undefined before the first connection. */
     deliveryParts(): DeliveryParts | undefined {
       const { exchange } = link;

@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import net from 'node:net';
+import { test } from 'node:test';
+import { connectExchange, renderExchangeAccounts } from '@colonnade/bus';
+import { connect } from '@nats-io/transport-node';
+import { natsForTests } from '../support/servers.ts';
+import { waitFor } from '../support/wait-for.ts';
+
+/** Forwards connections to a server. After `cut`, it discards all data and closes nothing. */
+async function startLink(url: string) {
+  const { hostname, port } = new URL(url);
+  const sockets: net.Socket[] = [];
+  let [isCut, closedByServer] = [false, 0];
+  const server = net.createServer((client) => {
+    const upstream = net.connect(Number(port), hostname).on('close', () => closedByServer++);
+    client.on('data', (data) => isCut || upstream.write(data)).on('error', () => {});
+    upstream.on('data', (data) => isCut || client.write(data)).on('error', () => {});
+    sockets.push(client, upstream);
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  return {
+    url: `nats://127.0.0.1:${(server.address() as net.AddressInfo).port}`,
+    cut() {
+      isCut = true;
+    },
+    closedByServer: () => closedByServer,
+    [Symbol.dispose]() {
+      server.close();
+      for (const socket of sockets) socket.destroy();
+    },
+  };
+}
+
+test('a silent pillar-api loses its share of logins and publications, and a silent subscriber stays connected', async () => {
+  const key = crypto.randomUUID();
+  await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
+  const connectApi = (servers: string) =>
+    connectExchange({
+      servers,
+      key,
+      replicas: 1,
+      attemptsS: [60, 60],
+      logger: { info() {}, warn() {}, error() {} },
+      admit: async (service) => ({ service, enrolment: 'host' }),
+      take: ({ accept }) => accept({ seq: 1, duplicate: false }),
+    });
+  using link = await startLink(nats.url);
+  await using survivor = await connectApi(nats.url);
+  await using lost = await connectApi(link.url);
+  await using owned = new AsyncDisposableStack();
+  const logIn = async (servers: string) =>
+    owned.adopt(
+      await connect({ servers, user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false }),
+      (one) => one.close(),
+    );
+  await logIn(link.url);
+  // Each ping is a round trip, after which the heartbeats have arrived.
+  const beat = async (times: number, ...apis: (typeof survivor)[]) => {
+    for (let i = 0; i < times; i++) {
+      for (const api of apis) api.heartbeat();
+      for (const api of apis) await api.ping();
+    }
+  };
+  await beat(10, lost, survivor);
+  await beat(5, survivor);
+  await beat(1, lost, survivor);
+  // Without the echo of its own heartbeats, an instance counts no silence.
+  for (let i = 0; i < 10; i++) survivor.heartbeat();
+  await beat(2, survivor);
+  assert.equal(link.closedByServer(), 0);
+
+  link.cut();
+  await beat(8, survivor);
+  await waitFor('its two subscribing connections to be closed', () => link.closedByServer() >= 2);
+  for (let i = 0; i < 8; i++) {
+    const client = await logIn(nats.url);
+    await client.request('colonnade.publish.v1.shop', '{}', { timeout: 10_000 });
+  }
+  assert.equal(link.closedByServer(), 2);
+});
