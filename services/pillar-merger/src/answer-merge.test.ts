@@ -26,7 +26,7 @@ const view: EstateView = {
   scope: (env) => (env === secret.pillarenv ? [secret] : []),
 };
 
-/** A merge whose two waits, for the KMS and for the record, end when the test says. */
+/** Starts a merge in which the test decides when the KMS responds and when the audit record is stored. */
 function start() {
   const opened = Promise.withResolvers<void>();
   const stored = Promise.withResolvers<void>();
@@ -51,7 +51,7 @@ function start() {
       },
     }),
   };
-  // One that is refused before anybody asks for it is nobody's fault.
+  // The test may reject this promise before anything awaits it.
   stored.promise.catch(() => {});
   let isAnswered = false;
   const answer = answerMerge(request, deps, startCall(60_000));
@@ -64,8 +64,8 @@ function start() {
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-describe('the record of a merge', () => {
-  test('is stored while the KMS opens, and says what is given', async () => {
+describe('the audit record of a merge', () => {
+  test('is stored while the KMS decrypts, and describes the response', async () => {
     const merge = start();
     await merge.begun.kms.promise;
     assert.deepEqual(await merge.begun.record.promise, { clock: 7, secrets: 1 });
@@ -74,7 +74,7 @@ describe('the record of a merge', () => {
     assert.deepEqual({ ...((await merge.answer).pillar as object) }, { password: 'opened' });
   });
 
-  test('is there before the answer, however fast the KMS is', async () => {
+  test('is stored before the response, however fast the KMS is', async () => {
     const merge = start();
     merge.opened.resolve();
     await turn();
@@ -83,7 +83,7 @@ describe('the record of a merge', () => {
     await merge.answer;
   });
 
-  test('that is not stored withholds the answer', async () => {
+  test('blocks the response if it cannot be stored', async () => {
     const merge = start();
     merge.stored.reject(new ColonnadeError('bus_unavailable', 'not stored'));
     await turn();

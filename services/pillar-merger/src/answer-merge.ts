@@ -33,9 +33,9 @@ export type MergeRequest = {
   master: string;
   minionId: string;
   pillarenv: string;
-  /** `false`: a minion that the estate does not have is answered for like a new one, and not registered. */
+  /** If false, an unknown minion gets the pillar of a new minion without being registered. */
   register?: boolean | undefined;
-  /** When this merger took the request, for its audit record: milliseconds since 1970. */
+  /** When this merger received the request, in milliseconds since the epoch. Used in the audit record. */
   receivedAtMs: number;
 };
 export type MergeAnswer = {
@@ -58,7 +58,7 @@ export type MergeDeps = {
   beginRecord: (request: MergeRequest) => MergeRecord;
   /** Waits until there is room for a merge of about this size. */
   reserve?: (bytes: number) => Promise<void>;
-  /** Gets the master of each merge that succeeds. */
+  /** Called with the master's id after each successful merge. */
   onServed?: (master: string) => void;
 };
 
@@ -70,9 +70,9 @@ type MergedPlan = Extract<Plan, { kind: 'merged' }> & {
 };
 
 /**
- * A minion's merged pillar with its secrets opened. It is whole or fails, and is recorded before it is returned.
- * crypto-kms records a merge that is opened from bundles. Any other merge is recorded here while crypto-kms opens its
- * secrets; if that fails, a record of the refusal follows.
+ * Returns a minion's merged pillar with its secrets decrypted. The pillar is never partial, and is audited before it is
+ * returned. crypto-kms audits merges that use bundles. Any other merge is audited here while crypto-kms decrypts its
+ * secrets, and a refusal is recorded afterward if decryption fails.
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` |
  * `unavailable` | `kms_unavailable` | `kms_refused` | `bus_unavailable` (not recorded)
  */
@@ -86,7 +86,7 @@ export async function answerMerge(request: MergeRequest, deps: MergeDeps, call: 
     : { keys: layeredKeys(plan.merged), grains: plan.grains };
   const needed = neededKeys(keys);
   const secrets = secretsOf(needed);
-  // A generation may hold secrets that the estate no longer has, and its record names it.
+  // A generation may hold secrets that the estate no longer has, and the audit record must name the generation.
   const isBundled = secrets.length > 0 && !plan.fromGeneration;
   let opened = isBundled ? await deps.openFromBundles(secrets, { ...request, clock }, call) : undefined;
   if (opened === undefined) {
@@ -127,7 +127,7 @@ async function planOrRegister(
   throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
 }
 
-/** The estate with the minion in these collections, if it has no such minion. */
+/** Returns a view in which an unregistered minion appears as a member of the given collections. */
 function supposeMinion(
   view: EstateView,
   { master, minionId }: MergeRequest,
@@ -139,7 +139,7 @@ function supposeMinion(
     minion(ofMaster, id) {
       const found = view.minion(ofMaster, id);
       if (found !== undefined || ofMaster !== master || id !== minionId) return found;
-      // One of them may have been deleted since.
+      // A collection may have been deleted in the meantime.
       const collections = supposed.filter((one) => view.tree().get(one) !== undefined);
       return { master, id, collections, registeredBy: '', tick: 0 };
     },
@@ -147,8 +147,8 @@ function supposeMinion(
 }
 
 /**
- * Like answerMerge. A rewrap is no change of the estate, so cached values stay under the older key. When that key no
- * longer opens, the merge is repeated once from the store.
+ * Like `answerMerge`, but retries once from the store if a key is unknown. A rewrap doesn't count as a change to the
+ * estate, so cached values can still be encrypted with a retired key.
  */
 export async function answerRewrapped(
   request: MergeRequest,
@@ -174,7 +174,7 @@ function isKeyUnknown(thrown: unknown): boolean {
 
 type Request = z.output<typeof estateRegisterMinion.request>;
 
-/** The errors of pillar-api that the master gets unchanged. */
+/** Errors from pillar-api that are passed on to the master unchanged. */
 const SAID: ReadonlySet<ErrorCode> = new Set([
   'unauthorized',
   'forbidden',
@@ -183,8 +183,8 @@ const SAID: ReadonlySet<ErrorCode> = new Set([
 ]);
 
 /**
- * Asks pillar-api, the one writer of the estate, to register a minion on its first request. With `register: false` it only says
- * of which collections the minion would be a member.
+ * Asks pillar-api, the estate's only writer, to register a minion on its first request. With `register: false`,
+ * pillar-api only reports which collections the minion would belong to.
  * @throws ColonnadeError `unauthorized` | `unknown_master` | `unknown_minion`, or `unavailable` for everything else
  */
 export async function registerMinion(

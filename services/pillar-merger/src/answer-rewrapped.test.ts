@@ -10,7 +10,7 @@ import type { AskKms } from './open-secrets.ts';
 
 const sealed = (kid: string): Value => fromPlain({ $enc: { kid, ct_b64: 'AAAA' } });
 
-test('a merge whose cached secrets stand under a key that is gone is made again from the store', async () => {
+test('a merge is retried from the store if its cached secrets use a retired key', async () => {
   await using dir = await tempDir('rewrapped');
   const place = { path: `${dir.path}/estate.sqlite` };
   await using store = await openSqliteStore(place);
@@ -33,7 +33,7 @@ test('a merge whose cached secrets stand under a key that is gone is made again 
   });
   await using reader = await openSqliteReader(place);
   const estate = createEstateCache({ reader, mode: 'on', maxBytes: 1e6, readTimeoutMs: 5000 });
-  /** Opens what stands under these keys. */
+  /** The keys that the KMS can decrypt with. */
   let known = ['k1', 'k2'];
   const asked: string[] = [];
   const askKms: AskKms = async ({ items }) => ({
@@ -59,12 +59,12 @@ test('a merge whose cached secrets stand under a key that is gone is made again 
   };
   assert.deepEqual(await merge(), fromPlain({ db: 'under k1', own: 'under k1' }));
   for (const pid of ['p1', 'p2']) await store.swapSealed([{ pid, from: sealed('k1'), to: sealed('k2') }]);
-  // Readers see no change: the cache keeps its values, and they still open.
+  // Readers don't notice the rewrap, so the cache keeps its old values, which still decrypt.
   assert.deepEqual(await merge(), fromPlain({ db: 'under k1', own: 'under k1' }));
   known = ['k2'];
   assert.deepEqual(await merge(), fromPlain({ db: 'under k2', own: 'under k2' }));
   assert.deepEqual(asked, ['k1', 'k1', 'k2', 'k2']);
-  // From then on it is cached so.
+  // The rewrapped values are now cached.
   await merge();
   assert.deepEqual(asked, ['k2', 'k2']);
   known = [];

@@ -1,4 +1,4 @@
-// What the bridge and Salt.Box's channel share: how a request is merged or refused.
+// The code for merging or refusing a request, shared by the bridge and Salt.Box's channel.
 import { type Call, ColonnadeError } from '@colonnade/contracts';
 import type { MergeAnswer, MergeRequest } from './answer-merge.ts';
 import { isDenial, type Refusal } from './audit-records.ts';
@@ -9,11 +9,11 @@ export type Answering = {
   /** A request holds its reservation until Redis has the reply. */
   budget: ByteBudget;
   answer: (request: MergeRequest, call: Call, reservation: Reservation) => Promise<MergeAnswer>;
-  /** Throws when the record is not stored. */
+  /** Throws if the audit record cannot be stored. */
   recordRefusal: (refusal: Refusal) => Promise<void>;
 };
 
-/** What waits for a neighbour gives up a little earlier, so that its own error comes first. */
+/** Calls to other services time out this much earlier than the request, so that their more specific error wins. */
 export const GUARD_MS = 20;
 
 export function outOfTime(): ColonnadeError {
@@ -21,8 +21,8 @@ export function outOfTime(): ColonnadeError {
 }
 
 /**
- * Records a refusal. A denial is answered only after its record; if that fails, the caller gets only that error. Other
- * failures are answered at once, since the audit itself may be what failed.
+ * Records a refusal and returns the error to send. A denial waits for its audit record, and is replaced by
+ * `unavailable` if that cannot be stored. Other failures don't wait, because auditing may be what failed.
  */
 export async function onRecord(
   error: ColonnadeError,

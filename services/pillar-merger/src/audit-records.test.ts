@@ -11,7 +11,7 @@ const refusal = (master = 'm1'): Refusal => ({
   pillarenv: 'task:1',
 });
 
-/** Keeps what is recorded; fails while `away`. */
+/** Collects audit records, and fails while `away` is set. */
 function createRecorder() {
   const records: (AuditRequest & AuditOutcome)[] = [];
   const state = { away: false };
@@ -28,7 +28,7 @@ function createRecorder() {
 
 const suppressed = (record: AuditOutcome | undefined) => record?.annotations?.['colonnade/not-recorded'];
 
-test('refusals are recorded up to a rate for each master; the others are counted on a later record', async () => {
+test('refusals are recorded at a limited rate per master, and the rest are counted in a later record', async () => {
   const { records, auditor } = createRecorder();
   const refusals = createRefusals({ auditor, burst: 3, perSecond: 0, onFault: () => assert.fail() });
   for (let i = 0; i < 10; i++) await refusals.record(refusal());
@@ -42,7 +42,7 @@ test('refusals are recorded up to a rate for each master; the others are counted
   assert.equal(suppressed(records[4]), '7');
 });
 
-test('what was only counted is told by minion and pillarenv, each once and up to a bound', async () => {
+test('a later record lists a limited number of the skipped minions and pillarenvs, without duplicates', async () => {
   const { records, auditor } = createRecorder();
   const refusals = createRefusals({ auditor, burst: 1, perSecond: 0, onFault: () => assert.fail() });
   await refusals.record(refusal());
@@ -55,7 +55,7 @@ test('what was only counted is told by minion and pillarenv, each once and up to
   assert.equal(told?.length, 32);
 });
 
-test('a refusal that cannot be recorded is thrown, and no count is lost', async () => {
+test('a failure to record a refusal throws, and loses no counts', async () => {
   const { records, state, auditor } = createRecorder();
   const faults: unknown[] = [];
   const refusals = createRefusals({

@@ -2,14 +2,14 @@ import { type Auditor, MAX_PILLARENV_CHARS, mergeRequest } from '@colonnade/audi
 import type { BridgeErrorCode } from '@colonnade/contracts';
 import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 
-/** A merge that gave nothing. */
+/** A request that got no pillar. */
 export type Refusal = {
   code: BridgeErrorCode;
   reason: string;
   master: string;
   minionId: string | undefined;
   pillarenv: string | undefined;
-  /** When this merger took the request: milliseconds since 1970. Absent if no request was read. */
+  /** When this merger received the request, in milliseconds since the epoch. Absent if no request was read. */
   receivedAtMs?: number;
 };
 
@@ -20,27 +20,33 @@ export function isDenial(code: BridgeErrorCode): boolean {
 
 /** Records refusals at a limited rate for each master, and counts the rest, so that the stream cannot be flooded. */
 export type Refusals = AsyncDisposable & {
-  /** Resolves when the record is stored, or counted for a later one. @throws ColonnadeError `bus_unavailable` */
+  /**
+   * Resolves once the refusal is stored, or counted for a later record.
+   * @throws ColonnadeError `bus_unavailable`
+   */
   record(refusal: Refusal): Promise<void>;
-  /** Records the refusals that were only counted. Disposing does it too. @throws the last failure, after it has tried all */
+  /**
+   * Records the refusals that were only counted. Also runs on disposal.
+   * @throws the last failure, after trying every record
+   */
   flush(): Promise<void>;
 };
 
 type RefusalsOptions = {
   auditor: Auditor;
-  /** Records in a row, and how many come back per second. */
+  /** The rate limit: the number of records allowed in a burst, and the refill rate. */
   burst?: number;
   perSecond?: number;
-  /** Called when the flush of the disposal fails. */
+  /** Called if the final flush fails during disposal. */
   onFault: (thrown: unknown) => void;
 };
 
-/** Refusals that were only counted, and the first few that differ. */
+/** The number of refusals that were only counted, and the first few distinct ones. */
 type Missed = { count: number; what: ReadonlySet<string> };
 type Budget = { missed: Missed; last: Refusal };
 
 const NONE: Missed = { count: 0, what: new Set() };
-/** Distinct pairs of minion and pillarenv told on a later record, and characters of each. */
+/** How many distinct minion and pillarenv pairs a later record lists, and the maximum length of each. */
 const MAX_TOLD = 32;
 const MAX_TOLD_CHARS = 256;
 
@@ -91,7 +97,7 @@ export function createRefusals(options: RefusalsOptions): Refusals {
   };
 }
 
-/** Outages have a budget of their own, so that they cannot crowd out the records of a master's mistakes. */
+/** Outages have their own budget, so that they cannot crowd out the records of a master's denials. */
 function budgetKey({ master, code }: Refusal): string {
   return isDenial(code) ? `denied ${master}` : `failed ${master}`;
 }
@@ -100,7 +106,7 @@ function sum(a: Missed, b: Missed): Missed {
   return { count: a.count + b.count, what: new Set([...a.what, ...b.what].slice(0, MAX_TOLD)) };
 }
 
-/** One line that says what was asked for, without the code. A minion id and a pillarenv hold no control characters. */
+/** Describes a request in one line. Minion ids and pillarenvs cannot contain control characters. */
 function tellOf({ minionId, pillarenv }: Refusal): string {
   return `${minionId ?? '-'} ${pillarenv ?? '-'}`.slice(0, MAX_TOLD_CHARS).toWellFormed();
 }
@@ -113,7 +119,7 @@ async function write(auditor: Auditor, refusal: Refusal, missed: Missed): Promis
   });
 }
 
-/** The pillarenv is what somebody asked for, not a secret; it is the fact a reader of the record looks for. */
+/** Includes the requested pillarenv, which is not a secret and is what an auditor looks for. */
 function annotationsOf({ reason, pillarenv }: Refusal, missed: Missed): Record<string, string> {
   return {
     'colonnade/reason': reason,
@@ -129,7 +135,7 @@ function annotationsOf({ reason, pillarenv }: Refusal, missed: Missed): Record<s
   };
 }
 
-/** The status of HTTP that says the same as a code of the bridge. */
+/** Maps a bridge error code to the equivalent HTTP status. */
 function statusOf(code: BridgeErrorCode): number {
   return STATUS[code];
 }

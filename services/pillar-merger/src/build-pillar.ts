@@ -13,8 +13,9 @@ import {
 import { keepJson, type Value, type ValueObject } from '@colonnade/value';
 
 /**
- * A minion's pillar from its keys and their opened secrets. `marked` names the values that are outlines, because they
- * have number keys, bytes or large integers. A resolved outline is only good for `orderedText`: it carries its JSON.
+ * Builds a minion's pillar from its keys and their decrypted secrets. `marked` names the values that remain outlines
+ * because they have number keys, bytes or large integers. A resolved outline only carries its JSON, so it can only be
+ * passed to `orderedText`.
  * @throws ColonnadeError `value_invalid` for a marker that cannot be resolved
  */
 export function buildPillar(
@@ -27,7 +28,7 @@ export function buildPillar(
   const marked: string[] = [];
   const plainOf = (record: PillarRecord) => {
     const value = record.isSecret ? opened.get(record) : record.value;
-    // This cannot happen, since every secret was opened. A pillar without it would be partial.
+    // This cannot happen, because every secret was decrypted, but a partial pillar must never be sent.
     if (value === undefined) throw new ColonnadeError('internal', 'a secret was not decrypted');
     return value;
   };

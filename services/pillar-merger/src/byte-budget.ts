@@ -1,9 +1,12 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import { createBacklog } from './bridge/in-flight.ts';
 
-/** One request's share of the budget. Disposing gives it back, and ends a wait for it. */
+/** One request's share of the budget. Disposing releases the share and cancels any wait. */
 export type Reservation = Disposable & {
-  /** Waits for its turn, and until the bytes fit. @throws ColonnadeError `unavailable` if it is disposed of first */
+  /**
+   * Waits in line until the bytes fit.
+   * @throws ColonnadeError `unavailable` if the reservation is disposed of first
+   */
   reserve(bytes: number): Promise<void>;
   /** Replaces the estimate with the real size. This never waits, because the memory is already in use. */
   correct(bytes: number): void;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createByteLru } from './estate-cache.ts';
 
-test('what was used longest ago goes first; what is to be kept stays', () => {
+test('evicts the least recently used entries first, except those it is told to keep', () => {
   const lru = createByteLru<string, number>(30);
   for (const [i, key] of ['a', 'b', 'c', 'd'].entries()) lru.set(key, i, 10);
   lru.get('a');
@@ -11,7 +11,7 @@ test('what was used longest ago goes first; what is to be kept stays', () => {
   assert.equal(lru.bytes, 30);
 });
 
-test('bytes follow replacing, deleting and clearing', () => {
+test('the byte count stays correct after replacing, deleting and clearing', () => {
   const lru = createByteLru<string, number>(30);
   lru.set('a', 1, 10);
   lru.set('a', 2, 25);

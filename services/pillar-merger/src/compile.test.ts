@@ -5,7 +5,7 @@ import { createCollectionTree } from '@colonnade/merge';
 import { compilePillars } from './compile.ts';
 import type { EstateCache } from './estate-cache.ts';
 
-test('what is asked for fresh is compiled from the store, and nothing else is', async () => {
+test('only a request with fresh bypasses the cache', async () => {
   const read: unknown[] = [];
   const estate = {
     async read(_call: unknown, _compute: unknown, options: unknown) {

@@ -35,14 +35,14 @@ type Answer = z.output<typeof mergerCompile.response>;
 type Item = Answer['items'][number];
 
 type Deps = { estate: Pick<EstateCache, 'read'>; policy: PillarenvPolicy };
-/** What references find under `colonnade`. */
+/** The values that references can read under `colonnade`. */
 type Own = { facts: Facts; grains: ValueObject | undefined };
-/** An item, and the bytes it takes in the answer. */
+/** An item and its size in the response. */
 type Weighed = { item: Item; bytes: number };
 
 /**
- * The pillars of the first of these minions, all of one moment of the estate: as many as LIMITS.compileBytes hold, and at
- * least one. Decided exactly as the merge decides, with `auto`; secrets stay sealed, and no minion is registered.
+ * Compiles pillars for as many of the minions as fit in `LIMITS.compileBytes`, and at least one, from a single snapshot
+ * of the estate. It follows the same rules as a merge with `auto`, but decrypts no secrets and registers no minions.
  * @throws ColonnadeError `unavailable`
  */
 export async function compilePillars(
@@ -55,7 +55,8 @@ export async function compilePillars(
     let sum = 0;
     let largest = 0;
     for (const minion of minions) {
-      // The next one is likely to be as large as those before: to merge it in vain would hold up the merges of masters.
+      // The next pillar is probably as large as the earlier ones, and compiling it in vain would delay masters'
+      // requests.
       if (items.length > 0 && sum + largest > LIMITS.compileBytes) break;
       const { item, bytes } = compileOne(view, minion, policy);
       sum += bytes;
@@ -83,22 +84,22 @@ function compileOne(
     }
     throw new ColonnadeError('unknown_minion', 'the minion is not registered with this master');
   } catch (thrown) {
-    // What the view lacks is read, and then this is computed again.
+    // If the view was missing data, the cache fetches it and runs this again.
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     return { item: failed(thrown), bytes: ERROR_BYTES };
   }
 }
 
-/** A guess for an error in the answer. */
+/** The estimated size of an error in the response. */
 const ERROR_BYTES = 256;
 
-/** A pillar that fits no message fails until the minion has fewer or smaller pillars. */
+/** A pillar that is too large for a message keeps failing until the minion has fewer or smaller pillars. */
 function weigh(merged: Merged, own: Own, isServed: boolean): Weighed {
   let bytes = ERROR_BYTES;
   const keys = layeredKeys(merged);
   const compiled = resultOf(merged, keys, own);
   const result = isServed ? { ...compiled, sources: secretSources(merged, own.grains) } : compiled;
-  // Directives that no rule of this minion names do not count.
+  // Measure the result rather than the records, so that directives that this minion's rules don't use are not counted.
   if (isServed || hasDefinitions(merged) || keys.some(isOutlined))
     bytes += Buffer.byteLength(canonicalText(result));
   else for (const record of keys.flatMap(({ layers }) => layers)) bytes += recordBytes(record);
@@ -125,7 +126,7 @@ function resultOf(
   for (const { name, strategy, layers } of keys.filter((key) => !isOutlined(key))) {
     const values = layers.map(({ value }) => splitOrder(value).value);
     const isSecret = layers.some((record) => record.isSecret);
-    // Sealed values cannot be merged, so hooks get the parts.
+    // Encrypted values cannot be merged, so hooks get the parts.
     const inParts = isSecret && values.length > 1;
     pillar[name] = inParts ? { $enc: { merge: strategy, parts: values } } : mergeValues(values, strategy);
     if (isSecret) secrets.push(name);
@@ -134,8 +135,9 @@ function resultOf(
 }
 
 /**
- * The delivered names that have outlines, with a stand-in at each secret place.
- * @throws ColonnadeError `value_invalid` | `unavailable`: a generated value is not made yet, so hook-runner tries again
+ * Resolves the visible names that have outlines, with a placeholder for each secret.
+ * @throws ColonnadeError `value_invalid`, or `unavailable` if a generated value doesn't exist yet, so that hook-runner
+ * retries
  */
 function resolveBlind(keys: readonly LayeredKey[], own: Own): [name: string, value: Value][] {
   const delivered = keys.filter((key) => isOutlined(key) && !isHidden(key));
@@ -149,10 +151,10 @@ function resolveBlind(keys: readonly LayeredKey[], own: Own): [name: string, val
   throw fault.lacksGenerated ? new ColonnadeError('unavailable', error.message) : error;
 }
 
-/** Stored records do not change, so that each value is measured once. */
+/** Stored records are immutable, so each value is measured only once. */
 const measured = new WeakMap<PillarRecord, number>();
 
-/** UTF-8 bytes of a pillar's value as it is stored. */
+/** Returns the size of a pillar's stored value in UTF-8 bytes. */
 export function valueBytes(record: PillarRecord): number {
   const known = measured.get(record);
   if (known !== undefined) return known;
@@ -162,8 +164,8 @@ export function valueBytes(record: PillarRecord): number {
 }
 
 /**
- * The bytes of one pillar in a compiled pillar: its name, its value and the punctuation. A secret's name is also in a
- * list.
+ * Returns one pillar's size in the compiled output, including its name and punctuation. A secret's name counts twice,
+ * because it also appears in the list of secrets.
  */
 function recordBytes(record: PillarRecord): number {
   const name = Buffer.byteLength(canonicalText(record.name)) + 2;

@@ -5,7 +5,7 @@ import { readMergerConfig } from './config.ts';
 
 const REQUIRED = { STORE_PATH: '/estate', NATS_NKEY_SEED: 'x' };
 
-test('every fault of the environment is named at once', () => {
+test('all invalid settings are reported at once', () => {
   const env = {
     REDIS_URL: 'http://x',
     CACHE: 'maybe',
@@ -25,7 +25,7 @@ test('every fault of the environment is named at once', () => {
   );
 });
 
-test('the defaults claim within a third of the usual time of a request', () => {
+test("by default, a request is taken over within a third of a master's usual timeout", () => {
   const config = readMergerConfig(REQUIRED);
   assert.equal(config.pillarenvPolicy, 'entitled');
   assert.ok(config.claimIdleMs <= 2000 / 3);

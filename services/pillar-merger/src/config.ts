@@ -26,15 +26,15 @@ import {
 export const mergerSettings = {
   ...storeSettings,
   cache: setting('CACHE', oneOf(['on', 'off']), {
-    help: '`off`: keep nothing of the store in memory. Needed if other programs write to the store',
+    help: '`off` disables caching. Required if other programs write to the store',
     default: 'on',
   }),
   cacheBytes: setting('CACHE_BYTES', byteCount(), {
-    help: 'Approximate memory for the cache, bytes',
+    help: 'Approximate size of the cache, in bytes',
     default: '134217728',
   }),
   pillarenvPolicy: setting('PILLARENV_POLICY', oneOf(PILLARENV_POLICIES), {
-    help: '`entitled`: a minion reads only environments meant for it. `trust`: it reads plain values of any environment',
+    help: '`entitled`: a minion can only read its own environments. `trust`: it can read plain values from any environment',
     default: 'entitled',
   }),
   redisUrl: setting('REDIS_URL', urlOf('redis:', 'rediss:'), {
@@ -42,53 +42,53 @@ export const mergerSettings = {
     default: 'redis://127.0.0.1:6379',
   }),
   redisSentinels: optionalSetting('REDIS_SENTINELS', listOf(hostAndPort, { min: 1 }), {
-    help: 'Sentinels, `host:port`, separated by commas. They replace host and port of `REDIS_URL`',
+    help: 'Comma-separated `host:port` list of Sentinels. Overrides the host and port in `REDIS_URL`',
   }),
   redisSentinelName: setting('REDIS_SENTINEL_NAME', plainText, {
     help: 'Name under which the Sentinels monitor Redis',
     default: 'colonnade-bridge',
   }),
-  redisSentinelUser: optionalSetting('REDIS_SENTINEL_USER', plainText, { help: 'User at the Sentinels' }),
+  redisSentinelUser: optionalSetting('REDIS_SENTINEL_USER', plainText, { help: 'Sentinel user' }),
   redisSentinelPassword: optionalSecretSetting('REDIS_SENTINEL_PASSWORD', {
-    help: 'Password at the Sentinels',
+    help: 'Password of the Sentinel user',
   }),
   redisUser: optionalSetting('REDIS_USER', plainText, { help: 'Redis user' }),
   redisPassword: optionalSecretSetting('REDIS_PASSWORD', { help: 'Password of the Redis user' }),
   redisCaFile: optionalSetting('REDIS_CA_FILE', filePath, {
-    help: 'CA of Redis, for `rediss://`',
+    help: 'CA certificate for Redis, used with `rediss://`',
   }),
   bridgeKeyFiles: optionalSetting('BRIDGE_KEY_FILES', listOf(filePath, { min: 1 }), {
-    help: 'Files (0600) with the private keys for sealed requests, separated by commas. `colonnade bridge-key` creates one',
+    help: 'Comma-separated list of private key files (mode 0600) for sealed requests. `colonnade bridge-key` creates one',
   }),
   requireSealed: setting('BRIDGE_REQUIRE_SEALED', trueOrFalse, {
-    help: 'Refuse the requests of masters without `bridge_key`',
+    help: 'Refuse requests from masters without `bridge_key`',
     default: 'false',
   }),
   concurrency: setting('MERGER_CONCURRENCY', wholeNumber({ min: 1, max: 4096 }), {
-    help: 'Requests that are handled at once. Fewer are merged at once if their pillars are large',
+    help: 'Maximum number of requests handled at once. Fewer are merged at once if their pillars are large',
     default: '256',
   }),
-  // Below a hundred the mergers would do little else than look for what to take over.
+  // Below 100 ms, mergers would spend most of their time looking for requests to take over.
   claimIdleMs: setting('MERGER_CLAIM_IDLE_MS', milliseconds({ min: 100, max: 3000 }), {
-    help: 'Time until a request of a dead merger is taken over, milliseconds. At most a third of the time limit of the masters',
+    help: "Milliseconds before a dead merger's request is taken over. Keep it within a third of the masters' timeout",
     default: '600',
   }),
   backlogMs: setting('MERGER_BACKLOG_MS', milliseconds(), {
-    help: 'The service is not ready while requests wait longer, milliseconds',
+    help: 'The service is not ready while requests wait longer than this many milliseconds',
     default: '1000',
   }),
   saltBoxRedisUrl: optionalSetting('SALT_BOX_REDIS_URL', urlOf('redis:', 'rediss:'), {
     help: "Salt.Box's Redis: `redis://host:port`, or `rediss://…` for TLS. Set it to answer Salt.Box's master module",
   }),
-  saltBoxRedisUser: optionalSetting('SALT_BOX_REDIS_USER', plainText, { help: "User at Salt.Box's Redis" }),
+  saltBoxRedisUser: optionalSetting('SALT_BOX_REDIS_USER', plainText, { help: "User for Salt.Box's Redis" }),
   saltBoxRedisPassword: optionalSecretSetting('SALT_BOX_REDIS_PASSWORD', {
-    help: "Password of the user at Salt.Box's Redis",
+    help: "Password for Salt.Box's Redis",
   }),
   saltBoxRedisCaFile: optionalSetting('SALT_BOX_REDIS_CA_FILE', filePath, {
-    help: "CA of Salt.Box's Redis, for `rediss://`",
+    help: "CA certificate for Salt.Box's Redis, used with `rediss://`",
   }),
   saltBoxTokensDir: optionalSetting('SALT_BOX_TOKENS_DIR', filePath, {
-    help: "Folder with a token for each of Salt.Box's masters, in a file of mode 0600 that is named after the master",
+    help: "Folder with one token file (mode 0600) for each of Salt.Box's masters, named after the master",
   }),
   ...auditPolicySettings,
   ...busSettings('pillar-merger'),
@@ -98,10 +98,10 @@ export const mergerSettings = {
 
 export type MergerConfig = ConfigOf<typeof mergerSettings>;
 
-/** @throws ColonnadeError `misconfigured` naming every fault */
+/** @throws ColonnadeError `misconfigured`, naming every invalid setting */
 export function readMergerConfig(env: Readonly<Record<string, string | undefined>>): MergerConfig {
   const config = readConfig(mergerSettings, withStoreUrl(env));
-  // Beside Sentinels, the default of REDIS_URL names no server.
+  // With Sentinels, the default REDIS_URL doesn't refer to a real server.
   const bridgeUrl = config.redisSentinels ? env.REDIS_URL : config.redisUrl;
   const fault = findSealFault(config) ?? findSaltBoxFault(config, bridgeUrl);
   if (fault !== undefined) throw new ColonnadeError('misconfigured', fault);

@@ -59,7 +59,7 @@ after(async () => {
   await dir[Symbol.asyncDispose]();
 });
 
-/** A cache on a connection of its own, with a count of what it reads. */
+/** Opens a cache on its own connection, and records its queries. */
 async function openCache(more: Partial<Parameters<typeof createEstateCache>[0]> = {}) {
   const reader = await openSqliteReader({ path: `${dir.path}/estate.sqlite` });
   readers.push(reader);
@@ -86,11 +86,11 @@ async function mergedOf(cache: EstateCache, minionId: string): Promise<Map<strin
   return new Map([...result.merged].map(([name, { winner }]) => [name, winner.value]));
 }
 
-/** The same, computed without any cache from the store's own lists. */
+/** Computes the expected pillar directly from the store, without a cache. */
 async function truthOf(minionId: string): Promise<Map<string, unknown>> {
   const record = await store.getMinion('m1', minionId);
   const branches = await Promise.all((record?.collections ?? []).map((id) => store.getBranch(id)));
-  // Each once, the general ones first: a parent never overrides a child of another branch.
+  // List each scope once, general ones first, so that a parent never overrides a child in another branch.
   const scopes = new Set([
     'base',
     ...branches.flat().map((c) => `collection:${c.id};user:${c.owner}`),
@@ -107,7 +107,7 @@ async function truthOf(minionId: string): Promise<Map<string, unknown>> {
   return result;
 }
 
-/** A small generator of numbers, so that a failure can be seen again. */
+/** A seeded random number generator, so that failures are reproducible. */
 function createDice(seed: number) {
   let state = seed;
   const roll = (sides: number): number => {
@@ -118,7 +118,7 @@ function createDice(seed: number) {
   return { roll, pick };
 }
 
-test('1,000 writes, each followed by a merge on one of two caches: none is stale', async () => {
+test('no merge is stale after any of 1,000 writes, on either of two caches', async () => {
   const { roll, pick } = createDice(7);
   const caches = [await openCache(), await openCache()];
   const pids: string[] = [];
@@ -143,7 +143,7 @@ test('1,000 writes, each followed by a merge on one of two caches: none is stale
       const [pid] = pids.splice(roll(pids.length), 1);
       await write({ kind: 'pillar.delete', pid: pid as string, expectTick: undefined });
     } else if (kind < 9) {
-      // A move below itself is refused; then the estate is as it was.
+      // Moving a collection below itself is refused, which leaves the estate unchanged.
       await write(collection(pick(COLLECTIONS), roll(4) === 0 ? undefined : pick(COLLECTIONS))).catch(
         () => 0,
       );
@@ -184,7 +184,7 @@ test("a minion's first merge needs one read, if its collections are cached", asy
   assert.equal(queries.length, 1);
 });
 
-test('a wave of merges shares a read, and one that comes during a read waits for the next', async () => {
+test('concurrent merges share a read, and a merge that arrives during a read waits for the next', async () => {
   const { cache, queries } = await openCache();
   await Promise.all(MINIONS.map((id) => mergedOf(cache, id)));
   queries.length = 0;
@@ -197,7 +197,7 @@ test('a read that began before a write is not used for a merge that began after 
   readers.push(reader);
   const gate = Promise.withResolvers<void>();
   let reads = 0;
-  // The first answer is what the store said before the write, and arrives after it.
+  // The first read returns data from before the write, but finishes after it.
   const snapshot = async (query: EstateQuery) => {
     const first = reads++ === 0;
     const answer = await reader.snapshot(query);
@@ -225,7 +225,7 @@ test('memory is bounded, and a merge larger than the bound still works', async (
   assert.deepEqual(await mergedOf(tiny, 'web-1'), await truthOf('web-1'));
 });
 
-test('with the cache off everything is read each time', async () => {
+test('with the cache off, everything is read each time', async () => {
   const { cache, queries } = await openCache({ mode: 'off' });
   await mergedOf(cache, 'web-1');
   for (let i = 0; i < 3; i++) {
@@ -238,7 +238,7 @@ test('with the cache off everything is read each time', async () => {
   }
 });
 
-test('a store that is away, or too slow, is unavailable, and comes back', async () => {
+test('reads fail with unavailable while the store is down or too slow, and recover afterward', async () => {
   let mode: 'away' | 'slow' | 'here' = 'away';
   const reader = await openSqliteReader({ path: `${dir.path}/estate.sqlite` });
   readers.push(reader);

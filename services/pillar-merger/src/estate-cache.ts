@@ -8,7 +8,7 @@ import { type Attempt, attempt, type Piece, type PieceKey, piecesOf, queryFor } 
 
 type EstateCacheOptions = {
   reader: Pick<EstateReader, 'snapshot'>;
-  /** `off`: nothing is kept from one read to the next; for a store that someone else writes to as well. */
+  /** `off` keeps nothing between reads, for a store that other programs also write to. */
   mode: 'on' | 'off';
   maxBytes: number;
   /** A read of the store that takes longer counts as `unavailable`. */
@@ -20,34 +20,35 @@ type EstateCacheOptions = {
 
 export type EstateCache = {
   /**
-   * Runs a pure computation on one consistent moment of the estate, no older than this call.
-   * @param options `fresh`: from the store, whatever is cached
-   * @throws ColonnadeError `unavailable`, or what the computation throws
+   * Runs a pure function on a consistent snapshot of the estate that is no older than this call.
+   * @param options set `fresh` to bypass the cache
+   * @throws ColonnadeError `unavailable`, or whatever the function throws
    */
   read<T>(
     call: Call,
     compute: (view: EstateView) => T,
     options?: { fresh: boolean },
   ): Promise<{ clock: Clock; result: T }>;
-  /** Reads the clock and drops what has changed. */
+  /** Reads the store's clock and drops the pieces that have changed. */
   refresh(call: Call): Promise<Clock>;
   readonly bytes: number;
 };
 
-/** Attempts with the cached pieces. After these, everything is fetched again from one moment. */
+/** The number of attempts that use cached pieces. Later attempts fetch everything from one snapshot. */
 const CACHED_ROUNDS = 3;
 const MAX_ROUNDS = 10;
 
 /**
- * Keeps pieces of the estate, all of them valid at one clock. Every computation waits for a read of the store that
- * began after it; a wave of them shares one read, which reports the pieces that changed and brings those that miss.
+ * Caches pieces of the estate, all valid at the same clock. Every computation waits for a store read that began after
+ * it did. Concurrent computations share one read, which reports the changed pieces and fetches the missing ones.
  */
 export function createEstateCache(options: EstateCacheOptions): EstateCache {
   const held = createHeldPieces(options);
   const queue = createReadQueue(held.readWave);
   return {
     async read(call, compute, { fresh } = { fresh: false }) {
-      // The first attempt only finds out what to read; it counts when the read shows that nothing of it has changed.
+      // The first attempt discovers which pieces are needed. Its result is used if the read shows that none has
+      // changed.
       let last = attempt(held.get, compute);
       for (let round = 1; round <= MAX_ROUNDS; round++) {
         const force = fresh || round > CACHED_ROUNDS;
@@ -69,7 +70,7 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
   };
 }
 
-/** The pieces at hand and the clock at which all of them are valid. */
+/** Holds the cached pieces and the clock at which they are all valid. */
 function createHeldPieces(options: EstateCacheOptions) {
   const pieces = createByteLru<PieceKey, Piece>(options.maxBytes);
   const inventories = new Set<PieceKey>();
@@ -115,13 +116,13 @@ function createHeldPieces(options: EstateCacheOptions) {
   };
 }
 
-/** Pieces are replaced, never changed: the same objects mean the same estate. */
+/** Pieces are immutable, so identical objects mean that the estate is unchanged. */
 function isStillTrue<T>(last: Attempt<T>, lookup: (key: PieceKey) => Piece | undefined): boolean {
   for (const [key, piece] of last.used) if (lookup(key) !== piece) return false;
   return true;
 }
 
-/** A clock of another incarnation, or one that went back: the estate was restored, nothing cached may be used. */
+/** A new incarnation or a clock that went backward means that the estate was restored, which invalidates the cache. */
 function isOtherTime(known: Clock | undefined, { clock }: EstateSnapshot): boolean {
   return known === undefined || clock.incarnation !== known.incarnation || clock.tick < known.tick;
 }
@@ -134,9 +135,9 @@ function storeTimeout(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the store does not answer in time');
 }
 
-/** Callers that come during a read share the next one. None gets a read that began before its call. */
+/** Callers that arrive during a read share the next one, so no caller gets a read that began before its call. */
 type ReadQueue<K> = {
-  /** Waits for a read that begins from now on and covers these keys; `force`: they are read even if cached. */
+  /** Waits for a new read that covers these keys. With `force`, they are read even if cached. */
   join(keys: Iterable<K>, force: boolean): Promise<void>;
 };
 
@@ -148,7 +149,7 @@ function createReadQueue<K>(
   let next: Wave<K> | undefined;
   let busy = false;
 
-  // Starting in the next turn of the event loop lets all requests of one batch into one wave.
+  // Start in the next turn of the event loop, so that all requests from one batch share a read.
   const schedule = (): void => {
     if (busy || next === undefined) return;
     busy = true;
@@ -178,26 +179,26 @@ function createReadQueue<K>(
 
 function newWave<K>(): Wave<K> {
   const done = Promise.withResolvers<void>();
-  // Someone who gave up waiting leaves a promise behind that nobody handles.
+  // If every caller has timed out, nothing else handles this rejection.
   done.promise.catch(() => {});
   return { keys: new Set(), forced: new Set(), done };
 }
 
-/** A map that forgets what was used longest ago, bounded by the bytes its entries are said to take. */
+/** A least-recently-used cache, bounded by the declared sizes of its entries. */
 type ByteLru<K, V> = {
-  /** Counts as a use. */
+  /** Marks the entry as recently used. */
   get(key: K): V | undefined;
   has(key: K): boolean;
   set(key: K, value: V, bytes: number): void;
   delete(key: K): void;
   clear(): void;
-  /** Drops what was used longest ago until the rest fits, except for the keys to keep. */
+  /** Drops the least recently used entries, except those in `keep`, until the rest fit. */
   evict(keep: ReadonlySet<K>): void;
   readonly bytes: number;
   readonly size: number;
 };
 
-/** Nothing is dropped between two calls of `evict`: a merge needs all its pieces at once, however large they are. */
+/** Entries are only dropped by `evict`, because a merge needs all of its pieces at once, however large they are. */
 export function createByteLru<K extends string, V extends NonNullable<unknown>>(
   maxBytes: number,
 ): ByteLru<K, V> {
@@ -231,9 +232,9 @@ export function createByteLru<K extends string, V extends NonNullable<unknown>>(
 const WATCH_BUDGET_MS = 1000;
 
 export type MasterWatch = {
-  /** The estate may have other masters now. */
+  /** Call this when the estate's masters may have changed. */
   changed(): void;
-  /** Reads the estate's clock, so that the stream of a new master is read even while no request comes. */
+  /** Reads the estate's clock, so that a new master is noticed even when no requests arrive. */
   look(estate: Pick<EstateCache, 'refresh'>, bridge: { refreshMasters(): Promise<void> }): Promise<void>;
 };
 

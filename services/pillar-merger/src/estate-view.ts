@@ -15,10 +15,10 @@ import {
 import { type CollectionTree, createCollectionTree, type EstateView, type Merged } from '@colonnade/merge';
 import type { Value } from '@colonnade/value';
 
-/** The store reports no changes of inventories, so their pieces are valid only until its clock moves. */
+/** The store doesn't report changes to inventories, so their pieces are valid only until its clock advances. */
 export type PieceKey = ChangeKey | `inventory:${string}`;
 
-/** One piece of the estate, as it is cached under its key. */
+/** One cached piece of the estate. */
 export type Piece =
   | { kind: 'scope'; records: readonly PillarRecord[] }
   | { kind: 'collections'; tree: CollectionTree }
@@ -27,7 +27,7 @@ export type Piece =
   | { kind: 'inventory'; record: InventoryRecord | undefined }
   | { kind: 'task'; record: TaskRecord | undefined };
 
-/** What became of a computation: what it used, and its end, which counts only if nothing was missing. */
+/** One run of a computation and the pieces that it used. The outcome is only valid if no piece was missing. */
 export type Attempt<T> = {
   used: ReadonlyMap<PieceKey, Piece | undefined>;
   missing: boolean;
@@ -56,8 +56,8 @@ function taskKey(id: string): ChangeKey {
 }
 
 /**
- * Runs a computation on the pieces at hand and notes which ones it used. A missing piece reads as empty; then the
- * outcome is worthless, but `used` tells what to fetch before the next attempt.
+ * Runs a computation on the cached pieces and records which ones it used. A missing piece reads as empty, which
+ * invalidates the outcome, but `used` then shows what to fetch before the next attempt.
  */
 export function attempt<T>(
   lookup: (key: PieceKey) => Piece | undefined,
@@ -83,7 +83,7 @@ function viewOf(take: (key: PieceKey) => Piece | undefined): EstateView {
     },
     minion: (master, id) => {
       const piece = take(minionKey(master, id));
-      // Its own pillars are asked for next. Fetched together, a minion's first merge needs one read of the store.
+      // The minion's own pillars are needed next. Fetching them now saves a store read on its first merge.
       if (piece === undefined) take(scopeKey(minionEnv(id, master)));
       return piece?.kind === 'minion' ? piece.record : undefined;
     },
@@ -117,10 +117,9 @@ function settle<T>(work: () => T): () => T {
   }
 }
 
-/** A piece with the bytes it takes in memory, roughly. */
+/** A piece with its approximate size in memory. */
 type LoadedPiece = { key: PieceKey; piece: Piece; bytes: number };
 
-/** The query that fetches the pieces with these keys. */
 export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): EstateQuery {
   const names = (prefix: string) =>
     keys.filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
@@ -136,7 +135,7 @@ export function queryFor(since: Clock | undefined, keys: readonly PieceKey[]): E
   };
 }
 
-/** The pieces of an answer. What was asked for and is not there is a piece too: that it is not there. */
+/** Splits a snapshot into pieces. A record that doesn't exist also gets a piece, so that its absence is cached. */
 export function piecesOf(query: EstateQuery, snapshot: EstateSnapshot): readonly LoadedPiece[] {
   const scopes = query.scopes.map((scope): LoadedPiece => {
     const records = snapshot.scopes.get(scope) ?? [];
@@ -177,7 +176,7 @@ function collectionsPiece(records: readonly CollectionRecord[] | undefined): rea
   return [{ key: COLLECTIONS_KEY, piece, bytes: ENTRY_BYTES * (4 + 8 * records.length) }];
 }
 
-/** A guess for an object, a map entry or a short text. */
+/** The estimated size of an object, a map entry or a short string. */
 const ENTRY_BYTES = 64;
 
 function scopeBytes(scope: string, records: readonly PillarRecord[]): number {

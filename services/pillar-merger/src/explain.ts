@@ -28,11 +28,11 @@ import type { EstateCache } from './estate-cache.ts';
 type ExplainRequest = z.output<typeof mergerExplain.request>;
 
 /**
- * Explains where each key of a minion's pillar comes from, and what it overrode. It decides exactly as the merge does,
- * but opens no secret and registers no minion. Unsaved changes, other memberships and past scopes can be supposed, and
- * then count as if they were saved.
+ * Explains where each key of a minion's pillar comes from and what it overrode. It follows the same rules as a merge,
+ * but decrypts no secrets and registers no minions. Unsaved changes, other memberships and past scopes in the request
+ * are treated as if they were stored.
  * @throws ColonnadeError `unknown_master` | `unknown_minion` | `forbidden` | `bad_request` | `unavailable` |
- * `too_large`, thrown before the answer is built, which would block the merger for seconds
+ * `too_large`, which is thrown early because building such a response would block the merger for seconds
  */
 export async function explainMerge(
   request: ExplainRequest,
@@ -45,7 +45,7 @@ export async function explainMerge(
     requireCollections(view, request.collections ?? []);
     const asked = { master, minionId, pillarenv, tokenId: undefined };
     const plan = planMerge(overlayView(view, request), asked, deps.policy);
-    // Memberships that are supposed have no rule.
+    // Hypothetical memberships don't come from rules.
     const byRule = request.collections === undefined ? view.minion(master, minionId)?.byRule : undefined;
     return { ...plan, byRule };
   });
@@ -65,7 +65,10 @@ export async function explainMerge(
   };
 }
 
-/** Never refuses what would fit: escapes, and what is not ASCII, are not counted. @throws ColonnadeError `too_large` */
+/**
+ * Underestimates the size by ignoring escapes and multibyte characters, so it never rejects a response that would fit.
+ * @throws ColonnadeError `too_large`
+ */
 function requireRoom(merged: Merged, omitValues: boolean): void {
   let bytes = 0;
   for (const [name, { winner, overrode }] of merged) {
@@ -122,21 +125,22 @@ function originOf(record: PillarRecord): Origin {
   return isUnsaved(record) ? { ...origin, change: record.change } : origin;
 }
 
-/** What an explanation supposes beside what is stored. */
+/** Hypothetical state that an explanation applies on top of the stored estate. */
 export type Supposed = {
   changes?: readonly UnsavedChange[] | undefined;
-  /** Memberships of the minion, instead of those it has. */
+  /** Replaces the minion's memberships. */
   collections?: readonly string[] | undefined;
-  /** Scopes as they once were; then no other scope is read. */
+  /** Past versions of scopes. If given, no other scope is read. */
   past?: readonly PastScope[] | undefined;
 };
 
-/** A record as a change would leave it, with the position of the change. Its value stays with the caller. */
+/** A record as an unsaved change would leave it, with the index of that change. Only the caller knows its value. */
 type UnsavedRecord = PillarRecord & { change: number };
 
 /**
- * The estate as it would be; nothing of the view itself is changed.
- * @throws ColonnadeError `unavailable` from `scope` when a past is supposed that lacks it: memberships have changed
+ * Returns a view with the hypothetical state applied, leaving the original view unchanged.
+ * @throws ColonnadeError `unavailable` from `scope` if `past` lacks that scope, which means that memberships have
+ * changed
  */
 function overlayView(view: EstateView, { changes = [], collections, past }: Supposed): EstateView {
   const scope = past === undefined ? view.scope : pastScopes(past);
@@ -148,7 +152,7 @@ function overlayView(view: EstateView, { changes = [], collections, past }: Supp
   };
 }
 
-/** The estate with the memberships, the tree and the environments that the minion once had. */
+/** Returns a view with the minion's former memberships, collection tree and environments. */
 function formerView(view: EstateView, { collections, by_rule: byRule, tree, envs }: FormerPlace): EstateView {
   const then = createCollectionTree(
     tree.map(({ id, parent_id: parentId, owner }) => ({ id, name: id, parentId, owner, tick: 0 })),
@@ -203,7 +207,7 @@ function applyChange(
   return [...others, unsavedRecord(index, change, records.find(isMeant))];
 }
 
-/** One that is there keeps its pid; a new one has none yet, and gets one that no record has. */
+/** An existing record keeps its pid. A new record gets a placeholder that no stored record can have. */
 function unsavedRecord(
   index: number,
   change: UnsavedChange,
@@ -214,7 +218,7 @@ function unsavedRecord(
   return { ...kept, tgtType, tgtId, pillarenv, name, isSecret, value: null, change: index };
 }
 
-/** The pid a record has in the estate. */
+/** Returns a record's stored pid, or null if the record is new. */
 function savedPid(record: PillarRecord): string | null {
   return isUnsaved(record) && record.pid === newPid(record.change) ? null : record.pid;
 }

@@ -15,7 +15,10 @@ export type FailedMerges = {
   list(): Promise<NonNullable<Vitals['failed_merges']>>;
 };
 
-/** The merge may have succeeded on another merger since, for example after a key was restored. */
+/**
+ * Failures are forgotten after a day, because the merge may have succeeded on another merger, for example after a key
+ * was restored.
+ */
 const KEPT_MS = 86_400_000;
 /** pillar-api waits one second for the vitals. */
 const READ_MS = 500;
@@ -29,7 +32,10 @@ export function createFailedMerges(
   const failures = new Map<string, Failure>();
   const keyOf = ({ master, minionId, pillarenv }: Merge) => JSON.stringify([master, minionId, pillarenv]);
 
-  /** The versions of the pillars in a merge: empty if it can no longer be requested, undefined if the store is down. */
+  /**
+   * Returns the versions of a merge's pillars: empty if the merge can no longer be requested, or undefined if the store
+   * is down.
+   */
   async function readInputs(merge: Merge): Promise<string | undefined> {
     try {
       const { result } = await estate.read(startCall(READ_MS), (view) =>
@@ -95,7 +101,7 @@ export function createFailedMerges(
   };
 }
 
-/** A marker that cannot be resolved, or a secret that cannot be decrypted. */
+/** True for a marker that cannot be resolved or a secret that cannot be decrypted. */
 function isDataFault(thrown: unknown): thrown is ColonnadeError {
   if (!(thrown instanceof ColonnadeError)) return false;
   const { code } =

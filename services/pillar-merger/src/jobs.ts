@@ -1,5 +1,5 @@
-// Everything that pillar-merger does by itself. packages/service-kit/README.md explains the fields.
-// Only the loop that reads the masters' requests, bridge/read-loop.ts, runs outside this table.
+// pillar-merger's background jobs. packages/service-kit/README.md explains the fields. The only other background work
+// is the loop that reads the masters' requests, in bridge/read-loop.ts.
 import { toColonnadeError } from '@colonnade/contracts';
 import type { JobTable } from '@colonnade/service-kit/jobs';
 import type { Refusals } from './audit-records.ts';
@@ -17,17 +17,18 @@ type Parts = {
   telemetry: Telemetry;
 };
 
-/** The jobs of every merger. None needs a lease: Redis gives each request to one merger. */
+/** The jobs that every merger runs. None needs a lease, because Redis delivers each request to one merger. */
 export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Parts) {
   const { session, recovery } = bridge;
   const onRedis = {
     waitsFirst: true,
-    // `redisFault` counts every failure, and shares one limit for its log lines with the read loop.
+    // `redisFault` counts every failure, and shares its log rate limit with the read loop.
     countFailure: (error: unknown) => telemetry.redisFault(toColonnadeError(error)),
   };
   const isPrepared = (): boolean => session.fault === undefined;
   return {
-    // Prepares Redis, and shows masters that a merger lives. Also woken when Redis connects, or has lost the functions.
+    // Prepares Redis, and signals to masters that a merger is alive. Also woken when Redis connects or loses the
+    // functions.
     beat: { ...onRedis, everyMs: 1000, run: session.beat },
     guardStreams: { ...onRedis, everyMs: 500, when: isPrepared, run: () => guardStreams(recovery) },
     claimAbandoned: {
@@ -42,7 +43,7 @@ export function mergerJobs({ bridge, estate, masters, refusals, telemetry }: Par
       everyMs: 1000,
       run: () => telemetry.loadMeasured(bridge.longestWaitMs(), bridge.reservedBytes()),
     },
-    // Starts to read a new master's stream, even while no request comes.
+    // Picks up a new master's stream, even when no requests arrive.
     watchMasters: {
       everyMs: 500,
       waitsFirst: true,

@@ -15,7 +15,7 @@ import {
 import { GENERATED_PREFIX } from '@colonnade/value/outline';
 import type { z } from 'zod';
 
-/** Asks pillar-api. */
+/** Asks pillar-api to generate a minion's missing values. */
 export type AskGenerate = (
   request: z.output<typeof estateGenerate.request>,
   call: Call,
@@ -25,9 +25,9 @@ type Request = { token: string; master: string; minionId: string };
 type Planned = { plan: { merged: Merged; envs: readonly string[]; fromGeneration: boolean } };
 
 /**
- * Plans a merge. If the minion lacks its own generated values, pillar-api makes them, and the merge is planned once more.
- * This comes before any secret is opened, so the merge has one audit record.
- * @throws ColonnadeError `value_invalid`: a value cannot be made | `unavailable` | of `read`
+ * Plans a merge. If the minion lacks some of its generated values, pillar-api creates them and the merge is planned
+ * again. This happens before any secret is decrypted, so the merge has only one audit record.
+ * @throws ColonnadeError `value_invalid` if a value cannot be generated, `unavailable`, or whatever `read` throws
  */
 export async function planWithGenerated<P extends Planned>(
   request: Request,
@@ -53,7 +53,10 @@ export async function planWithGenerated<P extends Planned>(
   throw faultError({ ...left.fault, reason });
 }
 
-/** The first marker without its value, and the names of the missing pillars: all, and those of that marker's name. */
+/**
+ * Finds the first marker that lacks its generated value. `names` lists all missing pillars, and `ofFault` those for
+ * that marker's key.
+ */
 function findLack(
   merged: Merged,
   { master, minionId }: Request,
@@ -76,7 +79,7 @@ function findLack(
   return { fault, names, ofFault: ofFault.length > 0 ? ofFault : names };
 }
 
-/** Every merge asks this, so it looks at each record only once. */
+/** A quick check that runs for every merge, and parses each record only once. */
 function mayLack(merged: Merged): boolean {
   const lacks = (record: PillarRecord) =>
     record.isSecret && generatedNamesOf(record).some((name) => !merged.has(name));
@@ -84,7 +87,7 @@ function mayLack(merged: Merged): boolean {
   return false;
 }
 
-/** Stored records do not change. */
+/** Stored records are immutable, so the result can be cached. */
 const known = new WeakMap<PillarRecord, readonly string[]>();
 
 function generatedNamesOf(record: PillarRecord): readonly string[] {
@@ -96,7 +99,7 @@ function generatedNamesOf(record: PillarRecord): readonly string[] {
   return names;
 }
 
-/** A damaged outline fails only the merges in which it counts. */
+/** Ignores a damaged outline, so that it only fails the merges that actually use it. */
 function referredBy({ value }: PillarRecord): Iterable<string> {
   try {
     return readOutline(value)?.refersTo ?? [];

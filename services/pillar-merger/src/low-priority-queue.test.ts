@@ -8,7 +8,7 @@ const busyFor = (ms: number) => {
   for (const until = performance.now() + ms; performance.now() < until; );
 };
 
-test('pieces of work come one after the other, in order, and a failure holds up nobody', async () => {
+test('tasks run one at a time and in order, and a failure does not block the next', async () => {
   const pass = createLowPriorityQueue();
   const seen: string[] = [];
   const piece = (name: string) => async () => {
@@ -26,7 +26,7 @@ test('pieces of work come one after the other, in order, and a failure holds up 
   assert.deepEqual(seen, ['a begins', 'a ends', 'b begins', 'c begins', 'c ends']);
 });
 
-test('others have their turn between two long pieces, and whoever waited too long is not worked for', async () => {
+test('other work runs between two long tasks, and a task that waited too long is skipped', async () => {
   const pass = createLowPriorityQueue();
   let others = 0;
   let worked = 0;

@@ -2,13 +2,13 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { type Call, ColonnadeError, remainingMs } from '@colonnade/contracts';
 
 /**
- * Runs low-priority work one piece at a time, so that masters' merges come in between. The event loop turns after each
- * piece. After a long piece, others get as much time as it took, including its answer.
- * @throws ColonnadeError `unavailable` when the caller's time is up before its turn, or what the work throws
+ * Runs low-priority tasks one at a time, yielding to the event loop after each so that masters' merges are not starved.
+ * After a long task, the queue pauses for as long as the task took, including sending its response.
+ * @throws ColonnadeError `unavailable` if the call times out before its turn, or whatever the task throws
  */
 type LowPriorityQueue = <T>(call: Call, work: () => Promise<T>) => Promise<T>;
 
-/** A piece that took less is followed by no pause, milliseconds; and the longest pause. */
+/** Tasks shorter than this are not followed by a pause. */
 const SHORT_MS = 20;
 const LONGEST_PAUSE_MS = 1000;
 

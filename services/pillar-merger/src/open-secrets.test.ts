@@ -28,7 +28,7 @@ function secretsAmong(...records: PillarRecord[]) {
   return secretsOf(layeredKeys(mergeScopes(scopes, (scope) => records.filter((r) => r.pillarenv === scope))));
 }
 
-/** A KMS that answers each item with its name. */
+/** A fake KMS that decrypts each item to its name. */
 function createKms(
   change: (items: Awaited<ReturnType<AskKms>>['items']) => Awaited<ReturnType<AskKms>>['items'] = (x) => x,
 ) {
@@ -40,7 +40,7 @@ function createKms(
   return { ask, asked };
 }
 
-test('only winners are opened: a secret that was overridden stays sealed', async () => {
+test('overridden secrets are not decrypted', async () => {
   const { ask, asked } = createKms();
   const secrets = secretsAmong(
     pillar('a', 's1', 'x'),
@@ -61,13 +61,13 @@ test('only winners are opened: a secret that was overridden stays sealed', async
   );
 });
 
-test('without a secret the KMS is not asked', async () => {
+test('the KMS is not called if there are no secrets', async () => {
   const { ask, asked } = createKms();
   assert.equal((await openSecrets(secretsAmong(pillar('a', 's1')), who, ask, call())).size, 0);
   assert.deepEqual(asked, []);
 });
 
-test('batches stay below both limits of the KMS, in order and whole', async () => {
+test('batches stay within both KMS limits, and keep every item in order', async () => {
   const { ask, asked } = createKms();
   const many = Array.from({ length: LIMITS.kmsBatchItems + 3 }, (_, i) => pillar(`k${i}`, 's', 'x'));
   assert.equal((await openSecrets(secretsAmong(...many), who, ask, call())).size, many.length);
@@ -92,7 +92,7 @@ const codeOf = async (work: Promise<unknown>): Promise<ErrorCode | undefined> =>
     (thrown) => (thrown as ColonnadeError).code,
   );
 
-test('one item that fails, an answer too short, or a secret that is not sealed fails the whole merge', async () => {
+test('a failed item, a short response or an unencrypted secret fails the whole merge', async () => {
   const secrets = secretsAmong(pillar('a', 's', 'x'), pillar('b', 's', 'y'));
   const failing = (code: ErrorCode) =>
     createKms(([first]) => [first as never, { ok: false, error: { code, message: 'no' } }]).ask;
@@ -105,7 +105,7 @@ test('one item that fails, an answer too short, or a secret that is not sealed f
   assert.equal(await codeOf(openSecrets(notSealed, who, createKms().ask, call())), 'kms_refused');
 });
 
-test('whatever the KMS or the bus throws is one of two codes', async () => {
+test('every error from the KMS or the bus maps to one of two codes', async () => {
   const secrets = secretsAmong(pillar('a', 's', 'x'));
   const throwing =
     (code: ErrorCode): AskKms =>

@@ -16,7 +16,7 @@ import type { z } from 'zod';
 
 type OpenRequest = z.output<typeof kmsOpenForMerger.request>;
 type OpenItem = OpenRequest['items'][number];
-/** Asks crypto-kms to open one batch. */
+/** Asks crypto-kms to decrypt one batch. */
 export type AskKms = (
   request: OpenRequest,
   call: Call,
@@ -25,10 +25,10 @@ export type AskKms = (
 /** The master and minion of a merge. The KMS checks the token itself. */
 export type OpenFor = { token: string; master: string; minionId: string };
 
-/** Room for the token and the frame of a request. */
+/** Room for a request's token and envelope. */
 const FRAME_BYTES = 16 * 1024;
 
-/** The secrets that the minion gets, and no others: what was overridden stays sealed. */
+/** Returns only the secrets that the minion receives, so that overridden ones stay encrypted. */
 export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] {
   const secrets: PillarRecord[] = [];
   for (const { layers } of keys) for (const record of layers) if (holdsSecrets(record)) secrets.push(record);
@@ -36,9 +36,8 @@ export function secretsOf(keys: readonly LayeredKey[]): readonly PillarRecord[] 
 }
 
 /**
- * Opens secrets.
- * @returns by record; empty, without asking anyone, when there is none
- * @throws ColonnadeError `kms_unavailable` or `kms_refused`: one value that cannot be opened fails the whole merge
+ * Decrypts secrets, without calling crypto-kms if there are none.
+ * @throws ColonnadeError `kms_unavailable` or `kms_refused` if any value cannot be decrypted
  */
 export async function openSecrets(
   secrets: readonly PillarRecord[],
@@ -92,19 +91,21 @@ const UNAVAILABLE: ReadonlySet<ErrorCode> = new Set([
   'expired',
 ]);
 
-/**
- * Maps every error: a transient one to `kms_unavailable`, any other to `kms_refused`. The message keeps the code of the
- * KMS.
- */
+/** Maps transient errors to `kms_unavailable` and all others to `kms_refused`. The message keeps the original code. */
 export function kmsError(error: ColonnadeError): ColonnadeError {
   const code = UNAVAILABLE.has(error.code) ? 'kms_unavailable' : 'kms_refused';
-  return new ColonnadeError(code, `crypto-kms does not open the secrets: ${error.code}`, { cause: error });
+  return new ColonnadeError(code, `crypto-kms could not decrypt the secrets: ${error.code}`, {
+    cause: error,
+  });
 }
 
-/** Stored records do not change, so each is one item, which the bus writes out once. */
+/** Stored records are immutable, so each maps to one item, which the bus serializes only once. */
 const known = new WeakMap<PillarRecord, OpenItem>();
 
-/** A secret as crypto-kms takes it. @throws ColonnadeError `kms_refused`: it is not sealed */
+/**
+ * Converts a secret to crypto-kms's format.
+ * @throws ColonnadeError `kms_refused` if it is not encrypted
+ */
 export function itemOf(record: PillarRecord): OpenItem {
   const item = known.get(record) ?? makeItem(record);
   known.set(record, item);
@@ -113,7 +114,7 @@ export function itemOf(record: PillarRecord): OpenItem {
 
 function makeItem(record: PillarRecord): OpenItem {
   if (!hasEncMarker(record.value)) {
-    throw new ColonnadeError('kms_refused', 'a secret is not stored in its sealed form');
+    throw new ColonnadeError('kms_refused', 'a secret is not stored in encrypted form');
   }
   const { tgtType, tgtId, pillarenv, name } = record;
   return {
@@ -122,7 +123,10 @@ function makeItem(record: PillarRecord): OpenItem {
   };
 }
 
-/** Splits by both limits of a batch; an opened value is shorter than its sealed form, so the answers fit as well. */
+/**
+ * Splits entries by both the item limit and the byte limit. Plaintext is shorter than ciphertext, so the responses fit
+ * too.
+ */
 export function splitBatches<T extends { item: OpenItem }>(entries: readonly T[]): readonly T[][] {
   const batches: T[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
@@ -148,7 +152,7 @@ function itemBytes({ context, enc }: OpenItem): number {
 const MAX_JSON_BYTES_PER_UNIT = 6;
 const ITEM_FRAME_BYTES = 256;
 
-/** Stored records do not change, so that each sealed form is measured once. */
+/** Stored records are immutable, so each ciphertext is measured only once. */
 const measured = new WeakMap<object, number>();
 
 function encBytes(enc: Value): number {

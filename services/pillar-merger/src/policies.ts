@@ -8,7 +8,7 @@ export function hasDefinitions(merged: Merged): boolean {
   return false;
 }
 
-/** The pillar of a merge with its ordered policies. Without definitions it is the same object. */
+/** Adds the ordered policies to a merged pillar. Returns the same object if the merge has no definitions. */
 export function withPolicies(pillar: ValueObject, merged: Merged, hasBase: boolean): ValueObject {
   if (!hasDefinitions(merged)) return pillar;
   return foldPolicies(pillar, { isSecret: (name) => merged.get(name)?.winner.isSecret === true, hasBase });

@@ -10,7 +10,10 @@ import {
 } from '@colonnade/merge';
 import type { ValueObject } from '@colonnade/value';
 
-/** The grains that a minion's pillar refers to. Undefined: it refers to none, and its inventory is not read. */
+/**
+ * Returns the grains that a minion's pillar refers to. If there are none, returns undefined without reading the
+ * inventory.
+ */
 export function readGrains(
   view: Pick<EstateView, 'inventory'>,
   { master, minionId }: { master: string; minionId: string },
@@ -21,7 +24,7 @@ export function readGrains(
   return paths.length === 0 ? undefined : pickGrains(grainsOf(view.inventory(master, minionId)), paths);
 }
 
-/** Every merge asks this, so it builds nothing. */
+/** A quick check that runs for every merge, so it avoids building the keys. */
 function mayReferToGrains(merged: Merged): boolean {
   for (const { winner, overrode } of merged.values())
     if (refers(winner) || overrode.some(refers)) return true;

@@ -9,7 +9,7 @@ import { acceptedKeys } from './serve-generation.ts';
 
 const stored = (value: Value, hidden = false) => joinOutline({ $enc: { ct_b64: 'same' } }, { value, hidden });
 
-/** The pillar of a minion from its accepted outlines and its live records. */
+/** Builds a minion's pillar from its accepted outlines and its live records. */
 async function serve(outlines: Record<string, Value>, records: Partial<PillarRecord>[]): Promise<string> {
   const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' } as const;
   const sources = Object.entries(outlines).map(([name, value]) => ({

@@ -16,17 +16,17 @@ import { type LayeredKey, layeredKeys, type Merged, neededKeys, resolveScopes } 
 import { kindOf } from '@colonnade/policies';
 import { keysOf, type Value, type ValueObject } from '@colonnade/value';
 
-/** Masters with `serve: generation` get what the hooks of a minion accepted. Only the pillars of tasks stay live. */
+/** Masters with `serve: generation` get the pillar that a minion's hooks accepted. Only task pillars stay live. */
 
 type Minion = { master: string; minionId: string };
-/** The source that keeps the grains which the hooks have seen. No pillar has an empty name. */
+/** The name of the source that stores the grains that the hooks saw. No pillar can have an empty name. */
 const GRAINS_SOURCE = '';
-/** Asks hook-runner. */
+/** Asks hook-runner for a minion's accepted pillar. */
 export type AskAccepted = (minion: { master: string; minion_id: string }, call: Call) => Promise<Accepted>;
 
 /**
- * Whether a request for these scopes is answered from a generation. A look at an unregistered id is not.
- * @throws ColonnadeError `forbidden` if the scopes give a pillar that no hook has seen
+ * Whether a request for these scopes is answered from a generation. Requests for unregistered minions never are.
+ * @throws ColonnadeError `forbidden` if the scopes would produce a pillar that no hook has seen
  */
 export function servesGeneration(
   view: EstateView,
@@ -45,7 +45,10 @@ export function servesGeneration(
   );
 }
 
-/** What a generation keeps so that its secrets still open after the estate has changed, and its outlines still resolve. */
+/**
+ * Returns the data that a generation stores so that its secrets and outlines still resolve after the estate has
+ * changed.
+ */
 export function secretSources(merged: Merged, grains: ValueObject | undefined): SecretSources {
   const sources: SecretSources = neededKeys(layeredKeys(merged))
     .filter(({ layers }) => layers.some(({ isSecret }) => isSecret))
@@ -66,8 +69,8 @@ export function secretSources(merged: Merged, grains: ValueObject | undefined): 
 }
 
 /**
- * The keys of a minion's accepted pillar, and over them those of its tasks.
- * @throws ColonnadeError `forbidden` (nothing is accepted yet) | `unavailable`
+ * Returns the keys of a minion's accepted pillar, overridden by those of its tasks.
+ * @throws ColonnadeError `forbidden` if nothing has been accepted yet, or `unavailable`
  */
 export async function acceptedKeys(
   { master, minionId }: Minion,
@@ -77,9 +80,9 @@ export async function acceptedKeys(
 ): Promise<{ generation: string; keys: LayeredKey[]; grains: ValueObject | undefined }> {
   const accepted = await ask({ master, minion_id: minionId }, call).catch((cause) => {
     const { code, message } = toColonnadeError(cause);
-    // `unavailable` would open the master's breaker for all its minions.
+    // `unavailable` would trip the master's circuit breaker for all of its minions.
     if (code === 'not_found') throw new ColonnadeError('forbidden', message);
-    throw new ColonnadeError('unavailable', `hook-runner does not give the accepted generation: ${code}`, {
+    throw new ColonnadeError('unavailable', `hook-runner did not return the accepted generation: ${code}`, {
       cause,
     });
   });
@@ -87,7 +90,7 @@ export async function acceptedKeys(
   const grains = sources.get(GRAINS_SOURCE)?.layers[0]?.value as ValueObject | undefined;
   sources.delete(GRAINS_SOURCE);
   const pillar = accepted.pillar as ValueObject;
-  // Hidden names are only among the sources.
+  // Hidden names appear only in the sources.
   const keys = [...new Set([...keysOf(pillar), ...sources.keys()])].map((name): LayeredKey => {
     const value = pillar[name] ?? null;
     const { strategy = 'whole', layers = [{ value }] } = sources.get(name) ?? {};
@@ -103,7 +106,7 @@ export async function acceptedKeys(
 const UNSTORED = { pid: '', createdBy: '', updatedBy: '', createdAtMs: 0, updatedAtMs: 0, tick: 0 };
 type Layer = Partial<SecretSources[number]['layers'][number]> & { value: Value };
 
-/** A secret that is still in the estate is taken from there, where a rewrap keeps it under a present key. */
+/** Prefers the estate's copy of a secret if it still exists, because rewrapping keeps that copy under a current key. */
 function recordOf(name: string, layer: Layer, live: Merged): PillarRecord {
   const { tgt_type: tgtType = 'root', tgt_id: tgtId = '', pillarenv = '', value } = layer;
   const record = { ...UNSTORED, tgtType, tgtId, pillarenv, name, value, isSecret: hasEncMarker(value) };

@@ -44,13 +44,13 @@ import { createMergerVitals, type MergerVitals } from './vitals.ts';
 
 export type Merger = Running & { url: string };
 
-/** A read of the store that takes longer counts as no answer. */
+/** The timeout for a store read. */
 const STORE_TIMEOUT_MS = 1500;
-/** The bundles' share of `CACHE_BYTES`. The estate has the rest. */
+/** The share of `CACHE_BYTES` used for bundles. The estate cache gets the rest. */
 const BUNDLES_SHARE = 1 / 4;
 
 /**
- * Starts a merger. Redis, the store and the other services may come later: until then it is not ready.
+ * Starts a merger. Redis, the store and the other services may start later, and the merger is not ready until they do.
  * @throws ColonnadeError `bus_unavailable`
  */
 export async function createMerger(config: MergerConfig, deps: { logger: Logger }): Promise<Merger> {
@@ -82,13 +82,13 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
   const bridge = work.use(openBridge(config, answering, { reader, telemetry, wakeSession }));
   const saltBox = listenToSaltBox(config, answering, telemetry, work);
   const jobs = work.use(startJobs(mergerJobs({ bridge, estate, masters, refusals, telemetry })));
-  // The other jobs go on during the drain, so that no other merger claims the requests that are being answered.
+  // The other jobs keep running during the drain, so that no other merger claims the requests that are being answered.
   work.defer(async () => void (await Promise.all([jobs.beat.stop(), bridge.drain(), saltBox?.drain()])));
   work.use(await serveBus(config, { bus, estate, telemetry, vitals }, bridge));
   health.addCheck('nats', () => bus.ping());
   health.addCheck('store', () => reader.ping());
   health.addCheck('bridge', () => bridge.check());
-  // A start and a rollout wait for readiness. They must not wait for a Redis that the bridge does not need.
+  // Startup and rollouts wait for readiness, which must not depend on a Redis that the bridge doesn't need.
   if (saltBox !== undefined) health.addCheck('salt-box', saltBox.check, { isOptional: true });
   const { opsHost: host, opsPort: port } = config;
   const ops = await createOpsServer({ host, port, health, metrics, logger });
@@ -97,7 +97,7 @@ export async function createMerger(config: MergerConfig, deps: { logger: Logger 
     url: ops.url,
     announce: { url: ops.url },
     async [Symbol.asyncDispose]() {
-      // Health and metrics are there until the last request is answered.
+      // Keep serving health and metrics until the last request has been answered.
       health.setDraining();
       await running.disposeAsync();
       await ops[Symbol.asyncDispose]();
@@ -130,7 +130,7 @@ function createAnswering(config: MergerConfig, parts: MergeParts): Answering {
   };
 }
 
-/** Undefined unless the operator has turned it on. `work` owns the listener and its jobs. */
+/** Returns undefined unless Salt.Box's channel is configured. `work` owns the listener and its jobs. */
 function listenToSaltBox(
   config: MergerConfig,
   answering: Answering,

@@ -7,10 +7,10 @@ import type { Entry } from './bridge/messages.ts';
 import type { Outcome, Request } from './salt-box/handle-message.ts';
 import type { Dropped } from './salt-box/listener.ts';
 
-/** Everything that happens here and that an operator may want to see: one function each, its log line and its metric. */
+/** One function for each event that an operator may want to see. Each writes the event's log line and metrics. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
 
-/** Faults of Colonnade, as opposed to those of the caller. */
+/** Codes that indicate a problem in Colonnade rather than in the request. */
 const TROUBLE: ReadonlySet<string> = new Set([
   'unavailable',
   'kms_unavailable',
@@ -37,12 +37,12 @@ type RequestMetrics = ReturnType<typeof requestMetrics>;
 
 /** The bridge and Salt.Box's channel share these, so that the same alerts cover both. */
 function requestMetrics(metrics: Metrics) {
-  const requests = metrics.counter('merger_requests_total', 'Requests of masters, by what they got.', [
-    'code',
-  ]);
-  const seconds = metrics.histogram('merger_request_seconds', 'Time from taking a request to its reply.', [
-    'code',
-  ]);
+  const requests = metrics.counter('merger_requests_total', 'Requests from masters, by result.', ['code']);
+  const seconds = metrics.histogram(
+    'merger_request_seconds',
+    'Time from reading a request to sending its reply.',
+    ['code'],
+  );
   const claimed = metrics.counter('merger_claimed_total', 'Requests taken over from another merger.', []);
   return { requests, seconds, claimed };
 }
@@ -54,7 +54,7 @@ function requestTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
     [],
   );
   const reserved = metrics.gauge('merger_reserved_bytes', 'Memory reserved by the merges in progress.', []);
-  const refusals = metrics.counter('merger_refusals_total', 'Refused merges that are to be recorded.', [
+  const refusals = metrics.counter('merger_refusals_total', 'Refused merges submitted to the audit log.', [
     'code',
   ]);
   const busRequests = metrics.counter('merger_bus_requests_total', 'Requests on the bus.', [
@@ -101,10 +101,11 @@ function sealTelemetry(metrics: Metrics) {
     'Requests on the bridge that were not sealed.',
     ['master'],
   );
-  // One look at a counter cannot tell whether it still grows, and `colonnade doctor` takes only one.
+  // `colonnade doctor` reads the metrics only once, so a counter alone cannot tell it whether plain requests still
+  // arrive.
   const last = metrics.gauge(
     'merger_last_plain_request_timestamp_seconds',
-    'When the last request that was not sealed came.',
+    'Time of the last request that was not sealed.',
     ['master'],
   );
   return {
@@ -127,7 +128,8 @@ function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
     "Messages on Salt.Box's channel: `handled`, left to an `other_merger`, or dropped as `unreadable`, `no_token` or `overloaded`.",
     ['outcome'],
   );
-  // Anybody on that Redis can send messages, so each kind of line has a limit. The metrics count all.
+  // Anyone with access to that Redis can send messages, so each kind of log line is rate limited. The metrics count
+  // them all.
   const limiter = createRateLimiter({ perMinute: 6, burst: 10 });
   const loggerFor = (kind: string) => (limiter.take(kind).allowed ? logger : undefined);
   return {
@@ -157,15 +159,19 @@ function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
 }
 
 function redisTelemetry(logger: Logger, metrics: Metrics) {
-  const usable = metrics.gauge('merger_redis_usable', '1 while the bridge works with its Redis.', []);
+  const usable = metrics.gauge('merger_redis_usable', '1 while the bridge can use its Redis.', []);
   let warnedAtMs = Number.NEGATIVE_INFINITY;
-  const faults = metrics.counter('merger_redis_faults_total', 'Faults of the connection to Redis.', []);
+  const faults = metrics.counter('merger_redis_faults_total', 'Errors on the connection to Redis.', []);
   const streamFaults = metrics.counter(
     'merger_stream_faults_total',
     'Request streams that had to be repaired.',
     ['kind'],
   );
-  const dropped = metrics.counter('merger_dropped_total', 'Entries dropped from such streams.', ['kind']);
+  const dropped = metrics.counter(
+    'merger_dropped_total',
+    'Entries dropped while repairing request streams.',
+    ['kind'],
+  );
   return {
     streamFault({ master, kind, dropped: entries }: StreamFault) {
       streamFaults.inc({ kind });
@@ -186,7 +192,7 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
     },
     redisFault(error: Error) {
       faults.inc();
-      // While Redis is away there are many of them, and all the same.
+      // An outage produces many identical errors, so limit the logging.
       if (performance.now() - warnedAtMs < WARN_EVERY_MS) return;
       warnedAtMs = performance.now();
       logger.warn({ reason: error.message }, 'redis fault');
@@ -195,10 +201,10 @@ function redisTelemetry(logger: Logger, metrics: Metrics) {
 }
 
 function estateTelemetry(metrics: Metrics) {
-  const seconds = metrics.histogram('merger_estate_read_seconds', 'Time of one read of the store.', []);
+  const seconds = metrics.histogram('merger_estate_read_seconds', 'Duration of a store read.', []);
   const pieces = metrics.counter(
     'merger_estate_pieces_total',
-    'Pieces read from the store, not from the cache.',
+    'Pieces read from the store rather than the cache.',
     [],
   );
   const cleared = metrics.counter('merger_estate_cleared_total', 'Times the whole cache was dropped.', []);

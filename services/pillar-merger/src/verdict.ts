@@ -1,4 +1,4 @@
-/** Whether a connection may be used, told to the log when it changes. */
+/** Tracks whether a connection is usable, and reports each change. */
 export function createVerdict(tellGood: () => void) {
   let fault: string | undefined = 'not connected yet';
   return {

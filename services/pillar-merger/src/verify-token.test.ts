@@ -28,7 +28,7 @@ type Changes = {
   nbf?: number;
 };
 
-/** A KMS's keys, and tokens signed with them. */
+/** Creates a fake KMS's keys and signs tokens with them. */
 async function createKeys() {
   const names: string[] = [];
   const pairs = new Map<string, Awaited<ReturnType<typeof generateKeyPair>>>();
@@ -77,7 +77,7 @@ const codeOf = async (work: Promise<unknown>): Promise<ErrorCode | undefined> =>
     (thrown) => (thrown as ColonnadeError).code,
   );
 
-test('a token of the KMS for this master is good, and only that', async () => {
+test('accepts only a token that the KMS signed for this master', async () => {
   const keys = await createKeys();
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
   assert.deepEqual(await verify(await keys.sign(), 'm1'), { tokenId: 'token-1' });
@@ -104,7 +104,7 @@ test('a token of the KMS for this master is good, and only that', async () => {
     assert.equal(await codeOf(verify(text, 'm1')), 'unauthorized');
 });
 
-test('a token that was good once expires, and is of one master however often it was seen', async () => {
+test('a cached token still expires, and is still valid for only one master', async () => {
   const keys = await createKeys();
   let nowMs = Date.now();
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }), () => nowMs);
@@ -115,7 +115,7 @@ test('a token that was good once expires, and is of one master however often it 
   assert.equal(await codeOf(verify(token, 'm1')), 'unauthorized');
 });
 
-test('a new key is found by one more read; unknown keys cannot make many', async () => {
+test('a new key costs one more fetch, and unknown keys cannot trigger many', async () => {
   const keys = await createKeys();
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, cooldownMs: 0 }));
   await verify(await keys.sign(), 'm1');
@@ -130,7 +130,7 @@ test('a new key is found by one more read; unknown keys cannot make many', async
   assert.equal(keys.fetches(), before);
 });
 
-test('everyone who needs the keys at once shares one read', async () => {
+test('concurrent callers share one fetch of the keys', async () => {
   const keys = await createKeys();
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
   const token = await keys.sign();
@@ -138,7 +138,7 @@ test('everyone who needs the keys at once shares one read', async () => {
   assert.equal(keys.fetches(), 1);
 });
 
-test('keys that cannot be read: kms_unavailable; once read they serve on without the KMS', async () => {
+test('fails with kms_unavailable until the keys are fetched, then works without the KMS', async () => {
   const keys = await createKeys();
   keys.setAway(true);
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, cooldownMs: 0, maxAgeMs: 0 }));
@@ -149,7 +149,7 @@ test('keys that cannot be read: kms_unavailable; once read they serve on without
   await verify(await keys.sign({ jti: 'token-2' }), 'm1');
 });
 
-test("a master's identity is good in place of its token, by the id of its enrolment, and nobody else's is", async () => {
+test("accepts a master's own identity in place of its token, under its enrollment id, but no other identity", async () => {
   const pair = await generateKeyPair('EdDSA', { crv: 'Ed25519', extractable: true });
   const { x } = await exportJWK(pair.publicKey);
   const jwk = { kty: 'OKP', crv: 'Ed25519', x: String(x), kid: 'w1', use: 'sig', alg: 'EdDSA' } as const;
@@ -183,7 +183,7 @@ test("a master's identity is good in place of its token, by the id of its enrolm
     assert.equal(await codeOf(verify(bad, 'm1')), 'unauthorized');
 });
 
-test('mutants of good tokens are refused, whatever was changed and however it is spelt', async () => {
+test('rejects every mutation of a valid token, however it is encoded', async () => {
   const keys = await createKeys();
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys }));
   const genuine = [await keys.sign(), await keys.sign({ sub: masterSubject('m2') })];
@@ -191,7 +191,7 @@ test('mutants of good tokens are refused, whatever was changed and however it is
   await assertMutantsRefused(genuine, (token) => verify(token, 'm1'), 1000);
 });
 
-test('a token that was good is not any more once its key is gone, though it was seen before', async () => {
+test('a cached token is rejected once its key is removed', async () => {
   const keys = await createKeys();
   let now = 0;
   const verify = createTokenVerifier(createKeySet({ fetchKeys: keys.fetchKeys, nowMs: () => now }));
@@ -203,7 +203,7 @@ test('a token that was good is not any more once its key is gone, though it was 
   assert.equal(await codeOf(verify(token, 'm1')), 'unauthorized');
 });
 
-test('a key of identities makes no token of a master, and that of masters no identity', async () => {
+test('keys for identities and keys for master tokens are not interchangeable', async () => {
   const pair = await generateKeyPair('EdDSA', { crv: 'Ed25519', extractable: true });
   const { x } = await exportJWK(pair.publicKey);
   const jwk = { kty: 'OKP', crv: 'Ed25519', x: String(x), kid: 'k', use: 'sig', alg: 'EdDSA' } as const;

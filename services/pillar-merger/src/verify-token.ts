@@ -5,8 +5,8 @@ import { createMasterVerifier, createWorkloadVerifier, type KeySet } from '@colo
 export type VerifyToken = (token: string, master: string) => Promise<{ tokenId: string }>;
 
 /**
- * A verifier for what crypto-kms signs for masters. Whether it was revoked is for the estate to say.
- * @param onUse gets each good token that its master cannot renew by itself
+ * Verifies the tokens that crypto-kms signs for masters. Revocation is checked separately, against the estate.
+ * @param onUse called for each valid token that its master cannot renew by itself
  */
 export function createTokenVerifier(
   keys: KeySet,
@@ -21,7 +21,7 @@ export function createTokenVerifier(
   return async (token, master) => {
     const { sub, tokenId, expiresAtMs } = await verify(token);
     if (sub !== masterSubject(master))
-      throw new ColonnadeError('unauthorized', "the master's token is another master's");
+      throw new ColonnadeError('unauthorized', 'the token belongs to another master');
     if (expiresAtMs !== undefined) onUse?.({ master, id: tokenId, ends_at_ms: expiresAtMs });
     return { tokenId };
   };

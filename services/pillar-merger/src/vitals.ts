@@ -5,17 +5,20 @@ import type { FailedMerges } from './failed-merges.ts';
 
 type MasterToken = Vitals['master_tokens'][number];
 
-/** What a merger tells `colonnade health`: the certificates of Redis, when masters last got a pillar, and when their tokens end. */
+/**
+ * The merger's report for `colonnade health`: Redis's certificates, when masters last got a pillar, and when their
+ * tokens expire.
+ */
 export type MergerVitals = {
   noteToken(token: MasterToken): void;
   noteServed(master: string): void;
   read(): Promise<OwnVitals>;
 };
 
-/** A token that no master has used for this long was replaced. */
+/** A token that no master has used for this long is assumed to have been replaced. */
 const IN_USE_MS = 86_400_000;
 
-/** @param saltBoxFault why the merger cannot answer on Salt.Box's channel, if that is so */
+/** @param saltBoxFault returns the reason why the merger cannot answer on Salt.Box's channel, if any */
 export function createMergerVitals(
   config: MergerConfig,
   saltBoxFault: () => string | undefined,
@@ -51,7 +54,7 @@ export function createMergerVitals(
   };
 }
 
-/** With Sentinels, the host of the URL means nothing. */
+/** With Sentinels, the host in the URL is ignored. */
 function listRedis({ redisUrl, redisSentinels }: MergerConfig): TlsServer[] {
   if (!redisUrl.startsWith('rediss:')) return [];
   return redisSentinels?.map((one) => ({ name: 'Sentinel', ...one })) ?? listServers('Redis', redisUrl, 6379);

@@ -38,7 +38,7 @@ let admin: Redis;
 
 function connect(username: string, secret: string): Redis {
   const { host, port } = server;
-  // A master may not ask for INFO, which the ready check does.
+  // The client's ready check runs INFO, which a master is not allowed to do.
   return new Redis({
     host,
     port,
@@ -73,7 +73,7 @@ after(async () => {
 const request = (key = OWN, max: number = LIMITS.bridgeQueueLength) =>
   master.fcall(BRIDGE_FN_REQUEST, 1, key, max, '{}');
 
-test('what a master does works with its rights alone', async () => {
+test("a master's permissions are enough for everything it does", async () => {
   const id = String(await request());
   assert.match(id, /^\d+-\d+$/u);
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
@@ -82,7 +82,7 @@ test('what a master does works with its rights alone', async () => {
   assert.deepEqual(await master.blpop(bridgeReplyKey('m1', id), 1), [bridgeReplyKey('m1', id), 'the reply']);
 });
 
-test('a merger that may not acknowledge is told so, and a broken stream fails only its own reply', async () => {
+test('a merger without permission to acknowledge gets an error, and a broken stream fails only its own reply', async () => {
   const id = String(await request());
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
   const reply = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'the reply' };
@@ -94,7 +94,7 @@ test('a merger that may not acknowledge is told so, and a broken stream fails on
   assert.deepEqual(stored, [false, true]);
 });
 
-test('a master reads whom it is to refresh', async () => {
+test('a master can read which minions to refresh', async () => {
   const key = bridgeRefreshKey('m1');
   const id = await addRefresh(merger, { master: 'm1', generation: 'g', minions: ['web-1', 'schön'] });
   assert.ok(Number(await merger.call('PEXPIRE', key, 600_000, 'LT')) === 1, 'it would stay for ever');
@@ -166,13 +166,13 @@ const refused: readonly (readonly [what: string, ...command: string[]])[] = [
   ['its end', 'SHUTDOWN', 'NOSAVE'],
 ];
 for (const [what, ...command] of refused) {
-  test(`a master may not have: ${what}`, async () => {
+  test(`a master is denied: ${what}`, async () => {
     const [name = '', ...args] = command;
     await assert.rejects(master.call(name, ...args), /NOPERM|can't run this command or subcommand/u);
   });
 }
 
-test('without a live merger, and over the longest queue, the function says so and adds nothing', async () => {
+test('the request function fails and adds nothing if no merger is alive or the queue is full', async () => {
   const before = await merger.xlen(OWN);
   await assert.rejects(request(OWN, before), /^ReplyError: OVERLOADED/u);
   await merger.del(BRIDGE_ALIVE_KEY);
@@ -181,13 +181,13 @@ test('without a live merger, and over the longest queue, the function says so an
   assert.equal(await merger.xlen(OWN), before);
 });
 
-test("the longest queue is ours to say, not the master's", async () => {
+test('the function enforces the queue limit, whatever the master asks for', async () => {
   const text = await readFile(new URL('../src/bridge/bridge-functions.lua', import.meta.url), 'utf8');
   assert.match(text, new RegExp(`MAX_QUEUE = ${LIMITS.bridgeQueueLength}\\n`, 'u'));
   assert.match(text, new RegExp(`ALIVE_KEY = '${BRIDGE_ALIVE_KEY}'`, 'u'));
 });
 
-test('an entry is answered once, by whoever acknowledges it, and not when it is late', async () => {
+test('an entry is answered once, by the merger that acknowledges it, and never after its deadline', async () => {
   const id = String(await request());
   const late = { master: 'm1', entryId: id, ttlMs: 5000, keepMs: 5000, text: 'x' };
   assert.equal(await storeReply(late), false, 'not delivered yet');
@@ -217,7 +217,7 @@ test('replies that are ready together take one call, and a broken stream fails n
   await admin.del(bridgeRequestKey('broken'));
 });
 
-test('names of dead mergers are cleared away, the own name and names with work are not', async () => {
+test('dead mergers are removed from the group, but not the current merger or any with pending work', async () => {
   await request();
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'dead-busy', 'STREAMS', OWN, '>');
   for (const name of ['dead', 'me']) await merger.xgroup('CREATECONSUMER', OWN, BRIDGE_GROUP, name);
@@ -231,7 +231,7 @@ test('names of dead mergers are cleared away, the own name and names with work a
   );
 });
 
-test('what stands under the key of a reply is replaced by the reply', async () => {
+test("a reply replaces anything that is already stored under the reply's key", async () => {
   const id = String(await request());
   await admin.xadd(bridgeReplyKey('m1', id), '*', 'made', 'up');
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
@@ -240,7 +240,7 @@ test('what stands under the key of a reply is replaced by the reply', async () =
   assert.deepEqual(await admin.lrange(bridgeReplyKey('m1', id), 0, -1), ['true']);
 });
 
-test('a consumer is removed only with nothing pending, and not while it is young', async () => {
+test('a consumer is removed only if it has nothing pending and has been idle long enough', async () => {
   await request();
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'busy', 'STREAMS', OWN, '>');
   await merger.xgroup('CREATECONSUMER', OWN, BRIDGE_GROUP, 'idle');
@@ -251,7 +251,7 @@ test('a consumer is removed only with nothing pending, and not while it is young
   assert.equal(await forgetConsumer(merger, 'm1', 'idle', 0), true);
 });
 
-test('a removed master is read until its stream is empty, and then forgotten; without the estate none is', async () => {
+test('a deleted master is read until its stream is empty and then forgotten, unless the estate is unreadable', async () => {
   const streams = createStreams(() => assert.fail(), 0);
   const known = () => admin.hkeys(BRIDGE_MASTERS_KEY);
   await streams.update(merger, ['m1', 'm8', 'm9']);
@@ -273,7 +273,7 @@ test('a removed master is read until its stream is empty, and then forgotten; wi
   assert.deepEqual([streams.masters, await known()], [['m1'], ['m1']]);
 });
 
-test("with a master's password and no token its stream can be filled, up to the longest queue, and its replies popped", async () => {
+test("a master's password alone is enough to fill its stream up to the limit and to pop its replies", async () => {
   const id = String(await request());
   await merger.xreadgroup('GROUP', BRIDGE_GROUP, 'c', 'STREAMS', OWN, '>');
   await storeReply({
@@ -289,7 +289,7 @@ test("with a master's password and no token its stream can be filled, up to the 
   assert.equal(added.filter(({ status }) => status === 'fulfilled').length, 3);
 });
 
-test("with the mergers' password the tokens of masters are read, and replies forged that they take", async () => {
+test("the mergers' password is enough to read masters' tokens and to forge replies", async () => {
   await admin.del(OWN);
   await merger.xgroup('CREATE', OWN, BRIDGE_GROUP, '0', 'MKSTREAM');
   const { host, port } = server;

@@ -116,7 +116,7 @@ function unsigned(token: string): string {
   return `${header}.${token.split('.')[1]}.`;
 }
 
-/** The same signature under another subject. */
+/** Changes a token's subject but keeps its signature. */
 function changed(token: string): string {
   const [header, body = '', signature] = token.split('.');
   const claims = JSON.parse(Buffer.from(body, 'base64url').toString()) as object;
@@ -131,7 +131,7 @@ for (const [what, payload, code] of bad) {
   });
 }
 
-test('bytes that are no UTF-8, and an entry without the field of a request: bad_request', async () => {
+test('invalid UTF-8, or an entry without the request field, gets bad_request', async () => {
   const broken = Buffer.from(requestText().replace('web-1', 'web-\u00e9'), 'latin1');
   for (const fields of [
     ['data', broken],
@@ -146,7 +146,7 @@ test('bytes that are no UTF-8, and an entry without the field of a request: bad_
   await assertNothingLeft();
 });
 
-test('what is forbidden or unauthorized is on record, with who asked for what', async () => {
+test('forbidden and unauthorized requests are audited, with who asked for what', async () => {
   await replyTo(requestText({ pillarenv: 'minion_id:db-1;master:salt-1' }));
   const records = await world.records();
   const denials = records.filter(
@@ -171,7 +171,7 @@ test('what is forbidden or unauthorized is on record, with who asked for what', 
   );
 });
 
-test('a flood of refusals is counted, and does not flood the records', async () => {
+test('a flood of refusals is counted without flooding the audit log', async () => {
   const before = (await world.records()).length;
   const floods = Array.from({ length: 200 }, () => replyTo(requestText({ pillarenv: 'task:flood' })));
   for (const code of await Promise.all(floods)) assert.equal(code, 'forbidden');
@@ -189,7 +189,7 @@ test('a late request is dropped without a reply', async () => {
   assert.equal(await world.admin.exists(bridgeReplyKey('salt-late', id)), 0);
 });
 
-test('a replayed request gets what a new one gets', async () => {
+test('a replayed request gets the same reply as a new one', async () => {
   const replayed = requestText();
   assert.deepEqual(await replyTo(replayed), { role: 'none' });
   await world.addPillar(minionTarget('web-1', 'salt-1'), 'role', 'web');
@@ -201,7 +201,7 @@ test('a replayed request gets what a new one gets', async () => {
   assert.deepEqual(await replyTo(replayed), { role: 'web' });
 });
 
-test('a master that was removed: unknown_master', async () => {
+test('a deleted master gets unknown_master', async () => {
   const gone = await world.addMaster('salt-gone');
   await waitFor(
     'its stream to be read',
@@ -211,11 +211,11 @@ test('a master that was removed: unknown_master', async () => {
   assert.equal(outcomeOf(await gone.client.ask({ minionId: 'x', pillarenv: 'auto' })), 'unknown_master');
 });
 
-test('a plain environment the master is given works, and one the estate knows nothing of is empty', async () => {
+test("a plain environment that the master may read is empty if the estate doesn't have it", async () => {
   assert.deepEqual(outcomeOf(await ask('prod')), {});
 });
 
-test('a reply is canonical and of the schema', async () => {
+test('a reply is canonical and matches the schema', async () => {
   const id = await master.client.sendRaw(encodeText(zBridgeRequest, JSON.parse(requestText())));
   const reply = await waitFor('the reply', () => world.admin.lpop(bridgeReplyKey('salt-1', id)));
   assert.match(reply, /^\{"clock":\d+,"id":"[\d-]+","ok":true,"pillar":\{"role":"web"\},"v":1\}$/u);
@@ -242,7 +242,7 @@ test('MONITOR shows the token and the values of a plain master, and neither of a
   assert.deepEqual(seenOf(await watch(master.sealed)), []);
 });
 
-// It replaces the merger, so it stands last.
+// This test replaces the merger, so it must run last.
 test('with BRIDGE_REQUIRE_SEALED, only a sealed master gets its pillar', async () => {
   await merger[Symbol.asyncDispose]();
   await world.startMerger({ BRIDGE_REQUIRE_SEALED: 'true' });

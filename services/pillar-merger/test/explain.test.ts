@@ -50,7 +50,7 @@ const explain = (pillarenv: string, minion_id = 'web-1', id = 'salt-1') =>
   operator.request(mergerExplain, { master: id, minion_id, pillarenv }, call());
 const ask = async (minionId: string) => outcomeOf(await master.client.ask({ minionId, pillarenv: 'auto' }));
 
-test('values are left out when they are not wanted, secret or not', async () => {
+test('omit_values leaves out both secret and plain values', async () => {
   const request = { master: 'salt-1', minion_id: 'web-1', pillarenv: 'auto' };
   const { keys } = await operator.request(mergerExplain, { ...request, omit_values: true }, call());
   assert.deepEqual(
@@ -63,7 +63,7 @@ test('values are left out when they are not wanted, secret or not', async () => 
   );
 });
 
-test('each key tells the scope that won and those it overrode, and no secret', async () => {
+test('each key shows the winning scope and the overridden ones, but no secrets', async () => {
   const { keys, pillarenv, clock } = await explain('auto');
   assert.equal(pillarenv, 'base,collection:web;user:ann');
   assert.ok(clock > 0);
@@ -103,7 +103,7 @@ const change = (op: 'set' | 'delete', target: ResolvedTarget, name: string, is_s
   const { tgtType: tgt_type, tgtId: tgt_id, pillarenv } = target;
   return { op, tgt_type, tgt_id, pillarenv, name, is_secret };
 };
-/** name, value, `pillarenv#change` of the winner and of what it overrode. */
+/** Summarizes each key as its name, its value, and `pillarenv#change` for the winner and each overridden pillar. */
 const told = ({ keys }: Explanation) =>
   keys.map(({ name, value, winner, overrode }) => {
     const from = (origin: Origin) => {
@@ -112,7 +112,7 @@ const told = ({ keys }: Explanation) =>
     return [name, toPlain(value), from(winner), overrode.map(from)];
   });
 
-test('changes that are not saved are merged as if they were, without their values', async () => {
+test('unsaved changes are merged as if they were saved, without their values', async () => {
   const web = collectionTarget('web', 'ann');
   const changes = [
     change('set', collectionTarget('eu', 'ann'), 'n'),
@@ -138,7 +138,7 @@ test('changes that are not saved are merged as if they were, without their value
   assert.deepEqual(toPlain(stored?.value ?? null), 'web', 'nothing was saved, nor is it remembered');
 });
 
-test('memberships are supposed with all they bring and take, entitlement included', async () => {
+test('hypothetical memberships add and remove both pillars and entitlements', async () => {
   assert.deepEqual(told(await preview({ collections: [] })), [
     ['n', 1, 'minion_id:web-1', []],
     ['password', SECRET_MASK, 'base', []],
@@ -157,7 +157,7 @@ test('memberships are supposed with all they bring and take, entitlement include
   await assert.rejects(preview({ collections: [] }, 'auto', 'new-1'), { code: 'unknown_minion' });
 });
 
-test('scopes as they once were are merged instead of what they hold now, and no other is read', async () => {
+test('past scopes replace the current ones, and no other scope is read', async () => {
   const pillar = (pid: string, name: string, { tgtType, tgtId }: ResolvedTarget, is_secret = false) => {
     return { pid, name, tgt_type: tgtType, tgt_id: tgtId, is_secret };
   };
@@ -183,7 +183,7 @@ test('scopes as they once were are merged instead of what they hold now, and no 
   await assert.rejects(preview({ past, collections: ['nowhere'] }), { code: 'bad_request' });
 });
 
-test("a task's pillars, secrets opened, go to its minions alone, and end with it", async () => {
+test("a task's pillars, including its secrets, reach only its minions and end with the task", async () => {
   const template = { id: 'deploy', name: 'Deploy', schema: true };
   const target = { tgtType: 'task', tgtId: 'k1', pillarenv: 'task:k1' } as const;
   const minions = [{ master: 'salt-1', id: 'web-1' }];
@@ -205,7 +205,7 @@ test("a task's pillars, secrets opened, go to its minions alone, and end with it
   assert.equal(await got('web-1'), 'forbidden', 'at once, on the first merge after the write');
 });
 
-test('explain works while the KMS is away', async () => {
+test('explain works while the KMS is down', async () => {
   await world.kms.kill('SIGSTOP');
   try {
     assert.equal((await explain('auto')).keys.length, 3);
@@ -214,7 +214,7 @@ test('explain works while the KMS is away', async () => {
   }
 });
 
-test('a first request registers its minion with the owner of the estate', async () => {
+test("a minion's first request registers it through pillar-api", async () => {
   assert.equal(await ask('new-1'), 'unavailable', 'nobody there to register it');
   const asked: string[] = [];
   const api = await world.bus.as('pillar-api');
@@ -235,7 +235,7 @@ test('a first request registers its minion with the owner of the estate', async 
   assert.deepEqual(asked, ['new-1', 'bad-1', 'lost-1']);
 });
 
-test('a minion that is only looked at is answered for like a new one, and not registered', async () => {
+test("with register: false, an unknown minion gets a new minion's pillar without being registered", async () => {
   const looked = { minionId: 'typo-1', pillarenv: 'auto', register: false };
   const asked: unknown[] = [];
   const api = await world.bus.as('pillar-api');
@@ -252,14 +252,14 @@ test('a minion that is only looked at is answered for like a new one, and not re
     ['typo-1', false],
     ['typo-1', false],
   ]);
-  // One that the estate has is answered from there.
+  // A registered minion gets its real pillar.
   const known = outcomeOf(await master.client.ask({ ...looked, minionId: 'web-1' }));
   assert.deepEqual(known, { ...pillar, n: 1 });
   assert.equal(asked.length, 2);
   assert.equal(await world.store.getMinion('salt-1', 'typo-1'), undefined);
 });
 
-test('ready, and metrics that tell what masters got', async () => {
+test('the merger is ready, and its metrics count replies by result', async () => {
   const response = await waitFor('readiness', async () => {
     const one = await fetch(`${merger.url}/readyz`);
     return one.ok ? one : undefined;

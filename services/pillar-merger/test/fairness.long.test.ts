@@ -5,7 +5,7 @@ import { minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
 
 const CONCURRENCY = 8;
 
-test("requests of one master that hang leave room for another's, and readiness tells when there is none", async () => {
+test("one master's hung requests leave room for another's, and readiness fails when no room is left", async () => {
   await using world = await startWorld();
   const greedy = await world.addMaster('greedy');
   const modest = await world.addMaster('modest');
@@ -21,7 +21,7 @@ test("requests of one master that hang leave room for another's, and readiness t
   await waitFor('an answer', async () => (await askPlain()).ok);
   await waitFor('ready', isReady);
 
-  // Opening hangs: nobody answers, and nobody refuses.
+  // A frozen KMS neither responds nor refuses, so decryption hangs.
   await world.kms.kill('SIGSTOP');
   const flood = (client: typeof greedy.client) =>
     Array.from({ length: 4 * CONCURRENCY }, () =>

@@ -21,13 +21,13 @@ before(async () => {
   master = await world.addMaster('salt-1');
   await world.addMinion('salt-1', 'web-1');
   await world.addSecret(rootTarget, 'password', 'sesame');
-  // An owner then counts as dead after 6 s, which no stall reaches.
+  // An owner then counts as dead after six seconds, which is longer than any stall.
   merger = await world.startMerger({ MERGER_CLAIM_IDLE_MS: '3000' });
   await waitFor('an answer', works);
 });
 after(() => world[Symbol.asyncDispose]());
 
-/** The whole pillar, or the code of an error. */
+/** Returns the whole pillar or an error code. */
 async function outcome(ttlMs = 2000): Promise<unknown> {
   const reply = await master.client.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs });
   return outcomeOf(reply);
@@ -39,7 +39,7 @@ async function works(): Promise<boolean> {
   );
 }
 
-/** Error codes until the condition holds; a partial pillar is never among them. */
+/** Asks until the given error code arrives, and checks that no reply is a partial pillar. */
 async function untilCode(code: string): Promise<void> {
   await waitFor(code, async () => {
     const got = await outcome();
@@ -58,17 +58,17 @@ async function readiness(): Promise<{
   return (await (await fetch(`${merger.url}/readyz`)).json()) as never;
 }
 
-test('the KMS goes away: kms_unavailable, and works again when it is back', async () => {
+test('requests get kms_unavailable while the KMS is down, and succeed once it is back', async () => {
   await world.kms.kill('SIGKILL');
   await untilCode('kms_unavailable');
   await world.kms.restart();
   await waitFor('an answer', works);
 });
 
-test('the KMS hangs: an error within the time of the request', async () => {
+test('a request gets an error before its deadline if the KMS hangs', async () => {
   await world.kms.kill('SIGSTOP');
   try {
-    // The merger keeps only milliseconds for this reply, and Redis drops one that comes later.
+    // The merger reserves only milliseconds for this reply, and Redis drops it if it is late.
     await waitFor('the error', async () => (await outcome(600)) === 'kms_unavailable');
   } finally {
     await world.kms.kill('SIGCONT');
@@ -76,14 +76,14 @@ test('the KMS hangs: an error within the time of the request', async () => {
   await waitFor('an answer', works);
 });
 
-test('Redis is restarted and has lost everything: works again', async () => {
+test('the merger recovers after Redis restarts empty', async () => {
   await world.redis.restart();
   await waitFor('the alive key', async () => (await world.admin.exists(BRIDGE_ALIVE_KEY)) === 1);
   await world.admit('salt-1');
   await waitFor('an answer', works);
 });
 
-test('Redis is restarted while the store is away: unavailable, not silence', async () => {
+test('requests get unavailable rather than silence if Redis restarts while the store is down', async () => {
   const away = `${world.storePath}.away`;
   await rename(world.storePath, away);
   await untilCode('unavailable');
@@ -95,7 +95,7 @@ test('Redis is restarted while the store is away: unavailable, not silence', asy
   await waitFor('an answer', works);
 });
 
-test('a NATS or a Redis that hangs behind an open connection ends readiness, which names it', async () => {
+test('readiness fails and names the cause if NATS or Redis hangs with its connection open', async () => {
   for (const [name, server] of [
     ['nats', world.bus.nats],
     ['bridge', world.redis],
@@ -130,13 +130,13 @@ test('a merger may start before its Redis', async () => {
   assert.doesNotMatch(await readFile(early.logFile, 'utf8'), /a job failed/u);
 });
 
-test('the functions and the groups are gone: works again', async () => {
+test('the merger recovers after the functions and groups are deleted', async () => {
   await world.admin.call('FUNCTION', 'FLUSH');
   await world.admin.del(bridgeRequestKey('salt-1'));
   await waitFor('an answer', works);
 });
 
-test('a Redis that would write secrets to a disk is refused, whatever the setting, until it is right again', async () => {
+test('the merger refuses a Redis with any unsafe setting until it is corrected', async () => {
   const wrong = [
     ['save', '3600 1', ''],
     ['appendonly', 'yes', 'no'],
@@ -160,7 +160,7 @@ test('a Redis that would write secrets to a disk is refused, whatever the settin
   await waitFor('an answer', works);
 });
 
-test('the store goes away: unavailable, and works again when it is back', async () => {
+test('requests get unavailable while the store is down, and succeed once it is back', async () => {
   const away = `${world.storePath}.away`;
   await rename(world.storePath, away);
   await untilCode('unavailable');
@@ -169,7 +169,7 @@ test('the store goes away: unavailable, and works again when it is back', async 
   await waitFor('an answer', works);
 });
 
-test('the bus goes away: no secret is opened, no refusal is given off the record', async () => {
+test('while the bus is down, no secret is decrypted and no denial goes unaudited', async () => {
   await world.bus.nats.kill('SIGKILL');
   await untilCode('kms_unavailable');
   const refused = await master.client.ask({ minionId: 'web-1', pillarenv: 'staging' });
@@ -178,11 +178,11 @@ test('the bus goes away: no secret is opened, no refusal is given off the record
   await waitFor('an answer', works);
 });
 
-test('poison: the third delivery is answered internal once its last owner is dead; a second one is answered', async () => {
+test('a third delivery gets internal once the last owner is dead, but a second delivery is answered', async () => {
   await world.addMaster('salt-2');
   const key = bridgeRequestKey('salt-2');
   await waitFor('its stream', async () => (await world.admin.exists(key)) === 1);
-  // Frozen, the merger reads nothing while two others take the entries and die.
+  // The frozen merger reads nothing while two others take the entries and die.
   await merger.kill('SIGSTOP');
   const text = JSON.stringify({
     v: 1,
@@ -193,13 +193,13 @@ test('poison: the third delivery is answered internal once its last owner is dea
     token: 'x',
     ttl_ms: 10_000,
   });
-  // The frozen merger's own read gets what is added while it waits; after that it reads no more.
+  // The frozen merger's blocked read still receives the next entry, but nothing after that.
   await waitFor('its read to end', async () => {
     await world.admin.xadd(key, '*', 'data', 'x');
     const got = await world.admin.xreadgroup('GROUP', BRIDGE_GROUP, 'first', 'COUNT', 1, 'STREAMS', key, '>');
     return got !== null;
   });
-  // An entry's time begins with its id, so these two do not expire during the test.
+  // An entry's ttl counts from its id, so these two don't expire during the test.
   const aheadMs = Date.now() + 30_000;
   const twice = String(await world.admin.xadd(key, `${aheadMs}-0`, 'data', text));
   const once = String(await world.admin.xadd(key, `${aheadMs}-1`, 'data', text));
@@ -217,7 +217,7 @@ test('poison: the third delivery is answered internal once its last owner is dea
     return await world.admin.exists(bridgeReplyKey('salt-2', once));
   });
   assert.equal(await codeOf(once), 'unauthorized');
-  // Its owner shows itself: it may only stand still, so nobody gives its entry up.
+  // The owner is still active and may just be stalled, so its entry is not abandoned.
   const seenMs = Date.now();
   await waitFor('the entry to be long overdue', async () => {
     await showOwner();
@@ -229,7 +229,7 @@ test('poison: the third delivery is answered internal once its last owner is dea
   await waitFor('nothing to be left', async () => (await world.admin.xlen(key)) === 0);
 });
 
-test('asked to stop, a merger answers what it has taken, leaves no consumer, and masters learn that none lives', async () => {
+test('a stopping merger answers its requests and removes its consumer, and masters learn that no merger is left', async () => {
   await world.kms.kill('SIGSTOP');
   const taken = outcome(LIMITS.bridgeTtlMaxMs);
   const key = bridgeRequestKey('salt-1');

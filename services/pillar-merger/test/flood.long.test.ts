@@ -6,7 +6,7 @@ import { Redis } from 'ioredis';
 import { waitFor } from '../../../test/support/wait-for.ts';
 import { outcomeOf, rootTarget, startWorld, type TestMaster, type World } from './support.ts';
 
-/** What a master's Redis password alone can do, past the bridge's function. */
+/** These tests bypass the bridge's function, using only a master's Redis password. */
 const HOSTILE = 'salt-hostile';
 const KEY = bridgeRequestKey(HOSTILE);
 let world: World;
@@ -32,7 +32,7 @@ async function assertGoodIsServed(): Promise<void> {
   });
 }
 
-/** A connection as the hostile master. */
+/** Connects as the hostile master. */
 function connectHostile(): Redis {
   const { host, port } = world.redis;
   const redis = new Redis({
@@ -67,7 +67,7 @@ async function metric(name: string, kind: string): Promise<number> {
 
 const isEmpty = async () => (await world.admin.xlen(KEY)) === 0;
 
-test('one argument is no longer than the longest reply needs, one command no longer than all buffers', async () => {
+test('Redis limits an argument to the size of the largest reply, and a command to the size of all buffers', async () => {
   const tooLong = Buffer.alloc(LIMITS.redisBulkBytes + 1);
   await assert.rejects(asHostile((redis) => redis.xadd(KEY, '*', 'data', tooLong)));
   const whole = Buffer.alloc(LIMITS.redisBulkBytes);
@@ -77,7 +77,7 @@ test('one argument is no longer than the longest reply needs, one command no lon
   assert.ok(await isEmpty());
 });
 
-test('huge entries that pass are read a few at a time, refused, and not kept', async () => {
+test('huge entries that Redis accepts are read a few at a time, refused and discarded', async () => {
   const huge = Buffer.alloc(LIMITS.bridgeReplyBytes);
   await asHostile(async (redis) => {
     for (let i = 0; i < 6; i++) await redis.xadd(KEY, '*', 'data', huge);
@@ -86,7 +86,7 @@ test('huge entries that pass are read a few at a time, refused, and not kept', a
   await assertGoodIsServed();
 });
 
-test('a flood is cut to the limit, counted, and on record once', async () => {
+test('a flood is trimmed to the limit, counted, and audited once', async () => {
   await merger.kill('SIGSTOP');
   const flood = LIMITS.bridgeQueueLength + 3000;
   await asHostile(async (redis) => {
@@ -113,7 +113,7 @@ async function floodRecords() {
 }
 
 for (const id of ['18446744073709551615-18446744073709551615', '18446744073709551615-5', '9999999999999-0']) {
-  test(`a stream is made anew after an entry ${id}`, async () => {
+  test(`a stream is recreated after an entry ${id}`, async () => {
     await asHostile((redis) => redis.xadd(KEY, id, 'data', 'x'));
     await waitFor('a new entry to be of this time', async () => {
       const next = await asHostile((redis) => redis.xadd(KEY, '*', 'data', 'x')).catch(() => undefined);
@@ -124,7 +124,7 @@ for (const id of ['18446744073709551615-18446744073709551615', '1844674407370955
   });
 }
 
-test('a key of another type at the name of a stream is removed, and the others are read on', async () => {
+test("a key of the wrong type under a stream's name is removed, and the other streams are still read", async () => {
   await world.admin.pipeline().del(KEY).set(KEY, 'x').exec();
   await waitFor('a stream', async () => (await world.admin.type(KEY)) === 'stream');
   const groups = (await world.admin.xinfo('GROUPS', KEY)) as unknown[][];

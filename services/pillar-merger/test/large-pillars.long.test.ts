@@ -55,7 +55,7 @@ const compile = (ids: readonly string[]) =>
     call(60_000),
   );
 
-test('an answer holds as many minions as fit, and asking again for the rest comes to an end', async () => {
+test('a response holds as many minions as fit, and further requests return the rest', async () => {
   const found = new Map<string, number | string>();
   for (let rest: readonly string[] = MINIONS; rest.length > 0; ) {
     const { items } = await compile(rest);
@@ -72,14 +72,14 @@ test('an answer holds as many minions as fit, and asking again for the rest come
   );
 });
 
-test('a minion that fits no answer has an error that lasts and says how large it is', async () => {
+test('a minion that is too large for any response gets a permanent error with its size', async () => {
   const [item] = (await compile(['web-7'])).items;
   assert.ok(item?.ok === false);
   assert.equal(new ColonnadeError(item.error.code as 'too_large', '').retryable, false);
   assert.match(item.error.message, /^its 30016 pillars are \d{7} bytes, over the 3670016 that are compiled/u);
 });
 
-test('masters are answered while much is compiled', async () => {
+test('masters are answered during heavy compilation', async () => {
   let over = false;
   const storm = Promise.allSettled(Array.from({ length: 12 }, () => compile(MINIONS))).finally(() => {
     over = true;
@@ -95,7 +95,7 @@ test('masters are answered while much is compiled', async () => {
   assert.ok(answers > 1);
 });
 
-test('an explanation that fits no message is refused before it is made', async () => {
+test('an explanation that is too large for a message is refused before it is built', async () => {
   const asked = { master: 'salt-1', minion_id: 'web-0', pillarenv: 'base' };
   for (const omit_values of [false, true]) {
     await assert.rejects(operator.request(mergerExplain, { ...asked, omit_values }, call()), {
@@ -119,7 +119,7 @@ test('256 large merges at once stay within the byte budget, and their wait count
     return { reserved: read('reserved_bytes'), backlog: read('backlog_seconds') };
   };
 
-  // Without crypto-kms no merge ends, so all that are admitted hold their memory at once.
+  // No merge can finish without crypto-kms, so all admitted merges hold their memory at once.
   await world.kms.kill('SIGSTOP');
   const answers = Promise.all(Array.from({ length: 256 }, askOnce));
   const { reserved } = await waitFor('a backlog', async () => {
@@ -131,7 +131,7 @@ test('256 large merges at once stay within the byte budget, and their wait count
   await waitFor('the budget to be free', async () => (await readGauges()).reserved === 0);
 });
 
-test('what all of that took of memory is not kept', async () => {
+test('the memory is released afterward', async () => {
   const rss = async () => {
     const status = await readFile(`/proc/${merger.pid}/status`, 'utf8');
     return Number(/VmRSS:\s+(\d+) kB/u.exec(status)?.[1]) / 1024;

@@ -32,7 +32,7 @@ for (const [minion, secrets] of [
   ['plain-1', '0'],
   ['secret-1', '1'],
 ] as const) {
-  test(`a merge with ${secrets} secrets is on record before its reply`, async () => {
+  test(`a merge with ${secrets} secrets is audited before its reply`, async () => {
     const before = (await recordsOf(minion)).length;
     assert.ok((await ask(minion)).ok);
     const records = await recordsOf(minion);
@@ -46,7 +46,7 @@ for (const [minion, secrets] of [
   });
 }
 
-test('a wave of merges is on record, each one, in fewer messages', async () => {
+test('concurrent merges each get an audit record, in fewer messages', async () => {
   const before = (await recordsOf('plain-1')).length;
   const messagesBefore = await messages();
   const replies = await Promise.all(Array.from({ length: 300 }, () => ask('plain-1')));
@@ -56,7 +56,7 @@ test('a wave of merges is on record, each one, in fewer messages', async () => {
   assert.ok(sent < 250, `${sent} messages for 300 merges`);
 });
 
-test('a wave of merges with secrets has one record for each, in fewer messages', async () => {
+test('concurrent merges with secrets each get an audit record, in fewer messages', async () => {
   const all = async () => (await world.records()).filter((r) => r.objectRef?.name === 'secret-1').length;
   const [before, messagesBefore] = [await all(), await messages()];
   const replies = await Promise.all(Array.from({ length: 100 }, () => ask('secret-1')));
@@ -90,9 +90,9 @@ test('the record of a slow merge or refusal says when its request was received',
   }
 });
 
-test('a merge that fails is on record too, with its code', async () => {
+test('a failed merge is audited too, with its code', async () => {
   await world.kms.kill('SIGKILL');
-  // NATS may still route to the dead one. The error then comes at the deadline, and may be dropped as late.
+  // NATS may still route to the dead KMS. The error then comes at the deadline, and may be dropped as late.
   const reply = await waitFor('a reply', () => ask('secret-1'));
   assert.equal(outcomeOf(reply), 'kms_unavailable');
   await waitFor('its record', async () =>
@@ -103,7 +103,7 @@ test('a merge that fails is on record too, with its code', async () => {
   assert.ok((await ask('plain-1')).ok);
 });
 
-test('without the audit stream no merge is answered, and it is again with it', async () => {
+test('no merge is answered until the audit stream is back', async () => {
   await world.bus.nats.kill('SIGKILL');
   await waitFor('unavailable', async () => outcomeOf(await ask('plain-1')) === 'unavailable');
   await world.bus.nats.restart();

@@ -50,10 +50,10 @@ async function startSentinel(): Promise<ChildProcess> {
   return child;
 }
 
-test('a merger finds its Redis through Sentinels, one of which is away, and follows it to another', () =>
+test('a merger finds Redis through Sentinels while one is down, and follows a failover', () =>
   followToAnother('SIGKILL'));
 
-test('a merger leaves a Redis that hangs when the Sentinels name another', () => followToAnother('SIGSTOP'));
+test('a merger abandons a hung Redis when the Sentinels promote another', () => followToAnother('SIGSTOP'));
 
 async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
   const master = await world.addMaster('salt-1');
@@ -86,12 +86,12 @@ async function followToAnother(signal: 'SIGKILL' | 'SIGSTOP'): Promise<void> {
     assert.deepEqual(outcomeOf(next), { role: 'any' });
   } finally {
     admin.disconnect();
-    // One that hangs answers no client that says goodbye.
+    // A frozen Redis would never respond to a client that is disconnecting.
     if (signal === 'SIGSTOP') await world.redis.kill('SIGCONT');
   }
 }
 
-/** The line of a user in an ACL file. */
+/** Returns a user's line for an ACL file. */
 async function aclOf(user: string): Promise<string> {
   const lines = (await world.admin.call('ACL', 'LIST')) as string[];
   const line = lines.find((one) => one.startsWith(`user ${user} `));

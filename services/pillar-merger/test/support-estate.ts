@@ -8,18 +8,18 @@ export const call = (budgetMs = 5000) => startCall(budgetMs);
 
 export type MasterFields = Omit<MasterRecord, 'tick'>;
 
-/** What pillar-api does to the estate, in short; each returns the tick, or the pid of what it made. */
+/** Shortcuts for pillar-api's writes. Each returns the tick, or the pid of the pillar that it created. */
 export type EstateWriter = {
   write(...mutations: readonly Mutation[]): Promise<number>;
   putMaster(master: MasterFields): Promise<number>;
   addMinion(master: string, id: string, collections?: readonly string[]): Promise<number>;
   addCollection(id: string, parentId?: string, owner?: string): Promise<number>;
   addPillar(target: ResolvedTarget, name: string, value: unknown): Promise<string>;
-  /** Sealed by crypto-kms. */
+  /** Adds a pillar that crypto-kms has encrypted. */
   addSecret(target: ResolvedTarget, name: string, value: unknown): Promise<string>;
 };
 
-/** @param api the bus as pillar-api sees it */
+/** @param api a bus connected as pillar-api */
 export function createEstateWriter(store: EstateStore, api: Bus): EstateWriter {
   const write = async (...mutations: readonly Mutation[]): Promise<number> => {
     const { clock } = await store.write({ mutations, events: [], by: 'test', atMs: Date.now() });

@@ -38,7 +38,7 @@ import { call, createEstateWriter, type EstateWriter, type MasterFields } from '
 
 export { call };
 
-/** `client` asks in plain text. */
+/** `client` sends plain requests. */
 export type TestMaster = {
   id: string;
   token: string;
@@ -48,7 +48,7 @@ export type TestMaster = {
   login: BridgeClientOptions;
 };
 
-/** Real servers, a real crypto-kms and the estate, which the test writes itself; mergers are started by the test. */
+/** Real servers, a real crypto-kms, and an estate that the test writes directly. The test starts its own mergers. */
 export type World = AsyncDisposable &
   EstateWriter & {
     bus: RealBus;
@@ -56,17 +56,17 @@ export type World = AsyncDisposable &
     kms: ServiceProcess;
     store: EstateStore;
     storePath: string;
-    /** As the administrator of Redis. */
+    /** A connection as Redis's administrator. */
     admin: Redis;
     startMerger(env?: Readonly<Record<string, string>>): Promise<ServiceProcess>;
-    /** A master with a token of the KMS and a user of Redis. */
+    /** Adds a master with a KMS token and a Redis user. */
     addMaster(
       id: string,
       more?: Partial<Pick<MasterRecord, 'envs' | 'onUnknownMinion'>>,
     ): Promise<TestMaster>;
     /** The password of every master's Redis user. */
     masterPassword: string;
-    /** The Redis user of a master is gone after a restart. */
+    /** Recreates a master's Redis user, which a restart removes. */
     admit(master: string): Promise<void>;
     records(): Promise<readonly AuditEvent[]>;
   };
@@ -205,7 +205,7 @@ async function startKms(dir: string, bus: RealBus, adminToken: string): Promise<
   });
 }
 
-/** A grant as pillar-api makes one while it has the admin's token in hand. */
+/** Signs a grant as pillar-api does while it holds the admin's token. */
 async function signGrant(apiToken: string, act: GrantAct, res: string): Promise<string> {
   const iat = Math.floor(Date.now() / 1000);
   return new SignJWT({
@@ -221,7 +221,7 @@ async function signGrant(apiToken: string, act: GrantAct, res: string): Promise<
     .sign(deriveGrantKey(apiToken));
 }
 
-/** What is on record now. */
+/** Returns the audit records stored so far. */
 async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
   const witness = await bus.witness();
   const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
@@ -236,12 +236,14 @@ async function readRecords(bus: RealBus): Promise<readonly AuditEvent[]> {
   return records;
 }
 
-/** The pillar of a good reply as ordinary data, or the code of a bad one. */
+/** Returns a successful reply's pillar as plain data, or a failed reply's code. */
 export function outcomeOf(reply: BridgeReply): unknown {
   return reply.ok ? toPlain(reply.pillar) : reply.error.code;
 }
 
-/** A merger reads the keys of tokens at its first request, and does not wait long for them. So this may ask again. */
+/**
+ * Retries if necessary, because a merger fetches the token keys on its first request and doesn't wait long for them.
+ */
 export function firstReply<Reply extends Parameters<typeof outcomeOf>[0]>(
   ask: () => Promise<Reply>,
 ): Promise<Reply> {

@@ -53,7 +53,7 @@ for (const [what, host, ca] of refused) {
   });
 }
 
-test('over TLS, with the CA it was given, a merger answers, and tells health when the certificate ends', async () => {
+test('a merger answers over TLS with the configured CA, and tells health when the certificate expires', async () => {
   const merger = await world.startMerger({
     REDIS_URL: `rediss://localhost:${port}`,
     REDIS_CA_FILE: at('ca.crt'),
@@ -72,14 +72,14 @@ test('over TLS, with the CA it was given, a merger answers, and tells health whe
   );
 });
 
-test('a new certificate of a new authority is taken without a restart', async () => {
+test('a certificate from a new CA is accepted without a restart', async () => {
   await copyFile(at('ca.crt'), at('trusted.crt'));
   const merger = await world.startMerger({
     REDIS_URL: `rediss://localhost:${port}`,
     REDIS_CA_FILE: at('trusted.crt'),
   });
   await waitFor('ready', async () => (await fetch(`${merger.url}/readyz`)).ok);
-  // A file that is being replaced does not end the client.
+  // The client survives while the CA file is being replaced.
   await rm(at('trusted.crt'));
   await world.admin.call('CLIENT', 'KILL', 'USER', 'pillar-merger');
   await waitFor('ready again', async () => (await fetch(`${merger.url}/readyz`)).ok);

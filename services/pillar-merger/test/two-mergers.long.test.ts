@@ -8,12 +8,12 @@ import { minionTarget, outcomeOf, rootTarget, startWorld } from './support.ts';
 
 const REQUESTS = 2000;
 const MINIONS = 20;
-/** Requests in the air at once. */
+/** The number of concurrent requests. */
 const WIDTH = 100;
-/** The longest that a merger accepts, so that a stall is not taken for its death. */
+/** The maximum that a merger allows, so that a stall is not mistaken for a crash. */
 const CLAIM_IDLE_MS = 3000;
 
-test('two mergers, one killed in the middle: every request gets one correct reply, or an error past its time', async () => {
+test('when one of two mergers is killed, every request gets one correct reply or times out', async () => {
   await using world = await startWorld();
   const master = await world.addMaster('salt-1');
   await world.addPillar(rootTarget, 'role', 'any');
@@ -24,7 +24,7 @@ test('two mergers, one killed in the middle: every request gets one correct repl
   }
   const env = { MERGER_CLAIM_IDLE_MS: String(CLAIM_IDLE_MS), MERGER_CONCURRENCY: '64' };
   const mergers = [await world.startMerger(env), await world.startMerger(env)];
-  // A merger reads the keys of tokens at its first request, and does not wait long for them.
+  // A merger fetches the token keys on its first request, and doesn't wait long for them.
   for (const { url } of mergers) {
     await waitFor('a first answer of each', async () => {
       await master.client.ask({ minionId: 'web-0', pillarenv: 'auto' });
@@ -32,7 +32,7 @@ test('two mergers, one killed in the middle: every request gets one correct repl
     });
   }
 
-  // A slow answer is not a dead merger: nobody takes it over, however long it takes.
+  // A slow request is never taken over while its merger is alive.
   await world.kms.kill('SIGSTOP');
   const slow = master.client.ask({ minionId: 'web-1', pillarenv: 'auto' });
   await delay(1.5 * CLAIM_IDLE_MS);
@@ -45,7 +45,7 @@ test('two mergers, one killed in the middle: every request gets one correct repl
   let sent = 0;
   const askOne = async (n: number): Promise<void> => {
     const me = `web-${n % MINIONS}`;
-    // Both forms, so that a merger also takes over sealed requests.
+    // Use both forms, so that sealed requests are taken over too.
     const reply = await (n % 2 === 0 ? master.client : master.sealed)
       .ask({ minionId: me, pillarenv: 'auto' })
       .catch((e) => void console.log(String(e)));
@@ -59,7 +59,7 @@ test('two mergers, one killed in the middle: every request gets one correct repl
     counts[reply.ok ? 'ok' : 'error'] += 1;
   };
   const key = bridgeRequestKey('salt-1');
-  // Without the KMS no request ends, and one merger has no room for all of them.
+  // No request can finish without the KMS, and one merger cannot hold them all.
   const killWhileHolding = async (): Promise<void> => {
     await world.kms.kill('SIGSTOP');
     await waitFor('the mergers to hold all requests', async () => {
@@ -79,14 +79,14 @@ test('two mergers, one killed in the middle: every request gets one correct repl
   await Promise.all(Array.from({ length: WIDTH }, worker));
 
   assert.equal(counts.ok + counts.error + counts.none, REQUESTS);
-  // The time is long enough to take over what the dead one held.
+  // The ttl is long enough to take over the dead merger's requests.
   assert.deepEqual(counts, { ok: REQUESTS, error: 0, none: 0 });
   const log = await readFile(String(mergers[1]?.logFile), 'utf8');
   assert.match(log, /request taken over/u, 'the dead one held nothing');
   await waitFor('nothing to be left', async () => (await world.admin.xlen(key)) === 0);
   const [pending] = (await world.admin.xpending(key, BRIDGE_GROUP)) as [number];
   assert.equal(pending, 0);
-  // No reply was stored that nobody asked for: each was popped, or is about to expire unread.
+  // No stray replies remain in Redis.
   const leftovers = await world.admin.keys('colonnade:bridge:rep:*');
   assert.deepEqual(leftovers, []);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createBacklog } from './in-flight.ts';
 
-test('the oldest age of the last seconds counts, and is forgotten after that', () => {
+test('the backlog reports the longest wait of the last few seconds, then forgets it', () => {
   let nowMs = 0;
   const backlog = createBacklog(() => nowMs);
   assert.equal(backlog.oldestMs(), 0);

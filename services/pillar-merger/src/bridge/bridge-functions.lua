@@ -1,15 +1,15 @@
 #!lua name=colonnade_bridge
 
--- The bridge between Salt masters and pillar-merger. Functions and not EVAL, so that a master needs no right to run
--- Lua of its own: Redis checks the rights of the caller for every command called in here.
+-- The bridge between Salt masters and pillar-merger. It uses functions rather than EVAL, so that a master needs
+-- no permission to run its own Lua. Redis checks the caller's permissions for every command called here.
 
--- The most unanswered requests of one master, whatever the master itself says.
+-- The limit on one master's unanswered requests, whatever the master asks for.
 local MAX_QUEUE = 5000
 local ALIVE_KEY = 'colonnade:bridge:alive'
 
--- KEYS: request stream. ARGV: longest queue the master accepts, request. The alive key is named here and not a
--- parameter: a key of a function call must be writable for its caller, and a master may only read this one.
--- Returns the id of the new entry. No MAXLEN: it would discard requests that nobody has answered yet.
+-- KEYS: request stream. ARGV: longest queue the master accepts, request. The alive key is not a parameter,
+-- because a function's keys must be writable by its caller, and a master may only read this one.
+-- Returns the id of the new entry. MAXLEN is not used, because it would discard unanswered requests.
 local function request(keys, args)
   if redis.call('EXISTS', ALIVE_KEY) == 0 then
     return redis.error_reply('NO_MERGER no live merger')
@@ -24,7 +24,7 @@ end
 -- For mergers of the first release, during an upgrade. Later ones use replies.lua.
 -- KEYS: request stream, reply key. ARGV: group, entry id, ttl_ms, keep_ms, reply.
 -- Returns 1 when the reply was stored, 0 when it is late or the entry was answered already. Only the call that acknowledges
--- the entry answers it, so at most one reply is ever stored. An entry's time begins with its id, and ends by this clock.
+-- the entry answers it, so at most one reply is ever stored. An entry's ttl runs from its id, on Redis's clock.
 local function reply(keys, args)
   if redis.call('XACK', keys[1], args[1], args[2]) == 0 then
     return 0
@@ -32,7 +32,7 @@ local function reply(keys, args)
   redis.call('XDEL', keys[1], args[2])
   local time = redis.call('TIME')
   local now = tonumber(time[1]) * 1000 + math.floor(tonumber(time[2]) / 1000)
-  -- An id may lie in the future, when a master chose it or the clock was set back.
+  -- An id can be in the future if a master chose it or the clock was set back.
   local start = math.min(tonumber(string.match(args[2], '^(%d+)%-%d+$')), now)
   if now - start >= tonumber(args[3]) then
     return 0
@@ -44,11 +44,11 @@ local function reply(keys, args)
 end
 
 -- KEYS: request stream. ARGV: group, most entries, most bytes, how far an id may be ahead of the clock in ms.
--- A master may also write to its stream without the function above, since that runs with the master's rights. What it
--- can do wrong that way is put right here. Returns what was found and how many entries were dropped:
---   foreign_type: the key is no stream, and is made one. exhausted: ids are so far ahead that none can follow, or that
---   no time counts: made anew. too_large: over its memory: made anew. too_long: the oldest entries are dropped.
--- Nothing in here loads an entry: that is what a flood would want (XINFO STREAM does).
+-- The request function runs with the master's permissions, so a master can also write to its stream directly. This
+-- repairs any resulting damage, and returns the problem and the number of dropped entries. The stream is recreated for
+-- foreign_type (the key is not a stream), exhausted (its ids are too far in the future) and too_large (it uses too much
+-- memory). For too_long, the oldest entries are dropped.
+-- Avoid commands that load entries, such as XINFO STREAM, because the entries may be huge.
 local function guard(keys, args)
   local key, found, dropped = keys[1], 'none', 0
   local kind = redis.call('TYPE', key).ok
@@ -87,7 +87,7 @@ local function guard(keys, args)
 end
 
 -- KEYS: request stream. ARGV: group, consumer, least idle time in ms.
--- Removes a consumer that has nothing pending; one with pending entries would take them with it.
+-- Removes a consumer only if it has nothing pending, because its pending entries would be lost.
 local function forget(keys, args)
   if redis.call('EXISTS', keys[1]) == 0 then
     return 0

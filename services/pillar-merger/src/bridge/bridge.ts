@@ -14,10 +14,10 @@ import { createStreamFaultRecorder, createStreams } from './streams.ts';
 
 type BridgeOptions = Answering & {
   redis: RedisAddress;
-  /** Requests worked on at once. */
+  /** The maximum number of requests handled at once. */
   concurrency: number;
   claimIdleMs: number;
-  /** Requests that waited longer make this merger not ready. */
+  /** The merger reports that it is not ready while requests wait longer than this. */
   backlogMs: number;
   listMasters: () => Promise<readonly string[]>;
   openSeal: HandleDeps['openSeal'];
@@ -34,18 +34,21 @@ type BridgeOptions = Answering & {
 
 export type Bridge = AsyncDisposable & {
   session: Pick<Session, 'beat' | 'fault'>;
-  /** What the jobs that recover requests and streams work on. */
+  /** The options for the jobs that recover requests and repair streams. */
   recovery: RecoveryOptions;
   /** The longest recent wait in Redis plus the longest recent wait for memory, in milliseconds. */
   longestWaitMs(): number;
   reservedBytes(): number;
-  /** Stops reading, and answers the requests that were taken. */
+  /** Stops reading, and answers the requests that were already read. */
   drain(): Promise<void>;
-  /** Throws why it does not work, or that it is behind. */
+  /** Throws if the bridge is not working or has fallen behind. */
   check(): Promise<void>;
-  /** The estate's masters may be others now. */
+  /** Call this when the estate's masters may have changed. */
   refreshMasters(): Promise<void>;
-  /** Tells a master whose pillar to refresh. @throws ColonnadeError `redis_unavailable` */
+  /**
+   * Tells a master which minions to refresh.
+   * @throws ColonnadeError `redis_unavailable`
+   */
   addRefresh(refresh: Refresh): Promise<string>;
 };
 
@@ -95,7 +98,7 @@ export function createBridge(options: BridgeOptions): Bridge {
       if (waitedMs > options.backlogMs) throw new Error(`requests waited up to ${Math.round(waitedMs)} ms`);
       const fullMs = inFlight.fullMs();
       if (fullMs > options.backlogMs) throw new Error(`no room for a request for ${Math.round(fullMs)} ms`);
-      // The checks above use the last known state. Only a ping finds a Redis that hangs.
+      // The checks above use the last known state. Only a ping detects a hung Redis.
       await commands.ping();
     },
     refreshMasters: () => session.refreshMasters(),
@@ -114,7 +117,7 @@ export function createBridge(options: BridgeOptions): Bridge {
   };
 }
 
-/** Redis may come later, so nobody waits for the first connection. */
+/** Doesn't wait for the connections, because Redis may start later than the merger. */
 function connect({ redis, events }: BridgeOptions, name: string): readonly [commands: Redis, reader: Redis] {
   const connections = [createRedis(redis, 'commands', name), createRedis(redis, 'reader', name)] as const;
   for (const connection of connections) {

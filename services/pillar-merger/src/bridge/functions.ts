@@ -11,18 +11,18 @@ import {
 import type { Redis } from 'ioredis';
 import { fromRedisError } from './redis.ts';
 
-/** Replies first: a master must not be able to ask before it can be answered. */
+/** The reply library is loaded first, so that a master cannot send a request before it can be answered. */
 const LIBRARIES = ['./replies.lua', './bridge-functions.lua'].map((file) =>
   readFileSync(new URL(file, import.meta.url), 'utf8'),
 );
 const FN_FORGET = 'colonnade_bridge_forget';
 
-/** Puts the functions of the bridge into Redis, which forgets them with a restart. */
+/** Loads the bridge's functions into Redis, which loses them when it restarts. */
 export async function loadFunctions(redis: Redis): Promise<void> {
   for (const library of LIBRARIES) await redis.function('LOAD', 'REPLACE', library);
 }
 
-/** Removes a consumer of a master's stream if it has nothing pending and was idle for so long. */
+/** Removes a consumer from a master's stream if it has nothing pending and has been idle for `minIdleMs`. */
 export async function forgetConsumer(
   redis: Redis,
   master: string,
@@ -40,20 +40,18 @@ export async function forgetConsumer(
   return removed === 1;
 }
 
-/** What was wrong with a master's stream: see bridge-functions.lua. */
+/** A problem that was repaired in a master's stream. See bridge-functions.lua. */
 export type StreamFault = {
   master: string;
   kind: 'foreign_type' | 'exhausted' | 'too_long' | 'too_large';
-  /** Entries that nobody will answer. */
+  /** The number of entries that were dropped unanswered. */
   dropped: number;
 };
 
-/** Clocks may be set back by so much, milliseconds, before a stream's ids count as made up. */
+/** Ids further than this in the future count as forged. The margin allows for a clock that was set back. */
 const ID_AHEAD_MS = 60_000;
 
-/**
- * Creates a master's stream and its group if they are missing, and repairs damage that only a handmade command can do.
- */
+/** Creates a master's stream and its group if they are missing, and repairs damage caused by direct Redis commands. */
 export async function guardStream(redis: Redis, master: string): Promise<StreamFault | undefined> {
   const args = [BRIDGE_GROUP, LIMITS.bridgeQueueLength, LIMITS.bridgeQueueBytes, ID_AHEAD_MS];
   const answer = await redis.fcall(BRIDGE_FN_GUARD, 1, bridgeRequestKey(master), ...args);
@@ -63,14 +61,14 @@ export async function guardStream(redis: Redis, master: string): Promise<StreamF
 
 export type Refresh = { master: string; generation: string; minions: readonly string[] };
 
-/** A stream that nobody writes to any more goes; longer than the age at which a Salt engine drops an entry. */
+/** An unused refresh stream expires after this long, which exceeds the age at which the Salt engine drops an entry. */
 const KEEP_MS = 86_400_000;
 
 /**
- * Adds an entry to a master's refresh stream. The stream keeps its last entries, read or not: a master without the engine reads
- * none, and must not fill Redis.
+ * Adds an entry to a master's refresh stream. The stream keeps only its latest entries, read or not, because a master
+ * without the engine reads none and must not fill Redis.
  * @returns the entry's id
- * @throws ColonnadeError `redis_unavailable`: nothing is in the stream, or nobody knows
+ * @throws ColonnadeError `redis_unavailable`, in which case the entry may or may not have been added
  */
 export async function addRefresh(redis: Redis, { master, generation, minions }: Refresh): Promise<string> {
   const key = bridgeRefreshKey(master);

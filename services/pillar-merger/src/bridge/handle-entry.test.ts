@@ -34,7 +34,7 @@ async function handle(
   const outcomes: EntryOutcome[] = [];
   await handleEntry(entryAt(startMs, ttlMs), {
     budget: createByteBudget(1),
-    // A neighbour that never answers.
+    // Simulates a service that never responds.
     answer: () => new Promise(() => {}),
     recordRefusal: async () => {},
     openSeal: async (_master, json) => ({ json }),
@@ -53,7 +53,7 @@ for (const [what, startMs] of [
   ['an hour ahead, as after a clock that was set back', NOW_MS + DAY_MS / 24],
   ['weeks ahead, as a master may choose it', NOW_MS + 40 * DAY_MS],
 ] as const) {
-  test(`an entry of ${what} holds its place no longer than the time it asked for`, {
+  test(`an entry of ${what} holds its slot no longer than its ttl`, {
     timeout: 5000,
   }, async () => {
     const { replies, outcomes } = await handle(startMs, 200);
@@ -63,7 +63,7 @@ for (const [what, startMs] of [
   });
 }
 
-test('an entry whose time is over is answered so at once', async () => {
+test('an expired entry gets an error immediately', async () => {
   const { replies } = await handle(NOW_MS - 300, 200);
   assert.match(String(replies[0]?.text), /"code":"expired"/u);
 });

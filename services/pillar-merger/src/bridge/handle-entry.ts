@@ -24,12 +24,11 @@ import {
 import type { StoredReply, StoreReply } from './replies.ts';
 import type { Opened, OpenSeal } from './seals.ts';
 
-/** How one entry ended. `lost`: the reply was not stored, and another merger or nobody will answer. */
+/** The outcome of one entry. `lost` means that the reply was not stored, although another merger may still answer. */
 export type EntryOutcome = {
   entry: Entry;
   code: 'ok' | BridgeErrorCode | 'late' | 'lost';
   durationMs: number;
-  /** What went wrong, for the log. */
   error: ColonnadeError | undefined;
 };
 
@@ -41,13 +40,13 @@ export type HandleDeps = Answering & {
   onOutcome: (outcome: EntryOutcome) => void;
 };
 
-/** A request is delivered to so many mergers; the one that gets it once more answers `internal` (poison). */
+/** After this many deliveries, the next merger treats a request as poison and answers `internal`. */
 export const MAX_DELIVERIES = 2;
-/** Kept back from a request's time, so that an error about lateness is not itself late. */
+/** Reserved from a request's time, so that a timeout error still reaches the master. */
 const ERROR_MARGIN_MS = 50;
 const KEEP_SLACK_MS = 250;
 
-/** Answers one entry: always exactly one attempt to store one reply, whatever happens. Never throws. */
+/** Answers one entry, making exactly one attempt to store a reply. Never throws. */
 export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void> {
   const startedMs = performance.now();
   const read = await readEntry(entry, deps.openSeal);
@@ -69,16 +68,16 @@ export async function handleEntry(entry: Entry, deps: HandleDeps): Promise<void>
   );
 }
 
-/** The request in an entry, or why it is refused unread. If its seal has opened, `seal` is for the reply. */
+/** An entry's request, or the error that prevented reading it. `seal` encrypts the reply to a sealed request. */
 type ReadEntry = { request?: BridgeRequest; fault?: unknown; seal: Opened['seal'] };
 
 async function readEntry(entry: Entry, openSeal: OpenSeal): Promise<ReadEntry> {
   let opened: Opened | undefined;
   try {
-    // The seal comes first, because a master that seals believes no plain refusal.
+    // Decrypt first, because a master that seals its requests doesn't trust a plain refusal.
     opened = await openSeal(entry.master, requestBytesOf(entry));
     if (entry.deliveries > MAX_DELIVERIES)
-      throw new ColonnadeError('internal', 'the request was given up after it was delivered twice');
+      throw new ColonnadeError('internal', 'the request was abandoned after two deliveries');
     return { request: parseRequest(entry, opened), seal: opened.seal };
   } catch (fault) {
     return { fault, seal: opened?.seal };
@@ -137,14 +136,14 @@ async function answerInTime(
 }
 
 /**
- * The milliseconds that an entry has left, at most its own ttl. Its id may lie in the future: a master can choose it,
- * and Redis counts on from the newest id after its clock was set back.
+ * Returns the milliseconds that an entry has left, capped at its ttl. The cap is needed because an id can be in the
+ * future: a master can choose it, and Redis continues from the newest id after its clock is set back.
  */
 function leftOf(entry: Entry, ttlMs: number, nowMs: number): number {
   return Math.min(ttlMs, startOf(entry.id) + ttlMs - nowMs);
 }
 
-/** The reply does not stay longer than somebody may wait for it. */
+/** Keeps the reply only for as long as the master may be waiting for it. */
 function timesOf(
   entry: Entry,
   request: BridgeRequest | undefined,

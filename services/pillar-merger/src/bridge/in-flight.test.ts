@@ -5,7 +5,7 @@ import type { Entry } from './messages.ts';
 
 const entry = (id: string, deliveries = 1): Entry => ({ master: 'm1', id, data: undefined, deliveries });
 
-/** Handles an entry until it is told to end. */
+/** Creates a handler that runs until the test ends it. */
 function createHandler() {
   const started: string[] = [];
   const ends = new Map<string, () => void>();
@@ -18,7 +18,7 @@ function createHandler() {
   return { started, handle, end: (id: string) => ends.get(id)?.() };
 }
 
-test('at most the limit is worked on; what was delivered before goes first; twice the limit may be held', async () => {
+test('handles at most the limit at once, starts redelivered entries first, and holds up to twice the limit', async () => {
   const { started, handle, end } = createHandler();
   const inFlight = createInFlight(2, handle);
   for (const id of ['1', '2', '3']) inFlight.add(entry(id));
@@ -39,7 +39,7 @@ test('at most the limit is worked on; what was delivered before goes first; twic
   assert.equal(inFlight.size, 0);
 });
 
-test('of several masters none holds more than its share; a single one may hold all', async () => {
+test('each of several masters is limited to its share, but a lone master can use every slot', async () => {
   const { handle, end } = createHandler();
   const inFlight = createInFlight(4, handle);
   for (const id of ['1', '2', '3']) inFlight.add(entry(id));

@@ -1,29 +1,28 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Entry } from './messages.ts';
 
-/** The entries this merger works on: at most `limit` at once, the rest waits here in order. */
+/** The entries that this merger holds. At most `limit` are handled at once, and the rest wait in order. */
 export type InFlight = {
-  /** Takes an entry unless it is here already. One that was delivered before goes ahead of those that wait. */
+  /** Adds an entry, ignoring duplicates. A redelivered entry goes to the front of the queue. */
   add(entry: Entry): void;
   has(master: string, entryId: string): boolean;
-  /** How many more may come without waiting. */
+  /** The number of free slots. */
   free(): number;
-  /** Whether a master may have one more of them: none may hold more than its share, so that others find room. */
+  /** Whether a slot is free and the master is below its share, which leaves room for other masters. */
   hasRoom(master: string, masters: number): boolean;
-  /** How long there has been no room at all, milliseconds. */
+  /** How many milliseconds all slots have been taken. */
   fullMs(): number;
   /**
-   * How many entries may be taken over, at most `limit` more. This holds even when all places are busy, since those
-   * entries have waited longest.
+   * How many entries may be claimed from other mergers. Up to `limit` are allowed even when all slots are taken,
+   * because those entries have waited longest.
    */
   roomForClaims(): number;
-  /** Resolves once something is free, and what ends in the same moment has ended too. */
+  /** Resolves once a slot is free, after any other entries that finish in the same turn. */
   whenFree(): Promise<void>;
-  /** Resolves when the next one has ended. */
+  /** Resolves when the next entry finishes. */
   whenFreed(): Promise<void>;
-  /** Ids by master, for keeping them ours. */
+  /** The entry ids for each master, used to renew this merger's claims. */
   byMaster(): ReadonlyMap<string, readonly string[]>;
-  /** Resolves when nothing is left. */
   whenIdle(): Promise<void>;
   readonly size: number;
 };
@@ -83,7 +82,7 @@ export function createInFlight(limit: number, handle: (entry: Entry) => Promise<
     async whenFree() {
       while (free() === 0) {
         await freed.promise;
-        // Answers of the KMS come together: one read for the room of all of them, not one for each.
+        // KMS responses arrive in groups, so wait a turn and refill all of their slots with one read.
         await nextTurn();
       }
     },
@@ -101,22 +100,22 @@ export function createInFlight(limit: number, handle: (entry: Entry) => Promise<
   };
 }
 
-/** A master id holds no space. */
+/** A master id cannot contain a space. */
 function keyOf(master: string, entryId: string): string {
   return `${master} ${entryId}`;
 }
 
-/** Tells whether requests wait longer than they should before a merger takes them. */
+/** Tracks how long requests wait before a merger reads them. */
 export type Backlog = {
-  /** How old an entry was when it was read, milliseconds. */
+  /** Records an entry's age at the time it was read. */
   noteAge(ageMs: number): void;
-  /** The oldest of the last seconds, milliseconds. */
+  /** The highest age recorded in the last few seconds. */
   oldestMs(): number;
 };
 
 const WINDOW_MS = 5000;
 
-/** @param now milliseconds of a clock that never goes back */
+/** @param now a monotonic clock, in milliseconds */
 export function createBacklog(now: () => number = () => performance.now()): Backlog {
   let window = { startMs: now(), oldestMs: 0 };
   let before = 0;

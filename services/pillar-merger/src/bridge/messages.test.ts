@@ -4,7 +4,7 @@ import { ColonnadeError, decode, ERROR_CODES, LIMITS, zBridgeReply } from '@colo
 import { canonicalText, parseValue, valuesEqual } from '@colonnade/value';
 import { errorText, successText, toBridgeError } from './messages.ts';
 
-test('a good reply is one of the schema, and keeps every kind of value', () => {
+test('a successful reply matches the schema and preserves every kind of value', () => {
   const pillar = { a: 1n, b: 1.0, c: -(2n ** 63n), d: [null, true, '\u2028"\\'], e: { $enc: 'x' } };
   const reply = decode(zBridgeReply, successText('1-2', { clock: 7, pillar }));
   assert.ok(reply.ok);
@@ -20,7 +20,7 @@ test('values in a reply keep the order of their keys', () => {
   }
 });
 
-test('a reply has the canonical text of a pillar whose values are sorted, whatever its names are and however often its values were in one', () => {
+test('a reply is canonical if its values are sorted, for any names and for reused values', () => {
   const shared = { a: [1n], b: 1.0 };
   for (const names of [['b', 'a', 'B', 'é', '10', '9', '__proto__'], ['\uff00', '\u{1f600}', 'a"\\'], []]) {
     const pillar = Object.fromEntries(names.map((name, i) => [name, i % 2 === 0 ? shared : `${i}`]));
@@ -43,13 +43,13 @@ test('a reply over the limit is too_large, counted in bytes', () => {
   assert.throws(() => successText('1-2', { clock: 7, pillar: { a: wide } }), isTooLarge);
 });
 
-test('every code has its code on the bridge; an unknown fault tells nothing', () => {
+test('every error code maps to a bridge code, and an unknown error reveals nothing', () => {
   for (const code of ERROR_CODES) {
     const reply = decode(zBridgeReply, errorText('1-2', new ColonnadeError(code, 'x'.repeat(3000))));
     assert.equal(reply.ok, false);
   }
   assert.deepEqual(toBridgeError(new ColonnadeError('conflict', 'secret details')), {
     code: 'internal',
-    message: 'an unexpected fault',
+    message: 'an unexpected error',
   });
 });

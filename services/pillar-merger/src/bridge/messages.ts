@@ -15,24 +15,24 @@ import { canonicalMembers, canonicalText, orderedText, type Value } from '@colon
 import type { MergeAnswer } from '../answer-merge.ts';
 import type { Opened } from './seals.ts';
 
-/** One entry of a master's stream, as it came from Redis. */
+/** One entry of a master's stream, as read from Redis. */
 export type Entry = {
   master: string;
   id: string;
-  /** The request's bytes; undefined when the entry is not of our making. What is too long is not kept. */
+  /** The request's bytes, or undefined if the entry is malformed. Oversized requests are not kept. */
   data: Buffer | 'too_long' | undefined;
-  /** How often it was handed out, this time included. */
+  /** The number of deliveries, including this one. */
   deliveries: number;
 };
 
-/** The Redis clock at which an entry was added, milliseconds since the epoch. */
+/** Returns the time at which Redis added an entry, in milliseconds since the epoch. */
 export function startOf(entryId: string): number {
   return Number(entryId.slice(0, entryId.indexOf('-')));
 }
 
 type RawEntry = [id: Buffer, fields: Buffer[] | null];
 
-/** Entries of XREADGROUP, XCLAIM and XRANGE; one that was deleted meanwhile is left out. */
+/** Parses the entries returned by XREADGROUP, XCLAIM or XRANGE, skipping any that have been deleted. */
 export function toEntries(master: string, raw: unknown, deliveries: number): readonly Entry[] {
   if (!Array.isArray(raw)) return [];
   return (raw as (RawEntry | null)[]).flatMap((entry): readonly Entry[] => {
@@ -47,10 +47,10 @@ function bounded(data: Buffer | undefined): Entry['data'] {
   return data !== undefined && data.length > LIMITS.bridgeRequestBytes ? 'too_long' : data;
 }
 
-/** The bytes of an entry's request. @throws ColonnadeError `bad_request` */
+/** @throws ColonnadeError `bad_request` if the entry is malformed or too long */
 export function requestBytesOf({ data }: Entry): Buffer {
   if (data === undefined)
-    throw new ColonnadeError('bad_request', 'the entry does not have the one field of a request');
+    throw new ColonnadeError('bad_request', 'the entry must have exactly one field, which holds the request');
   if (data === 'too_long') {
     throw new ColonnadeError('bad_request', `the request is longer than ${LIMITS.bridgeRequestBytes} bytes`);
   }
@@ -58,43 +58,42 @@ export function requestBytesOf({ data }: Entry): Buffer {
 }
 
 /**
- * Reads the request of an entry.
- * @throws ColonnadeError `bad_request`, `expired`, or `forbidden` when it names another master than its stream does
+ * @throws ColonnadeError `bad_request`, `expired`, or `forbidden` if the request names a master other than the stream's
+ * owner
  */
 export function parseRequest(entry: Entry, { json, seal }: Opened): BridgeRequest {
   const request = readBridgeRequest(json);
-  // Only this master may write to its stream, so the stream's name tells the truth.
+  // Only this master can write to its stream, so the stream's name can be trusted.
   if (request.master !== entry.master)
     throw new ColonnadeError('forbidden', 'the request names another master');
   if (seal !== undefined) requireRecent(request);
   return request;
 }
 
-/** Limits how long Redis can repeat a sealed request. So this host's clock counts here, and not that of Redis. */
+/** Limits how long Redis can replay a sealed request, and therefore uses this host's clock rather than Redis's. */
 function requireRecent({ sent_at_ms: sentAtMs }: BridgeRequest): void {
   if (sentAtMs === undefined) throw new ColonnadeError('bad_request', 'a sealed request needs sent_at_ms');
   if (Math.abs(Date.now() - sentAtMs) <= LIMITS.bridgeClockDifferenceMs) return;
   throw new ColonnadeError(
     'expired',
-    `the request's time is more than ${LIMITS.bridgeClockDifferenceMs / 1000} s from the merger's: set the clocks of master and mergers`,
+    `the request's time differs from the merger's by more than ${LIMITS.bridgeClockDifferenceMs / 1000} s: synchronize the clocks of the master and the mergers`,
   );
 }
 
-/** Milliseconds a request may take from its entry's id on: as it asks, capped; the cap when it cannot be read. */
+/** Returns the requested ttl in milliseconds, up to the maximum. An unreadable request gets the maximum. */
 export function ttlOf(request: BridgeRequest | undefined): number {
   return Math.min(request?.ttl_ms ?? LIMITS.bridgeTtlMaxMs, LIMITS.bridgeTtlMaxMs);
 }
 
-/** A module that knows no markers reads a reply with `marked` as this error, and so delivers no wrong types. */
+/** An older module reads a reply with `marked` as this error, instead of delivering values of the wrong type. */
 const NEEDS_NEWER_MODULE = canonicalText({
   code: 'bad_request',
   message: "the pillar has number keys, bytes or large integers: update this master's Colonnade module",
 });
 
 /**
- * The text of a good reply. Written out here and not by the schema's encoder, which would walk and copy the
- * whole pillar twice more.
- * @param sealBytes what sealing will add
+ * Serializes a successful reply by hand, because the schema's encoder would walk and copy the pillar twice more.
+ * @param sealBytes the number of bytes that sealing will add
  * @throws ColonnadeError `too_large`
  */
 export function successText(entryId: string, { clock, pillar, marked }: MergeAnswer, sealBytes = 0): string {
@@ -108,14 +107,14 @@ export function successText(entryId: string, { clock, pillar, marked }: MergeAns
 /** @returns the same text @throws ColonnadeError `too_large` */
 export function checkReplySize(text: string, sealBytes = 0): string {
   const room = LIMITS.bridgeReplyBytes - sealBytes;
-  // A text of n units has at least n bytes, so most replies need no second count.
+  // A UTF-16 code unit takes at most three bytes, so most replies don't need to be measured.
   if (3 * text.length <= room || Buffer.byteLength(text) <= room) return text;
   throw new ColonnadeError('too_large', `the merged pillar is over ${LIMITS.bridgeReplyBytes} bytes`);
 }
 
 /**
- * Stored values never change and appear in many replies. An opened secret belongs to one reply, and its text is freed
- * with it.
+ * Caches serialized values, because stored values never change and appear in many replies. A decrypted secret belongs
+ * to one reply, so its text is freed with it.
  */
 const texts = new WeakMap<object, string>();
 
@@ -126,7 +125,7 @@ function textOf(value: Value): string {
   return text;
 }
 
-/** The text of a pillar: names sorted, for they come from several scopes; each value with its keys in their order. */
+/** Serializes a pillar. Names are sorted because they come from several scopes, but each value keeps its key order. */
 export function pillarText(pillar: { readonly [name: string]: Value }): string {
   const names = Object.keys(pillar);
   // With surrogates, the order by code points differs from that of sort().
@@ -144,14 +143,14 @@ export function errorText(entryId: string, error: ColonnadeError): string {
   return encodeText(zBridgeReply, { v: 1, id: entryId, ok: false, error: failureOf(error) });
 }
 
-/** What a master is told of an error: its code, and its message with the id of the trace. */
+/** Returns the code and message that a master sees for an error, including the trace id. */
 export function failureOf(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
   const { code, message: reason } = toBridgeError(error);
   const traceId = currentTraceId();
   return { code, message: traceId === undefined ? reason : `${reason} (trace ${traceId})` };
 }
 
-/** Leaves room for the id of a trace within the 512 characters of a reply's message. */
+/** Leaves room for a trace id within the 512 characters allowed for a reply's message. */
 const MAX_MESSAGE = 470;
 
 const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
@@ -165,9 +164,9 @@ const MEANT: Partial<Record<ErrorCode, BridgeErrorCode>> = {
   decrypt_failed: 'kms_refused',
 };
 
-/** Maps every error to a code of the bridge. An unknown one becomes `internal`, without its text. */
+/** Maps any error to a bridge error. Unknown errors become `internal`, and their message is withheld. */
 export function toBridgeError(error: ColonnadeError): { code: BridgeErrorCode; message: string } {
   const own = BRIDGE_ERROR_CODES.find((code) => code === error.code) ?? MEANT[error.code];
-  if (own === undefined) return { code: 'internal', message: 'an unexpected fault' };
+  if (own === undefined) return { code: 'internal', message: 'an unexpected error' };
   return { code: own, message: error.message.slice(0, MAX_MESSAGE).toWellFormed() };
 }

@@ -21,24 +21,24 @@ type ReadLoopOptions = {
   onFault: (error: Error) => void;
 };
 
-/** One blocking read; a new master's stream is read after that at the latest. */
+/** The timeout of a blocking read, and so the longest delay before a new master's stream is included. */
 const BLOCK_MS = 500;
-/** A read that takes longer hangs on a dead connection. */
+/** A read that takes longer than this is assumed to be stuck on a dead connection. */
 const STUCK_MS = BLOCK_MS + 2000;
 const PAUSE_MS = 100;
-/** Between two looks at the other masters' streams while one has all it may have. */
+/** The polling interval for the other masters' streams while one master has used up its share. */
 const CROWDED_MS = 20;
 /**
  * Redis looks at every stream in each read, and each read starts another round trip to crypto-kms. So with more streams
  * than this, the loop makes fewer and larger reads.
  */
 const MANY_STREAMS = 16;
-/** With many streams, requests may gather for `GATHER_MS` while more than `BUSY_ENTRIES` are being answered. */
+/** With many streams, the loop pauses for `GATHER_MS` between reads while it holds more than `BUSY_ENTRIES` entries. */
 const [BUSY_ENTRIES, GATHER_MS] = [32, 3];
 
 /**
- * Reads all masters' streams in one blocking call, as much as there is room for. Disposing waits for the read under
- * way, so that nothing handed out is lost.
+ * Reads all masters' streams in one blocking call whenever a slot is free. Disposing waits for the current read, so
+ * that no delivered entry is lost.
  */
 export function startReadLoop(options: ReadLoopOptions): AsyncDisposable {
   const { inFlight, budget, streams } = options;
@@ -85,8 +85,8 @@ async function readSafely(options: ReadLoopOptions): Promise<readonly Entry[]> {
 }
 
 /**
- * Reads the streams of the masters that have room. While a master has none, the read does not block, so that this
- * master's next entry is read as soon as one of its own ends.
+ * Reads the streams of the masters that are below their share. If any master is not, the read doesn't block, so that
+ * the master's next entry is read as soon as one of its requests finishes.
  */
 async function readFair(options: ReadLoopOptions): Promise<readonly Entry[]> {
   const { streams, inFlight } = options;
@@ -102,9 +102,9 @@ async function readOnce(
   masters: readonly string[],
   mayBlock: boolean,
 ): Promise<readonly Entry[]> {
-  // COUNT applies to each stream. Every master gets an equal share, at least one. The share is small enough that huge
-  // entries, written past the bridge's function, cannot fill this process.
-  // Of many streams, most are empty at any moment, so they share all places and not only the free ones.
+  // COUNT applies to each stream, so every master gets an equal share of at least one entry. The share is small enough
+  // that huge entries, written without the bridge's function, cannot exhaust memory. With many streams, most are empty
+  // at any moment, so the share is based on all slots rather than the free ones. Any surplus waits in `inFlight`.
   const places = inFlight.free() + (masters.length > MANY_STREAMS ? inFlight.size : 0);
   const share = Math.min(Math.floor(places / masters.length), inFlight.free());
   const count = Math.min(Math.max(1, share), LIMITS.bridgeReadEntries);
@@ -118,7 +118,7 @@ async function readOnce(
     STUCK_MS,
     () => {
       reader.disconnect(true);
-      return new Error('a read got no answer');
+      return new Error('a read timed out');
     },
   );
   const byStream = new Map(masters.map((master) => [bridgeRequestKey(master), master]));

@@ -14,22 +14,25 @@ export type RecoveryOptions = {
   session: Session;
   streams: Streams;
   inFlight: InFlight;
-  /** An entry nobody has worked on for so long is taken over; at most a third of the usual ttl. */
+  /** An entry is taken over after being idle for this long. Should be at most a third of the usual ttl. */
   claimIdleMs: number;
-  /** While it drains it takes over nothing more. */
+  /** A draining merger takes over no more entries. */
   isDraining: () => boolean;
   onClaimed: (entry: Entry) => void;
 };
 
 type Pending = { id: string; owner: string; deliveries: number };
 
-/** An owner that was not seen for so long, and for two claim times, is dead; until then it may only stand still. */
+/**
+ * An owner counts as dead once it has been unseen for this long, and for twice `claimIdleMs`. Until then, it may just
+ * be stalled.
+ */
 const DEAD_AFTER_MS = 2500;
 
-/** A live merger shows itself to every stream each half second. */
+/** Consumers are removed after being idle for this long. A live merger reads every stream twice a second. */
 const FORGET_AFTER_MS = 10 * 60_000;
 
-/** Repairs broken streams, because one of them keeps all others from being read. */
+/** Repairs broken streams, because a single one makes the read of all streams fail. */
 export async function guardStreams({ commands, session, streams }: RecoveryOptions): Promise<void> {
   try {
     await streams.guard(commands);
@@ -40,8 +43,8 @@ export async function guardStreams({ commands, session, streams }: RecoveryOptio
 }
 
 /**
- * Takes over what another merger left behind, and shows that our own entries are being worked on, so that a slow
- * answer is not mistaken for a dead merger.
+ * Takes over entries that another merger abandoned, and renews the claims on this merger's own entries, so that a slow
+ * response is not mistaken for a dead merger.
  */
 export async function claimAbandoned(options: RecoveryOptions): Promise<void> {
   try {
@@ -75,17 +78,17 @@ async function takeOver(master: string, options: RecoveryOptions): Promise<void>
     const { id, owner, deliveries } = pending;
     // Two mergers have had this entry, and a third would answer `internal`. So its owner must be dead, not only late.
     if (deliveries >= MAX_DELIVERIES && !(await mayClaim(owner))) return;
-    // Our own entry, whose delivery was lost with a connection, has crashed no merger and does not count.
+    // If this merger's own delivery was lost with a connection, the entry has crashed no merger, so don't count it.
     const isOwn = owner === consumer;
     const retryCount = isOwn ? ['RETRYCOUNT', deliveries] : [];
-    // Only one of the mergers that see it gets it: the idle time is checked again by the claim.
+    // XCLAIM checks the idle time again, so only one of several competing mergers gets the entry.
     const raw = await claimBuffers(commands, key, BRIDGE_GROUP, consumer, claimIdleMs, id, ...retryCount);
     for (const entry of toEntries(master, raw, isOwn ? deliveries : deliveries + 1)) {
       options.onClaimed(entry);
       inFlight.add(entry);
     }
   };
-  // As few at once as are read at once, for the same reason.
+  // Claim in small batches, as in the read loop, so that huge entries cannot exhaust memory.
   for (let at = 0; at < idle.length; at += LIMITS.bridgeReadEntries) {
     await Promise.all(idle.slice(at, at + LIMITS.bridgeReadEntries).map(claim));
   }
@@ -98,9 +101,9 @@ function toPending(reply: unknown): readonly Pending[] {
 }
 
 /**
- * Whether an entry that was delivered twice may be taken. That is so if it is ours, or if its owner is dead, in which
- * case it may be what crashes mergers. On a busy host, two stalled mergers look the same for a moment. The consumers
- * are read at most once.
+ * Returns a check for whether an entry that was delivered twice may be claimed. It may if this merger owns it, or if
+ * its owner is dead, in which case the entry may be crashing mergers. The check is patient because stalled mergers on a
+ * busy host briefly look dead. It reads the consumers at most once.
  */
 function createOwnerCheck(master: string, options: RecoveryOptions) {
   const { commands, consumer, claimIdleMs } = options;
@@ -113,7 +116,9 @@ function createOwnerCheck(master: string, options: RecoveryOptions) {
   };
 }
 
-/** Removes the names that dead mergers left in the groups, once nothing is pending for them. A fault is left to the next round. */
+/**
+ * Removes dead mergers from the consumer groups once they have nothing pending. Failures are retried in the next round.
+ */
 export async function removeDead(
   { commands, streams, consumer }: Pick<RecoveryOptions, 'commands' | 'streams' | 'consumer'>,
   deadAfterMs = FORGET_AFTER_MS,
@@ -127,7 +132,7 @@ export async function removeDead(
   );
 }
 
-/** The consumers of a master's stream, and how many milliseconds ago each was seen. */
+/** Returns each consumer's idle time on a master's stream, in milliseconds. */
 async function readIdleTimes(commands: Redis, master: string): Promise<ReadonlyMap<string, number>> {
   const rows = (await commands.xinfo('CONSUMERS', bridgeRequestKey(master), BRIDGE_GROUP)) as unknown[][];
   return new Map(

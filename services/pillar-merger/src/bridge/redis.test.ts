@@ -13,7 +13,7 @@ const RIGHT = {
   'slowlog-log-slower-than': '-1',
 };
 
-/** Answers as a server does: only with the settings it knows. */
+/** Mimics a server, which reports only the settings that it knows. */
 function serverWith(settings: Readonly<Record<string, string>>): Redis {
   return {
     info: async () => 'redis_version:7.2.4\r\nredis_mode:standalone\r\n',
@@ -24,7 +24,7 @@ function serverWith(settings: Readonly<Record<string, string>>): Redis {
   } as unknown as Redis;
 }
 
-test('a Valkey that logs the beginning of large commands is refused; a Redis has no such log', async () => {
+test('rejects a Valkey that logs large commands, and accepts a Redis without that log', async () => {
   const log = 'commandlog-request-larger-than';
   await checkRedis(serverWith(RIGHT));
   await checkRedis(serverWith({ ...RIGHT, [log]: '-1' }));

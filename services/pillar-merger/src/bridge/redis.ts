@@ -6,7 +6,7 @@ import { type Backoff, backoffMs } from '@colonnade/service-kit/backoff';
 import { Redis, type RedisOptions } from 'ioredis';
 
 export type RedisAddress = {
-  /** The sentinels that know where Redis is. With them, the host and port in `url` are ignored. */
+  /** The Sentinels to ask for Redis's address. If set, the host and port in `url` are ignored. */
   sentinels?:
     | {
         hosts: readonly { host: string; port: number }[];
@@ -19,19 +19,19 @@ export type RedisAddress = {
   url: string;
   user: string | undefined;
   password: string | undefined;
-  /** PEM of the authorities that may sign the server's certificate; undefined: the system's. */
+  /** A PEM file with the server's CA. Defaults to the system's trusted CAs. */
   caFile: string | undefined;
 };
 
 /** How long a command may take before the bridge counts as unavailable. */
 const COMMAND_TIMEOUT_MS = 2000;
-/** During a failover the client keeps meeting the lost host: its Sentinel, and its Redis until another is promoted. */
+/** Kept short because, during a failover, the client keeps trying the lost host's Sentinel and Redis. */
 const SEARCH_TIMEOUT_MS = 1000;
 const RECONNECT: Backoff = { firstMs: 100, maxMs: 500, jitter: [0.5, 1] };
 
 /**
- * One connection to a Redis, not yet opened. It reconnects for ever; while there is no connection every
- * command fails at once, since an answer that waits in a queue would come too late.
+ * Creates an unopened connection that reconnects indefinitely. Commands fail immediately while it is down, because a
+ * queued reply would arrive too late.
  */
 export function createRedis(
   address: RedisAddress,
@@ -43,19 +43,19 @@ export function createRedis(
     ...(address.user === undefined ? {} : { username: address.user }),
     ...(address.password === undefined ? {} : { password: address.password }),
     connectionName: `${name}-${use}`,
-    // Unknown to Redis 7.0.
+    // Redis 7.0 doesn't support CLIENT SETINFO.
     disableClientInfo: true,
-    // Replies of one known shape, whatever the server speaks.
+    // Use RESP2, so that replies have the same shape on every server.
     protocol: 2,
     lazyConnect: true,
     enableOfflineQueue: false,
-    // Its owner subscribes again, and so learns of a refusal.
+    // The caller resubscribes itself, so that it notices a refusal.
     autoResubscribe: false,
     autoResendUnfulfilledCommands: false,
     maxRetriesPerRequest: 0,
     enableAutoPipelining: use === 'commands',
     ...(use !== 'reader' && { commandTimeout: COMMAND_TIMEOUT_MS }),
-    // A command that is given up leaves its socket open. Only a closed one makes the client ask for the Redis that is there now.
+    // A command timeout leaves the socket open, and the client only looks for a new primary once the socket closes.
     socketTimeout: 2 * COMMAND_TIMEOUT_MS,
     retryStrategy: (attempt) => backoffMs(attempt, RECONNECT),
   });
@@ -81,19 +81,22 @@ function whereIs({ url, sentinels, caFile }: RedisAddress): RedisOptions {
     sentinelCommandTimeout: COMMAND_TIMEOUT_MS,
     connectTimeout: SEARCH_TIMEOUT_MS,
     ...(isTls ? { tls, sentinelTLS: tls, enableTLSForSentinelMode: true } : {}),
-    // The one that was the master is a replica now: ask the Sentinels again.
+    // The primary has been demoted, so ask the Sentinels again.
     reconnectOnError: (error) => error.message.startsWith('READONLY'),
   };
 }
 
-/** An address is no server name; the certificate is checked against it all the same. */
+/** An IP address cannot be sent as a server name, but the certificate is still checked against it. */
 function tlsOptions(caFile: string | undefined, host = ''): ConnectionOptions {
   return Object.defineProperties(host !== '' && isIP(host) === 0 ? { servername: host } : {}, {
     ...(caFile === undefined ? {} : { ca: { get: readAnew(caFile), enumerable: true } }),
   });
 }
 
-/** The client copies the options for each connection, so a new authority needs no restart. A file that is away for a moment would end it. */
+/**
+ * The client copies its options for each connection, so a new CA needs no restart. This must not throw if the file is
+ * briefly missing, because that would close the client.
+ */
 function readAnew(file: string): () => Buffer {
   let last = readFileSync(file);
   return () => {
@@ -107,14 +110,14 @@ function readAnew(file: string): () => Buffer {
 }
 
 /**
- * Turns what the client throws into our error. The original is dropped on purpose: it carries the arguments of the
- * command, and those of a reply hold plaintext.
+ * Converts a client error to a ColonnadeError. The original is dropped on purpose, because it carries the command's
+ * arguments, which contain plaintext for a reply.
  */
 export function fromRedisError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
-  // A name with several addresses fails with one error for each, and no message of its own.
+  // A host name with several addresses fails with an AggregateError that has no message of its own.
   const first: unknown = thrown instanceof AggregateError ? thrown.errors[0] : thrown;
-  const message = first instanceof Error ? first.message : 'unknown fault';
+  const message = first instanceof Error ? first.message : 'unknown error';
   return new ColonnadeError('redis_unavailable', `Redis: ${message.slice(0, 200)}`);
 }
 
@@ -122,14 +125,14 @@ export function isNoGroup(thrown: unknown): boolean {
   return thrown instanceof Error && thrown.message.startsWith('NOGROUP');
 }
 
-/** The library of functions is gone: Redis was restarted or flushed. */
+/** True if Redis has lost the bridge's functions, after a restart or a flush. */
 export function isUnknownFunction(thrown: unknown): boolean {
   return thrown instanceof Error && /Function not found/u.test(thrown.message);
 }
 
 /**
- * XCLAIM with the fields as bytes. The method is there and only its type is missing; the general `callBuffer` loses the
- * command's name where commands are pipelined by themselves.
+ * Runs XCLAIM and returns the fields as bytes. `xclaimBuffer` exists but has no type, and the generic `callBuffer`
+ * loses the command's name under automatic pipelining.
  */
 export function claimBuffers(redis: Redis, ...args: readonly (string | number)[]): Promise<unknown> {
   return (redis as Redis & { xclaimBuffer(...args: readonly unknown[]): Promise<unknown> }).xclaimBuffer(
@@ -137,7 +140,7 @@ export function claimBuffers(redis: Redis, ...args: readonly (string | number)[]
   );
 }
 
-/** What the bridge's Redis must be set to, so that plaintext reaches no disk or log and no request is evicted. */
+/** The Redis settings that keep plaintext out of disks and logs, and prevent requests from being evicted. */
 const REQUIRED: Readonly<Record<string, string>> = {
   save: '',
   appendonly: 'no',
@@ -145,16 +148,16 @@ const REQUIRED: Readonly<Record<string, string>> = {
   'repl-diskless-sync': 'yes',
   'crash-log-enabled': 'no',
   'crash-memcheck-enabled': 'no',
-  // Its entries hold the arguments of commands.
+  // The slow log stores the arguments of commands.
   'slowlog-log-slower-than': '-1',
 };
-/** Logs of Valkey 8.1 and later, which Redis does not know. Their entries hold the beginning of each argument. */
+/** Valkey 8.1 and later have these extra logs, which store the beginning of each argument. */
 const REQUIRED_WHERE_KNOWN: Readonly<Record<string, string>> = { 'commandlog-request-larger-than': '-1' };
 const MIN_MAJOR = 7;
 
 /**
- * Asks Redis how it is set up.
- * @throws ColonnadeError `misconfigured` that names every setting that is wrong and what it must be
+ * Checks Redis's version and configuration.
+ * @throws ColonnadeError `misconfigured`, naming every wrong setting and its required value
  */
 export async function checkRedis(redis: Redis): Promise<void> {
   const faults = [...(await checkVersion(redis)), ...(await checkSettings(redis))];

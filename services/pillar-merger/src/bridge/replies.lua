@@ -1,11 +1,11 @@
 #!lua name=colonnade_replies
 
--- A library of its own: during an upgrade, mergers of the first release replace colonnade_bridge with theirs.
+-- This is a separate library because, during an upgrade, mergers of the first release replace colonnade_bridge.
 
 -- Only the call that acknowledges an entry answers it, so at most one reply is ever stored.
 local function store(now, group, stream, key, id, ttl_ms, keep_ms, text)
   local acknowledged = redis.pcall('XACK', stream, group, id)
-  -- A master may have put something else in the place of its stream. That must not fail the replies to others.
+  -- A master may have replaced its stream with another type, which must not fail the replies to other masters.
   if type(acknowledged) == 'table' and not string.find(acknowledged.err, '^WRONGTYPE') then
     error(acknowledged)
   end
@@ -13,7 +13,7 @@ local function store(now, group, stream, key, id, ttl_ms, keep_ms, text)
     return 0
   end
   redis.call('XDEL', stream, id)
-  -- An entry's time begins with its id. The id may lie in the future, when a master chose it or the clock was set back.
+  -- An entry's ttl runs from its id, which can be in the future if a master chose it or the clock was set back.
   if now - math.min(tonumber(string.match(id, '^%d+')), now) >= tonumber(ttl_ms) then
     return 0
   end

@@ -4,20 +4,23 @@ import { Command, type Redis } from 'ioredis';
 export type StoredReply = {
   master: string;
   entryId: string;
-  /** From the entry's id on. */
+  /** Counted from the time in the entry's id. */
   ttlMs: number;
-  /** How long the reply waits for the master to take it. */
+  /** How long Redis keeps the reply for the master. */
   keepMs: number;
-  /** Bytes if it is sealed. */
+  /** A Buffer if the reply is sealed. */
   text: string | Buffer;
 };
 
-/** Stores a reply. False: it was too late, or the entry had been answered. @throws what the Redis client throws */
+/**
+ * Stores a reply. Returns false if it is too late or the entry was already answered.
+ * @throws the Redis client's error
+ */
 export type StoreReply = (reply: StoredReply) => Promise<boolean>;
 
 type Waiting = { reply: StoredReply; stored: PromiseWithResolvers<boolean> };
 
-/** Redis limits the size of a command, and serves nobody else during one. A larger reply travels alone. */
+/** Redis limits the size of a command and serves no one else while it runs, so a larger reply is sent alone. */
 const GROUP_CHARS = 256 * 1024;
 
 /** Replies that are ready at the same moment go to Redis in one call. */
@@ -38,7 +41,7 @@ export function createReplyStore(redis: Redis): StoreReply {
   };
 }
 
-/** Settles every member; never throws. */
+/** Settles every reply's promise. Never throws. */
 async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void> {
   const keys: string[] = [];
   const args: (string | number | Buffer)[] = [BRIDGE_GROUP];
@@ -47,7 +50,7 @@ async function storeGroup(redis: Redis, group: readonly Waiting[]): Promise<void
     args.push(reply.entryId, reply.ttlMs, reply.keepMs, reply.text);
   }
   try {
-    // Past the client's own pipeline, which would wait for another turn of the event loop.
+    // Bypass the client's automatic pipelining, which would wait for another turn of the event loop.
     const call = new Command('fcall', ['colonnade_replies', keys.length, ...keys, ...args]);
     const results = (await redis.sendCommand(call)) as number[];
     for (const [i, { stored }] of group.entries()) stored.resolve(results[i] === 1);

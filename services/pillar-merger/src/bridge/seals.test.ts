@@ -36,7 +36,7 @@ function requestText(changes: object = {}): string {
   });
 }
 
-/** A merger with both keys. `ask` gives the form and the code of a reply, such as `sealed ok`. */
+/** A merger with both keys. `ask` returns a reply's form and code, such as `sealed ok`. */
 function createMerger({ requireSealed = false, value = 'x' } = {}) {
   const plainOf: string[] = [];
   const sizes: number[] = [];
@@ -68,7 +68,7 @@ function createMerger({ requireSealed = false, value = 'x' } = {}) {
   return { ask, askWith, plainOf, sizes };
 }
 
-test('a merger answers each form in kind, with each of its keys, and counts the plain requests', async () => {
+test('a merger replies in the form of the request, accepts each of its keys, and counts plain requests', async () => {
   const { ask, askWith, plainOf } = createMerger();
   assert.equal(await askWith(seal), 'sealed ok');
   assert.equal(await askWith(await setUpSender(oldKey.publicKey, 'm1')), 'sealed ok');
@@ -84,7 +84,7 @@ test('where sealing is required, a plain request is refused and still counted', 
   assert.deepEqual(plainOf, ['m1']);
 });
 
-test("a request does not open on another master's stream, also once its keys are known", async () => {
+test("a request cannot be decrypted on another master's stream, even after its keys are cached", async () => {
   const { ask, askWith } = createMerger();
   assert.equal(await askWith(seal), 'sealed ok');
   assert.equal(
@@ -93,7 +93,7 @@ test("a request does not open on another master's stream, also once its keys are
   );
 });
 
-test('a merger agrees on keys once for each sender, and keeps none of a damaged request', async (t) => {
+test('a merger performs one key agreement per sender, and caches no keys from a damaged request', async (t) => {
   const { mock: agreements } = t.mock.method(BRIDGE_SUITE, 'createRecipientContext');
   const { ask, askWith } = createMerger();
   assert.equal(await ask(sealRequest(seal, requestText()).subarray(0, -1)), 'plain bad_request');
@@ -102,7 +102,7 @@ test('a merger agrees on keys once for each sender, and keeps none of a damaged 
   assert.equal(agreements.callCount(), 2);
 });
 
-test('the refusals of a request that has opened are sealed', async () => {
+test('refusals are sealed once the request has been decrypted', async () => {
   const { ask, askWith } = createMerger();
   const tooFarMs = 2 * LIMITS.bridgeClockDifferenceMs;
   assert.equal(await askWith(seal, { sent_at_ms: Date.now() - tooFarMs }), 'sealed expired');
@@ -113,7 +113,7 @@ test('the refusals of a request that has opened are sealed', async () => {
   assert.equal(await ask(sealRequest(seal, requestText()), { deliveries }), 'sealed internal');
 });
 
-test('the limit of a reply includes its seal', async () => {
+test('the size limit of a reply includes its seal', async () => {
   const empty = createMerger({ value: '' });
   await empty.askWith(seal);
   const value = 'x'.repeat(LIMITS.bridgeReplyBytes - Number(empty.sizes[0]));
@@ -121,10 +121,10 @@ test('the limit of a reply includes its seal', async () => {
   assert.equal(await createMerger({ value: `${value}x` }).askWith(seal), 'sealed too_large');
 });
 
-test('fuzz: a damaged request is refused as such, and the next good one is answered', async () => {
+test('fuzz: a damaged request is refused, and the next valid one is answered', async () => {
   const { ask, askWith } = createMerger();
   const good = sealRequest(seal, requestText());
-  // Zeros are a point of low order, on which no key can be agreed.
+  // All zeros is a low-order point, which makes key agreement fail.
   const noise = fc.oneof(fc.uint8Array({ maxLength: 100, size: 'max' }), fc.constant(new Uint8Array(100)));
   await fc.assert(
     fc.asyncProperty(fc.constantFrom(1, 9, 41, 53, 60), noise, async (kept, rest) => {

@@ -12,13 +12,13 @@ import {
 import { readPrivateText } from '@colonnade/service-kit';
 import { LRUCache } from 'lru-cache';
 
-/** The JSON of a request. `seal` is there if the request was sealed, and seals its reply. */
+/** A request's JSON. If the request was sealed, `seal` encrypts its reply. */
 export type Opened = { json: Buffer; seal?: (reply: string) => Buffer };
 
 /**
- * Opens a request of either form.
+ * Decrypts a sealed request, or passes a plain one through.
  * @param master the owner of the stream that the request came from
- * @throws ColonnadeError `bad_request`, or `forbidden` for a plain request where none is allowed
+ * @throws ColonnadeError `bad_request`, or `forbidden` for a plain request when sealing is required
  */
 export type OpenSeal = (master: string, request: Buffer) => Promise<Opened>;
 
@@ -28,7 +28,7 @@ type SealOptions = {
   onPlain(master: string): void;
 };
 
-/** Each Salt worker has one an hour. A dropped one only costs another key agreement. */
+/** Each Salt worker creates one context an hour. Evicting one only costs another key agreement. */
 const MAX_CONTEXTS = 10_000;
 
 /** @throws ColonnadeError `misconfigured` */
@@ -69,13 +69,14 @@ export function createSealOpener({ keys, requireSealed, onPlain }: SealOptions):
     const agreed = known ?? (await agree(master, header.keyId, request));
     const json = openRequest(agreed, request);
     if (json === undefined) throw doesNotOpen();
-    // Only now, so that a damaged request leaves no context.
+    // Cache the keys only after decryption succeeds, so that damaged requests cannot fill the cache.
     if (known === undefined) contexts.set(name, agreed);
     return { json, seal: (reply) => sealReply(agreed, request, reply) };
   };
 }
 
 function doesNotOpen(cause?: unknown): ColonnadeError {
-  const message = 'the sealed request does not open: it was changed on its way, or is of another master';
+  const message =
+    'the sealed request cannot be decrypted: it was altered in transit, or belongs to another master';
   return new ColonnadeError('bad_request', message, { cause });
 }

@@ -6,17 +6,22 @@ import { loadFunctions } from './functions.ts';
 import { checkRedis, fromRedisError } from './redis.ts';
 import type { Streams } from './streams.ts';
 
-/** Whether the bridge may work with the Redis it is connected to now. */
+/** Tracks whether the bridge can use the Redis that it is connected to. */
 export type Session = Disposable & {
-  /** Prepares the connection if need be, and shows that a merger lives. Never rejects: a failure becomes `fault`. */
+  /**
+   * Prepares the connection if necessary, and signals that a merger is alive. Never rejects, but sets `fault` on
+   * failure.
+   */
   beat(): Promise<void>;
-  /** Undefined when it may, else why not. */
+  /** The reason why Redis cannot be used, if any. */
   readonly fault: string | undefined;
-  /** Something is not there any more (functions, groups): prepare again. */
+  /** Prepares Redis again, after it has lost the functions or consumer groups. */
   invalidate(): void;
   /** Reads the list of masters again. @throws ColonnadeError `redis_unavailable` */
   refreshMasters(): Promise<void>;
-  /** Redis's own clock, milliseconds since the epoch, good to a round trip. Never compared with this host's. */
+  /**
+   * Redis's clock in milliseconds since the epoch, accurate to one round trip. Never compare it with this host's clock.
+   */
   nowMs(): number;
 };
 
@@ -36,7 +41,7 @@ type SessionOptions = {
   wake(): void;
 };
 
-/** The alive key lives for this long after the last sign of the last merger. */
+/** The alive key expires this long after the last heartbeat from any merger. */
 const ALIVE_MS = 5000;
 /** Someone may change the settings of a running Redis. */
 const RECHECK_MS = 30_000;
@@ -44,8 +49,8 @@ const RECHECK_MS = 30_000;
 const RELIST_MS = 1000;
 
 /**
- * Prepares each connection (settings, functions, groups) before anything is read, shows that a merger lives, and
- * keeps checking while Redis is not as it must be.
+ * Prepares each connection by checking settings and creating functions and groups before anything is read. It also
+ * signals that a merger is alive, and keeps checking a misconfigured Redis.
  */
 export function createSession(options: SessionOptions): Session {
   const { commands, events, wake } = options;
@@ -96,12 +101,12 @@ export function createSession(options: SessionOptions): Session {
   };
 }
 
-/** Without the store, the streams known before are read on, so that masters are told `unavailable`. */
+/** If the store is down, the known streams are still read, so that masters get `unavailable` rather than silence. */
 async function updateStreams({ streams, commands, listMasters }: SessionOptions): Promise<void> {
   await streams.update(commands, await listMasters().catch(() => undefined));
 }
 
-/** Refreshes the alive key, and asks what time it is. */
+/** Refreshes the alive key and reads Redis's clock. */
 async function showLife({ commands, consumer }: SessionOptions): Promise<{ redisMs: number; atMs: number }> {
   const askedMs = performance.now();
   const [[seconds, micros]] = await Promise.all([

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import type { Refusal } from '../audit-records.ts';
 import { createStreamFaultRecorder } from './streams.ts';
 
-test('a flood is on record at once, then once a minute with its sum, for each master', () => {
+test('a flood is recorded immediately, then once a minute with a total for each master', () => {
   const records: Refusal[] = [];
   let nowMs = 0;
   const record = createStreamFaultRecorder(

@@ -7,26 +7,26 @@ import { guardStream, type StreamFault } from './functions.ts';
 export type Streams = {
   readonly masters: readonly string[];
   /**
-   * Takes the masters of the estate, and those that Redis knows from before: a removed master still gets its
-   * `unknown_master`, for a while. Makes every stream and its group, from the first entry on: what was added before the
-   * group is not lost.
-   * @param masters undefined when the estate cannot be read: then none is left out, though Redis may have forgotten it
+   * Sets the list to the estate's masters plus those that Redis remembers, so that a deleted master gets
+   * `unknown_master` for a while. Creates each stream and its group, which starts at the first entry so that earlier
+   * requests are not lost.
+   * @param masters undefined if the estate cannot be read, in which case all known masters are kept
    */
   update(redis: Redis, masters: readonly string[] | undefined): Promise<void>;
-  /** Makes streams and groups that are missing, and puts right what is wrong with one. */
+  /** Creates missing streams and groups, and repairs damaged ones. */
   guard(redis: Redis): Promise<void>;
 };
 
-/** A removed master's stream is read for so long, milliseconds, and then until it is empty. */
+/** A deleted master's stream is read for this long, and then until it is empty. */
 const GONE_KEEP_MS = 10 * 60_000;
 
-/** @param onFault told what was wrong with a stream, by the one merger that put it right */
+/** @param onFault called only on the merger that repaired the stream */
 export function createStreams(
   onFault: (fault: StreamFault) => void,
   goneKeepMs: number = GONE_KEEP_MS,
 ): Streams {
   let known: readonly string[] = [];
-  /** Removed masters, and when this was seen. */
+  /** The time at which each master's deletion was noticed. */
   const goneSinceMs = new Map<string, number>();
   const guardOne = async (redis: Redis, master: string): Promise<void> => {
     const fault = await guardStream(redis, master);
@@ -73,8 +73,8 @@ export function createStreams(
 const RECORD_EVERY_MS = 60_000;
 
 /**
- * Puts on record that a master writes past the bridge's function: one record at once, and one a minute with the sum
- * while it goes on. What was dropped after the last record is in the log and in the metrics.
+ * Records that a master is bypassing the bridge's function: once immediately, then once a minute with a total for as
+ * long as it continues. Entries dropped after the last record appear only in the log and the metrics.
  */
 export function createStreamFaultRecorder(
   recordRefusal: (refusal: Refusal) => Promise<void>,

@@ -4,14 +4,17 @@ import { LRUCache } from 'lru-cache';
 import type { z } from 'zod';
 import { itemOf, type OpenFor, splitBatches } from '../open-secrets.ts';
 
-/** Secrets of one scope, sealed together by crypto-kms. */
+/** Secrets from one scope that crypto-kms has encrypted together. */
 export type Bundle = { label: BundleLabel; sealed: Buffer };
 
-/** The secrets of one scope and key version among those of a merge, and their name in the cache. */
+/** The secrets in a merge that share a scope and key version. `name` is their cache key. */
 export type Part = { name: string; records: readonly PillarRecord[] };
 
 export type BundleCache = {
-  /** The bundles of a part: one, unless the part is too large for a message. @throws ColonnadeError of crypto-kms or the bus */
+  /**
+   * Returns a part's bundles. There is only one unless the part is too large for a message.
+   * @throws ColonnadeError from crypto-kms or the bus
+   */
   get(part: Part, who: OpenFor, call: Call): Promise<readonly Bundle[]>;
   forget(part: Part): void;
 };
@@ -21,10 +24,10 @@ type MakeBundle = (
   call: Call,
 ) => Promise<z.output<typeof kmsBundle.response>>;
 
-/** What an entry takes beside its name and its ciphertext. */
+/** The overhead of a cache entry, in addition to its name and ciphertext. */
 const ENTRY_BYTES = 1024;
 
-/** Stored records do not change: the same object is the same sealed value. */
+/** Stored records are immutable, so the same object always has the same ciphertext. */
 const facts = new WeakMap<PillarRecord, { serial: number; place: string }>();
 let lastSerial = 0;
 
@@ -42,7 +45,7 @@ function factsOf(record: PillarRecord): { serial: number; place: string } {
   return known;
 }
 
-/** Sorts the secrets of a merge into parts. Minions with the same winners in a scope have the same part. */
+/** Groups a merge's secrets into parts. Minions that get the same secrets from a scope share a part. */
 export function partsOf(secrets: readonly PillarRecord[]): Part[] {
   const byPlace = Map.groupBy(secrets, (record) => factsOf(record).place);
   return Array.from(byPlace.values(), (records) => ({
@@ -51,7 +54,7 @@ export function partsOf(secrets: readonly PillarRecord[]): Part[] {
   }));
 }
 
-/** Keeps the bundles that were used last. Merges that need the same missing bundle share one request. */
+/** Caches the most recently used bundles. Merges that need the same missing bundle share one request. */
 export function createBundleCache(make: MakeBundle, maxBytes: number): BundleCache {
   const kept = new LRUCache<string, Promise<readonly Bundle[]>>({
     maxSize: Math.max(1, Math.floor(maxBytes)),
@@ -64,7 +67,7 @@ export function createBundleCache(make: MakeBundle, maxBytes: number): BundleCac
           { token, master, minion_id: minionId, items: batch.map(({ item }) => item) },
           call,
         );
-        // Not from the shared pool: a small bundle would keep a whole slab of it alive.
+        // Avoid Buffer's shared pool, where a small bundle would keep a whole slab alive.
         return { label, sealed: Buffer.alloc(Buffer.byteLength(sealed_b64, 'base64'), sealed_b64, 'base64') };
       }),
     );

@@ -13,13 +13,13 @@ import type { z } from 'zod';
 import type { OpenFor } from '../open-secrets.ts';
 import type { Bundle } from './cache.ts';
 
-/** What crypto-kms checks and records of a merge. */
+/** The facts about a merge that crypto-kms checks and audits. */
 export type MergeFacts = OpenFor & { pillarenv: string; clock: number };
 
 /**
- * Has a merge put on record, and opens its bundles.
- * @returns the values of all bundles, in their order
- * @throws ColonnadeError of crypto-kms or the bus; `decrypt_failed`: a key does not fit
+ * Has crypto-kms audit a merge, and decrypts its bundles.
+ * @returns the values of all bundles, in order
+ * @throws ColonnadeError from crypto-kms or the bus, or `decrypt_failed` if a key doesn't match
  */
 export type OpenBundles = (merge: MergeFacts, bundles: readonly Bundle[], call: Call) => Promise<Value[]>;
 
@@ -33,11 +33,13 @@ type Member = {
   opened: PromiseWithResolvers<Value[]>;
 };
 
-/** A group waits for the answer to the group before it, but no longer than this: a slow answer holds up nobody else. */
+/**
+ * A group waits at most this long for the previous group's response, so that a slow response delays no other merges.
+ */
 const WAIT_MS = 10;
 const [NONCE_BYTES, TAG_BYTES] = [12, 16];
 
-/** Merges that wait at the same time travel in one message. Keys and values live only as long as their group. */
+/** Sends concurrent merges in one message. Keys and values are kept only for the lifetime of their group. */
 export function createGroups(release: Release): OpenBundles {
   let members: Member[] = [];
   let bundleCount = 0;
@@ -66,7 +68,7 @@ export function createGroups(release: Release): OpenBundles {
   };
 }
 
-/** Settles every member; never throws. */
+/** Settles every member's promise. Never throws. */
 async function answerGroup(members: readonly Member[], release: Release): Promise<void> {
   try {
     const bundles = [...new Set(members.flatMap((member) => member.bundles))];
@@ -79,7 +81,7 @@ async function answerGroup(members: readonly Member[], release: Release): Promis
         opened.reject(new ColonnadeError(answer.error.code as ErrorCode, answer.error.message));
       else if (answer?.ok && own.every((bundle) => values.get(bundle)))
         opened.resolve(own.flatMap((bundle) => values.get(bundle) ?? []));
-      else opened.reject(new ColonnadeError('decrypt_failed', 'a key does not fit its bundle'));
+      else opened.reject(new ColonnadeError('decrypt_failed', 'a key does not match its bundle'));
     }
   } catch (thrown) {
     for (const { opened } of members) opened.reject(thrown);
@@ -105,7 +107,7 @@ function requestOf(members: readonly Member[], bundles: readonly Bundle[]): Requ
   return { askers, bundles: bundles.map(({ label }) => label), merges };
 }
 
-/** Undefined: there is no key, or it does not fit. */
+/** Returns undefined if the key is missing or wrong. */
 function openBundle({ sealed }: Bundle, keyB64: string | null | undefined): Value[] | undefined {
   if (typeof keyB64 !== 'string') return undefined;
   const key = Buffer.from(keyB64, 'base64');

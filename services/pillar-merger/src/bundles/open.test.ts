@@ -13,7 +13,7 @@ const secret = {
   value: { $enc: { kid: 'k' } },
 } as unknown as PillarRecord;
 
-/** An opener whose crypto-kms has one key for all bundles. `before` runs ahead of each release. */
+/** Uses a fake crypto-kms with one key for all bundles. `before` runs before each release. */
 function setUp() {
   const kms = {
     key: randomBytes(32),
@@ -50,21 +50,21 @@ function setUp() {
   return { kms, open };
 }
 
-test('merges at once share a bundle and a message, and a later one needs the key again', async () => {
+test('concurrent merges share a bundle and a message, and a later merge requests the key again', async () => {
   const { kms, open } = setUp();
   assert.deepEqual(await Promise.all([open(), open('m2'), open()]), [['x'], ['x'], ['x']]);
   await open();
   assert.deepEqual(kms.asked, ['bundle', 'release 3', 'release 1']);
 });
 
-test('a bundle whose key does not fit is made again', async () => {
+test('a bundle is recreated if its key no longer matches', async () => {
   const { kms, open } = setUp();
   await open();
   kms.key = randomBytes(32);
   assert.deepEqual([await open(), await open()], [undefined, ['x']]);
 });
 
-test('an answer that hangs holds up no later merge', async () => {
+test('a hung response does not delay later merges', async () => {
   const { kms, open } = setUp();
   const [reached, hanging] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
   kms.before = () => {
@@ -79,7 +79,7 @@ test('an answer that hangs holds up no later merge', async () => {
   assert.deepEqual(await slow, ['x']);
 });
 
-test('a crypto-kms that knows no bundles is not asked at each merge', async () => {
+test('a crypto-kms without support for bundles is not asked for every merge', async () => {
   const { kms, open } = setUp();
   kms.before = () => Promise.reject(new ColonnadeError('unavailable', 'no service answers there'));
   assert.deepEqual([await open(), await open()], [undefined, undefined]);

@@ -14,9 +14,9 @@ import { createBundleCache, type Part, partsOf } from './cache.ts';
 import { createGroups, type MergeFacts } from './groups.ts';
 
 /**
- * Opens the secrets of a merge from their bundles. crypto-kms has then put the merge on record.
- * @returns undefined if that failed: the caller sends the secrets themselves once, and that answer counts
- * @throws ColonnadeError `kms_unavailable`: no time is left for that
+ * Decrypts a merge's secrets from their bundles. On success, crypto-kms has audited the merge.
+ * @returns undefined on failure, in which case the caller falls back to sending the secrets themselves
+ * @throws ColonnadeError `kms_unavailable` if there is no time left for the fallback
  */
 export type OpenFromBundles = (
   secrets: readonly PillarRecord[],
@@ -24,12 +24,12 @@ export type OpenFromBundles = (
   call: Call,
 ) => Promise<ReadonlyMap<PillarRecord, Value> | undefined>;
 
-/** During an upgrade, crypto-kms or the rights in NATS may not know bundles yet. They are asked again after this. */
+/** During an upgrade, crypto-kms or the NATS permissions may not support bundles yet. Try again after this long. */
 const PAUSE_MS = 5000;
-/** A timer may end a little before its deadline. */
+/** A timer may fire slightly before its deadline. */
 const LEAST_LEFT_MS = 5;
 
-/** @param maxBytes of the sealed bundles that are kept */
+/** @param maxBytes the size of the cache of encrypted bundles */
 export function createBundleOpener(bus: Pick<Bus, 'request'>, maxBytes: number): OpenFromBundles {
   const cache = createBundleCache((request, call) => bus.request(kmsBundle, request, call), maxBytes);
   const openBundles = createGroups((request, call) => bus.request(kmsRelease, request, call));

@@ -1,19 +1,20 @@
-// Every merger hears every request. One key in Redis says who works on a request, and then that it is answered.
+// Every merger receives every request. A Redis key records which merger is handling a request, and later that it was
+// answered.
 import type { Redis } from 'ioredis';
 import { fromRedisError } from '../bridge/redis.ts';
 
-/** `held`: another merger works on the request. */
+/** `held` means that another merger is handling the request. */
 export type Claim = 'mine' | 'held' | 'answered';
 
 /** `claim` and `publish` throw ColonnadeError `redis_unavailable`. */
 export type Claims = {
   /** Claims a request that nobody holds, or renews this merger's claim. */
   claim(replyTo: string): Promise<Claim>;
-  /** Publishes a reply, unless a merger has done so. `unheard`: the master no longer waits. */
+  /** Publishes a reply unless a merger already has. `unheard` means that the master has stopped waiting. */
   publish(replyTo: string, text: string): Promise<'heard' | 'unheard' | 'answered'>;
 };
 
-/** A merger that stood still for so long still learns that its requests are answered. */
+/** Long enough that a stalled merger still learns that its requests were answered. */
 const ANSWERED_MS = 60_000;
 
 const CLAIM = `
@@ -23,13 +24,13 @@ if holder and holder ~= ARGV[1] then return 'held' end
 redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
 return 'mine'`;
 
-// One step, so that no merger can die between the mark and the reply.
+// This is atomic, so a merger cannot die between marking the request and publishing the reply.
 const PUBLISH = `
 if redis.call('GET', KEYS[1]) == 'answered' then return 'answered' end
 redis.call('SET', KEYS[1], 'answered', 'PX', ${ANSWERED_MS})
 return redis.call('PUBLISH', ARGV[1], ARGV[2]) > 0 and 'heard' or 'unheard'`;
 
-/** @param leaseMs a claim that is not renewed ends after so many milliseconds */
+/** @param leaseMs how long a claim lasts unless it is renewed */
 export function createClaims(redis: Redis, merger: string, leaseMs: number): Claims {
   const run = async <T>(script: string, replyTo: string, ...args: (string | number)[]) => {
     try {

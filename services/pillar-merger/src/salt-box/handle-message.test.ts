@@ -53,30 +53,30 @@ async function afterMs<T>(ms: number, running: Promise<T>): Promise<T> {
   return await running;
 }
 
-test('requests wait for a place in their order', async () => {
+test('requests get a slot in the order in which they arrived', async () => {
   const deps = depsOf();
   await Promise.all(['a', 'b', 'c'].map((id) => handleMessage(requestOf(id), deps)));
   assert.deepEqual(done, ['merge a', 'publish a ok', 'merge b', 'publish b ok', 'merge c', 'publish c ok']);
   assert.equal(deps.claimed.size, 0);
 });
 
-test('a request that finds no place is refused in time, and on record first', async () => {
+test('a request that gets no slot is audited and then refused in time', async () => {
   const outcome = await afterMs(2000, handleMessage(requestOf('a'), depsOf({ places: createPlaces(0) })));
   assert.equal(outcome.code, 'overloaded');
   assert.deepEqual(done, ['record overloaded', 'publish a overloaded']);
 });
 
-test('a merger neither merges nor records what another merger answers', async () => {
+test('a merger neither merges nor audits a request that another merger answers', async () => {
   const outcome = await afterMs(200, handleMessage(requestOf('a'), depsOf({}, ['held', 'answered'])));
   assert.deepEqual([outcome, done], [{ code: 'other_merger' }, []]);
 });
 
-test('a claim that has ended is taken over', async () => {
+test('an expired claim is taken over', async () => {
   await afterMs(200, handleMessage(requestOf('a'), depsOf({}, ['held', 'mine'])));
   assert.deepEqual(done, ['taken over', 'merge a', 'publish a ok']);
 });
 
-test('a failure of Redis loses the request, but not its place', async () => {
+test('a Redis failure loses the request but frees its slot', async () => {
   const deps = depsOf();
   const claim = () => Promise.reject(new ColonnadeError('redis_unavailable', 'Redis: gone'));
   const lost = await handleMessage(requestOf('a'), { ...deps, claims: { ...deps.claims, claim } });

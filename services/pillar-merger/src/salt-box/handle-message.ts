@@ -8,10 +8,12 @@ import type { Claims } from './claims.ts';
 import { errorText, type Message, successText } from './messages.ts';
 import type { Places } from './places.ts';
 
-/** A message, the token of its master, and when it came, by `performance.now()`. */
+/** A message with its master's token and its arrival time from `performance.now()`. */
 export type Request = Message & { token: string; startedMs: number };
 
-/** How a request ended for this merger. `late`: the master no longer waited. `lost`: Redis failed. */
+/**
+ * A request's outcome on this merger. `late` means that the master had stopped waiting, and `lost` that Redis failed.
+ */
 export type Outcome = {
   code: 'ok' | BridgeErrorCode | 'other_merger' | 'late' | 'lost';
   error?: ColonnadeError | undefined;
@@ -20,16 +22,16 @@ export type Outcome = {
 export type MessageDeps = Answering & {
   claims: Claims;
   places: Places;
-  /** The reply channels of the requests that this merger works on. A job renews their claims. */
+  /** The reply channels of the requests that this merger is handling. A job renews their claims. */
   claimed: Set<string>;
-  /** The pause between two looks at a request that another merger holds, milliseconds. */
+  /** How often to check on a request that another merger holds. */
   lookEveryMs: number;
   onTakenOver(request: Request): void;
 };
 
-/** Salt.Box's master waits three seconds, once. The rest is for the ways there and back. */
+/** Salt.Box's master waits three seconds and doesn't retry. The remainder allows for the round trip. */
 const BUDGET_MS = 2500;
-/** A request that has found no place by then is refused, while the master still listens. */
+/** A request that has no slot after this long is refused while the master is still listening. */
 const QUEUE_MS = 2000;
 
 /** Answers a request, or watches it until another merger has answered. Never throws. */
@@ -37,7 +39,7 @@ export async function handleMessage(request: Request, deps: MessageDeps): Promis
   const ageMs = () => performance.now() - request.startedMs;
   try {
     for (let wasHeld = false; ageMs() < BUDGET_MS; wasHeld = true) {
-      // The place comes before the claim, so a busy merger leaves the request to an idle one.
+      // Take a slot before claiming, so that a busy merger leaves the request to an idle one.
       const hasPlace = await deps.places.take(QUEUE_MS - ageMs());
       try {
         const claim = await deps.claims.claim(request.replyTo);

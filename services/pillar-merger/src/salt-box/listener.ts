@@ -15,7 +15,7 @@ export type Dropped = 'unreadable' | 'no_token' | 'overloaded';
 type ListenerOptions = Answering & {
   redis: RedisAddress;
   tokensDir: string;
-  /** Requests worked on at once. */
+  /** The maximum number of requests handled at once. */
   concurrency: number;
   claimIdleMs: number;
   /** Wakes the job that calls `beat`. */
@@ -29,13 +29,13 @@ type ListenerOptions = Answering & {
 
 export type SaltBoxListener = Disposable &
   Pick<Subscription, 'beat' | 'fault'> & {
-    /** Renews the claims of the requests that this merger works on. Never rejects. */
+    /** Renews the claims on the requests that this merger is handling. Never rejects. */
     renewClaims(): Promise<void>;
-    /** How often `renewClaims` is to be called, milliseconds. */
+    /** How often to call `renewClaims`. */
     renewEveryMs: number;
-    /** Throws why it does not work. */
+    /** Throws if the listener is not working. */
     check(): Promise<void>;
-    /** Stops listening, and waits for the requests that were heard. */
+    /** Stops listening, and waits for the requests that were already received. */
     drain(): Promise<void>;
   };
 

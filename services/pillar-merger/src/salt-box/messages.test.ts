@@ -21,7 +21,7 @@ function read(body: object, headers: object = {}) {
 const dataOf = (json: string) =>
   JSON.parse(successText(MESSAGE, { clock: 1, pillar: { a: parseValue(json) }, marked: ['a'] })).data;
 
-test('a pillarenv loses its blanks, and is base if it names nothing', () => {
+test('spaces are trimmed from a pillarenv, and an empty one means base', () => {
   for (const pillarenv of [undefined, null, '', ' , ', ' base ,'])
     assert.deepEqual(read({ pillarenv }), MESSAGE);
   assert.deepEqual(read({ pillarenv: 'base , task:1' })?.asked, {
@@ -30,7 +30,7 @@ test('a pillarenv loses its blanks, and is base if it names nothing', () => {
   });
 });
 
-test('a message is unreadable if it could choose a file or a channel, or is too long', () => {
+test('a message is unreadable if it could select an arbitrary file or channel, or is too long', () => {
   for (const master of ['..', '../m1', '/etc/m1', 'a/../m1', '.m1', 'm1\0', 'm1\n', '', 1, undefined])
     assert.equal(read({ master }), undefined, String(master));
   for (const replyTo of ['master_get_pillar_data', `${REPLY_TO}\n`, REPLY_TO.slice(1), '', undefined])
@@ -40,7 +40,7 @@ test('a message is unreadable if it could choose a file or a channel, or is too 
     assert.equal(readMessage(Buffer.from(text)), undefined);
 });
 
-test('a wrong minion id or pillarenv is answered with an error', () => {
+test('an invalid minion id or pillarenv gets an error reply', () => {
   for (const body of [{ minion_id: 'a;b' }, { minion_id: undefined }, { pillarenv: ['base'] }]) {
     const asked = read(body)?.asked;
     assert.ok(asked instanceof ColonnadeError);
@@ -51,14 +51,14 @@ test('a wrong minion id or pillarenv is answered with an error', () => {
   }
 });
 
-test('large integers arrive as integers, beside keys that look like markers', () => {
+test('large integers arrive as integers, even alongside keys that look like markers', () => {
   assert.equal(
     dataOf('{"z":[{"!int":"18446744073709551615"},3.0],"!!int":"1","2":{}}'),
     '{"master":"m1","pillars":{"a":{"z":[18446744073709551615,3.0],"!int":"1","2":{}}},"error":null}',
   );
 });
 
-test('number keys and bytes are an error that names the pillar, and no other type', () => {
+test('number keys and bytes cause an error that names the pillar, instead of changing type', () => {
   assert.throws(() => dataOf('[{"!int 80":"x"}]'), {
     code: 'bad_request',
     message: /pillar a has a number key/u,

@@ -1,4 +1,4 @@
-// What Salt.Box's master module sends and reads: the JSON envelope of FastStream 0.5, whose `data` is JSON in a string.
+// The message format of Salt.Box's master module: FastStream 0.5's JSON envelope, whose `data` is a string of JSON.
 import {
   ColonnadeError,
   decodeTree,
@@ -20,7 +20,7 @@ export type Message = {
   replyTo: string;
   correlationId: string | undefined;
   master: string;
-  /** What the master asks for, or why that is refused. */
+  /** The master's request, or the reason for refusing it. */
   asked: Asked | ColonnadeError;
 };
 type Asked = { minionId: string; pillarenv: string };
@@ -28,12 +28,13 @@ type Asked = { minionId: string; pillarenv: string };
 const zEnvelope = z.object({
   data: z.string(),
   headers: z.object({
-    // Only the names that FastStream makes up. With any other, a caller could aim a reply at Salt.Box's channels.
+    // Accept only the names that FastStream generates. Otherwise a caller could direct a reply to Salt.Box's own
+    // channels.
     reply_to: z.string().regex(/^[0-9A-Za-z]{22}$/u),
     correlation_id: z.string().max(128).optional().catch(undefined),
   }),
 });
-/** The id becomes the name of a file. It has no slash, and does not begin with a dot. */
+/** The id is used as a file name, which is safe because it cannot contain a slash or begin with a dot. */
 const zSender = z.object({ master: zMasterId });
 const zAsked = z.object({ minion_id: zMinionId, pillarenv: z.literal('').or(zPillarenvRequest).nullish() });
 
@@ -73,7 +74,7 @@ export function successText(message: Message, { pillar, marked = [] }: MergeAnsw
   return envelopeText(message, checkReplySize(pillarText(plain)), null);
 }
 
-/** The master raises an exception for an `error` that is not empty. */
+/** The master raises an exception if `error` is not empty. */
 export function errorText(message: Message, error: ColonnadeError): string {
   const { code, message: reason } = failureOf(error);
   return envelopeText(message, '{}', `${code}: ${reason}`);
@@ -86,7 +87,7 @@ function envelopeText({ master, correlationId }: Message, pillars: string, error
   });
 }
 
-/** The JSON of a resolved outline. Python reads integers of any size, but JSON has no number keys and no bytes. */
+/** Serializes a resolved outline. Python reads integers of any size, but JSON has no number keys or bytes. */
 function plainJson(name: string, outline: Value): string {
   if (Array.isArray(outline)) return `[${outline.map((item) => plainJson(name, item)).join(',')}]`;
   if (!isMapping(outline)) return orderedText(outline);

@@ -1,6 +1,6 @@
-/** A limited number of places. Callers get them in the order in which they asked. */
+/** A semaphore that grants slots in the order in which they were requested. */
 export type Places = {
-  /** False if no place became free within `waitMs` milliseconds. */
+  /** Returns false if no slot became free within `waitMs`. */
   take(waitMs: number): Promise<boolean>;
   giveBack(): void;
 };

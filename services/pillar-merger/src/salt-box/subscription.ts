@@ -5,13 +5,13 @@ import { fromRedisError } from '../bridge/redis.ts';
 import { createVerdict } from '../verdict.ts';
 import type { Claims } from './claims.ts';
 
-/** Whether this merger hears Salt.Box's channel, and may answer. */
+/** Tracks whether this merger is subscribed to Salt.Box's channel and allowed to reply. */
 export type Subscription = Disposable & {
-  /** Subscribes, and finds a connection that hangs. Never rejects: a failure becomes `fault`. */
+  /** Subscribes, and detects a hung connection. Never rejects, but sets `fault` on failure. */
   beat(): Promise<void>;
-  /** Undefined while it works, else why not. */
+  /** The reason why the subscription is not working, if any. */
   fault(): string | undefined;
-  /** A command failed. The next beat tries the rights again. */
+  /** Reports a failed command, so that the next beat checks the permissions again. */
   fail(thrown: unknown): void;
 };
 
@@ -26,7 +26,7 @@ type SubscriptionOptions = {
   wake(): void;
 };
 
-/** Opens both connections, and waits for neither: Redis may come later. Disposing closes only the subscriber. */
+/** Opens both connections without waiting, because Redis may start later. Disposing closes only the subscriber. */
 export function openSubscription(options: SubscriptionOptions): Subscription {
   const { commands, subscriber, claims, events, wake } = options;
   const verdict = createVerdict(events.subscribed);
@@ -37,7 +37,7 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
   const connections = [commands, subscriber];
   for (const connection of connections) {
     connection.on('error', fail);
-    // An error that came first says more.
+    // Keep an earlier error, which is more informative.
     connection.on('close', () => verdict.fault() ?? fail(new Error('not connected')));
     connection.on('ready', wake);
     connection.connect().catch(() => {});
@@ -46,7 +46,7 @@ export function openSubscription(options: SubscriptionOptions): Subscription {
     async beat() {
       if (!isOpen || connections.some(({ status }) => status !== 'ready')) return;
       try {
-        // An empty reply to nobody needs every right that a real one needs.
+        // Test the permissions with an empty reply to a random channel, which needs the same ones as a real reply.
         if (verdict.fault() !== undefined) await claims.publish(randomBytes(11).toString('hex'), '');
         // Subscribing again changes nothing, and so serves as a ping.
         await Promise.all([commands.ping(), subscriber.subscribe(BRIDGE_EVENT)]);

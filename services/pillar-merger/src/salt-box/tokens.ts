@@ -7,13 +7,13 @@ const TOKEN = /^[\w-]+\.[\w-]+\.[\w-]+$/u;
 
 /**
  * Reads a master's token. Each request reads the file again, so a new token needs no restart.
- * @param master a valid master id, which cannot leave the folder
- * @throws ColonnadeError `misconfigured` that names the file
+ * @param master a valid master id, which cannot escape the folder
+ * @throws ColonnadeError `misconfigured`, naming the file
  */
 export function readToken(dir: string, master: string): string {
   const file = path.join(dir, master);
   const token = readPrivateText(file, SETTING).trim();
   // The folder may also hold other secrets, and the caller chooses the name.
   if (TOKEN.test(token)) return token;
-  throw new ColonnadeError('misconfigured', `${SETTING}: ${file} holds no token of a master`);
+  throw new ColonnadeError('misconfigured', `${SETTING}: ${file} does not contain a master's token`);
 }
