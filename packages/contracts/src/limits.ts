@@ -70,7 +70,7 @@ export const LIMITS = {
   signInsPerName: 100,
   /** Unexpired sign-ins per person, including those that were signed out. */
   signInsKeptPerName: 300,
-  /** Sign-ins that crypto-kms holds. A person's sign-in counts until it expires, even after signing out. */
+  /** Sign-ins stored in crypto-kms. A person's sign-in counts until it expires, even if they sign out. */
   signIns: 3000,
   /** Lifetime of the sign-in that the console gets in exchange for an API token. */
   tradedSignInMs: 8 * 3_600_000,
@@ -114,9 +114,9 @@ export const LIMITS = {
   healthWarningMs: 14 * 86_400_000,
   /** Messages waiting for one reader before `colonnade health` warns. */
   healthBacklog: 10_000,
-  /** Free disk space below which `colonnade health` and `doctor` warn. */
+  /** Free disk space below which `doctor` fails, and `colonnade health` warns if the disk is also 70% full. */
   freeDiskBytes: 2 * 1024 ** 3,
-  /** Age of the last backup at which `colonnade health` and `doctor` warn. A weekly job may be a day late. */
+  /** Backup age at which `colonnade health` warns and `doctor` fails. This lets a weekly job run a day late. */
   backupAgeMs: 8 * 86_400_000,
   /** How long a webhook can be failing or paused before `colonnade health` warns. */
   healthWebhookMs: 300_000,
@@ -222,7 +222,7 @@ export const LIMITS = {
   bridgeTtlMinMs: 100,
   /** Longest timeout that a master can request. */
   bridgeTtlMaxMs: 10_000,
-  /** Requests on Salt.Box's channel that one merger works on, queues or watches. It ignores further ones. */
+  /** Open Salt.Box requests per merger, whether active, queued or watched for takeover. Any more are ignored. */
   saltBoxOpenRequests: 5000,
   /** The reason given for a change. */
   reasonBytes: 1000,

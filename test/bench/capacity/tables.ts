@@ -40,7 +40,7 @@ export function renderCapacity({ machine, figures }: Results): string {
       ['minions', ...SIZES.map(number)],
       Object.keys(plans[0] ?? {}).map((name) => [name, ...plans.map((plan) => plan[name] ?? '')]),
     ),
-    `The simulation beside real storms of ${number(STORM.minions)} minions, on ${machine.cpu}, at commit ${machine.commit}:`,
+    `The simulation compared with real storms of ${number(STORM.minions)} minions, on ${machine.cpu}, at commit ${machine.commit}:`,
     table(
       ['storm', 'simulated', 'measured'],
       compareWithStorms(find, Number.parseInt(machine.cpu ?? '', 10)),
@@ -81,7 +81,7 @@ function compareWithStorms(find: Find, cores: number): string[][] {
   const storms = [
     ['empty cache', /^cold storm: processor/u, 1, /^cold storm: time/u],
     ['filled cache', /^warm storm: processor/u, 1, /, 1 merger$/u],
-    ['two mergers, from the costs of one', /^warm storm: processor/u, 2, /, 2 mergers$/u],
+    ['two mergers, simulated from the costs of one', /^warm storm: processor/u, 2, /, 2 mergers$/u],
   ] as const;
   return storms.map(([name, costs, mergers, time]) => {
     const { seconds } = simulateReboot({
