@@ -55,7 +55,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "A key has encrypted over a billion values."
-          runbook: docs/security/keys.md#encryptions-of-one-key
+          runbook: docs/security/keys.md#key-usage-limit
       - alert: HookFails
         expr: >-
           increase(colonnade_hooks_total{status=~"error|killed|unknown"}[15m]) > 0

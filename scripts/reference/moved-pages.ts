@@ -17,7 +17,7 @@ const MOVED: Readonly<Record<string, string>> = {
   'generations.md#failures': 'optional/generations.md#failures',
   'hooks.md': 'optional/hooks.md',
   'keys.md': 'security/keys.md',
-  'keys.md#encryptions-of-one-key': 'security/keys.md#encryptions-of-one-key',
+  'keys.md#encryptions-of-one-key': 'security/keys.md#key-usage-limit',
   'migrate.md': 'salt/migrate.md',
   'minions.md': 'pillars/minions.md',
   'monitoring.md': 'operate/monitoring.md',

@@ -25,7 +25,7 @@ const testFiles = await Array.fromAsync(
 );
 
 test('every stolen part lists the tests that check what it reaches', () => {
-  const rows = rowsBelow('What a stolen part reaches').filter(
+  const rows = rowsBelow('Impact of a compromise').filter(
     ([, reaches = '']) => !/^(?:-+|reaches)$/u.test(reaches),
   );
   assert.ok(rows.length > 30, String(rows.length));

@@ -348,7 +348,7 @@ describe('bad input is rejected entirely, with a reason', () => {
 
   test('the table in docs/reference/http-api.md has exactly these rows', async () => {
     const text = await readFile(new URL('../../../docs/reference/http-api.md', import.meta.url), 'utf8');
-    const section = text.split('## What bad input gets')[1]?.split('\n## ')[0] ?? '';
+    const section = text.split('## Responses to invalid requests')[1]?.split('\n## ')[0] ?? '';
     const lines = section.split('\n').filter((line) => /^\| .* \| \d{3} /u.test(line));
     const told = lines.map((line) => line.split(' | ').map((cell) => cell.replace(/^\| | \|$/gu, '').trim()));
     const tested = new Map<string, Set<string>>();
