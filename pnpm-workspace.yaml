@@ -35,7 +35,7 @@ catalog:
   string-width: 8.2.1
   yaml: 2.9.1
   zod: 4.6.7
-# @nats-io/services pins an older nats-core; two copies of it do not recognise each other's errors.
+# @nats-io/services pins an older nats-core; two copies of it do not recognize each other's errors.
 overrides:
   "@nats-io/nats-core": 3.4.0
 allowBuilds:
@@ -43,6 +43,6 @@ allowBuilds:
   esbuild: false
   protobufjs: false
   ssh2: false
-# The script "prepare" is for npm alone: it runs pnpm itself.
+# The "prepare" script is only for npm, because it runs pnpm.
 ignoreScripts: true
 pmOnFail: ignore

@@ -46,7 +46,7 @@ async function configureMaster(changes: object): Promise<void> {
   await writeFile(fileOf('etc', 'master'), JSON.stringify({ ...(await readConfig('master')), ...changes }));
 }
 
-/** `salt-call` as a minion with a key of its own. */
+/** Runs `salt-call` as a minion with its own key. */
 async function callAs(id: string, grains: object, ...args: string[]): Promise<string> {
   const own = { id, grains, pki_dir: fileOf(id, 'pki'), cachedir: fileOf(id, 'cache') };
   await mkdir(fileOf(id), { recursive: true });
@@ -78,14 +78,14 @@ const inKeyring = (program: string, args: string[], input: string | Buffer = '')
 const encrypted = (plain: string | Buffer) =>
   JSON.stringify(inKeyring('gpg', ['--armor', '--encrypt', '-r', 'master'], plain));
 
-/** What the running minion gets, as Python writes it. */
+/** The running minion's pillar, as serialized by Python. */
 async function itemsOfRunning(): Promise<string> {
   const { code, text } = await salt.salt('--out=pprint', 'pillar.items', ...salt.unmask);
   assert.equal(code, 0, text);
   return text.replace(/'colonnade': \{[^}]*\},\s*/u, '');
 }
 
-/** Secrets among plain fields, a file that is encrypted as a whole, and what JSON lacks. */
+/** Secrets among plain fields, a file that is encrypted as a whole, and types that JSON doesn't have. */
 async function addFilesOfRunning(): Promise<void> {
   const relay = `#!yaml|gpg
 relay:
@@ -103,7 +103,7 @@ redis: {6379: {maxmemory: 1gb}, '6379': text, '!mask': 18446744073709551615}
   await appendFile(fileOf('pillars', 'top.sls'), "  'mail-*': [relay, vault]\n");
 }
 
-/** Gives the running minion a pillar of its own, until the result is disposed of. */
+/** Gives the running minion its own pillar until the result is disposed of. */
 async function giveRunning(name: string, outline: object): Promise<AsyncDisposable> {
   const body = fromPlain({ tgt_type: 'minion', master: 'm1', minion_id: RUNNING, name, outline });
   const { value = null } = await world.api.call('POST', '/pillars?force=true', body);

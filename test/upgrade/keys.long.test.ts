@@ -1,4 +1,4 @@
-// What the last release's own code has encrypted must open in this one.
+// This release must be able to decrypt everything that the last release encrypted.
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -13,7 +13,7 @@ permissions:
 jobs:
   plan:
     if: github.event_name == 'pull_request'
-    runs-on: self-hosted   # yours, with git, gh and the command colonnade
+    runs-on: self-hosted   # your runner, with git, gh and the colonnade CLI
     steps:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0}

@@ -4,7 +4,7 @@ variables:
   GIT_DEPTH: "0"
 
 .colonnade:
-  image: registry.example/colonnade-ci   # yours, with git and the command colonnade
+  image: registry.example/colonnade-ci   # your image, with git and the colonnade CLI
   id_tokens:
     ID_TOKEN: {aud: $ESTATE_URL}
 

@@ -95,7 +95,7 @@ spec:
                   properties:
                     enabled: {type: boolean, default: true}
                     address:
-                      description: Connect here, instead of to the addresses in the status of each Ingress.
+                      description: The address to connect to, instead of the addresses in each Ingress's status.
                       type: string
                       pattern: "^[A-Za-z0-9]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9])?$"
                     port: {type: integer, minimum: 1, maximum: 65535, default: 443}
@@ -112,7 +112,7 @@ spec:
                       default: 300
                 createIfMissing: {type: boolean, default: false}
                 deletionPolicy:
-                  description: What becomes of Secrets that were made here, when their namespace leaves the list or this object goes.
+                  description: Whether to keep or delete the Secrets that tls-rotator created when their namespace is no longer a target or this object is deleted.
                   type: string
                   enum: [Retain, Delete]
                   default: Retain
@@ -127,7 +127,7 @@ spec:
                     caKey: {type: string, default: ca.crt, pattern: "^[-._a-zA-Z0-9]{1,253}$"}
                     destCAPath: {type: string, maxLength: 512, default: /etc/kubernetes/pki/ingress-ca.crt, pattern: "^(/[A-Za-z0-9_][A-Za-z0-9._-]*)+$"}
                     writeKey:
-                      description: For installations that have always had the key there. An API server needs no key.
+                      description: Also writes the CA's private key to the nodes, for installations that expect it there. The API server does not need it.
                       type: object
                       default: {}
                       properties:
@@ -135,7 +135,7 @@ spec:
                         key: {type: string, default: ca.key, pattern: "^[-._a-zA-Z0-9]{1,253}$"}
                         path: {type: string, maxLength: 512, default: /etc/kubernetes/pki/ingress-ca.key, pattern: "^(/[A-Za-z0-9_][A-Za-z0-9._-]*)+$"}
                     dropOldCAAfterSeconds:
-                      description: How long old CAs are trusted beside the new one after every Secret has changed.
+                      description: How long old CAs are trusted alongside the new one after all Secrets have been updated.
                       type: integer
                       minimum: 0
                       maximum: 31536000
@@ -169,14 +169,14 @@ spec:
                         user: {type: string, default: root, pattern: "^[a-z_][a-z0-9_-]{0,31}$"}
                         port: {type: integer, minimum: 1, maximum: 65535, default: 22}
                         keySecretRef:
-                          description: In the namespace of the rotator. OpenSSH, PEM or PKCS#8, without a passphrase.
+                          description: The Secret with the SSH private key, in tls-rotator's namespace. The key must be in OpenSSH, PEM or PKCS#8 format, without a passphrase.
                           type: object
                           default: {}
                           properties:
                             name: {type: string, default: tls-rotator-ssh, pattern: "^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$"}
                             key: {type: string, default: ssh-privatekey, pattern: "^[-._a-zA-Z0-9]{1,253}$"}
                         knownHostsSecretRef:
-                          description: In the namespace of the rotator, as OpenSSH writes it.
+                          description: The Secret with the nodes' host keys, in tls-rotator's namespace. Uses OpenSSH's known_hosts format.
                           type: object
                           default: {}
                           properties:
@@ -188,7 +188,7 @@ spec:
                       properties:
                         port: {type: integer, minimum: 1, maximum: 65535, default: 6443}
                         serverName:
-                          description: A name of the API server's certificate, checked on every node's own port.
+                          description: The name to verify in the API server's certificate when connecting directly to each node.
                           type: string
                           default: kubernetes.default.svc
                           pattern: "^[A-Za-z0-9]([A-Za-z0-9.:-]{0,251}[A-Za-z0-9])?$"
@@ -201,11 +201,11 @@ spec:
                         stopTimeoutSeconds: {type: integer, minimum: 1, maximum: 600, default: 120}
                         readyTimeoutSeconds: {type: integer, minimum: 1, maximum: 1800, default: 300}
                         allowDowntime:
-                          description: Of a single node, that the cluster is without an API server meanwhile.
+                          description: Allows restarting the API server of a single control plane node, which leaves the cluster without one until it is back.
                           type: boolean
                           default: false
                     reload:
-                      description: For API servers with --authentication-config. The CA stands in that file, and they read it anew by themselves.
+                      description: For API servers with --authentication-config. The CA is stored in that file, which they reload automatically.
                       type: object
                       default: {}
                       x-kubernetes-validations:
@@ -215,13 +215,13 @@ spec:
                         enabled: {type: boolean, default: false}
                         configPath: {type: string, maxLength: 512, default: /etc/kubernetes/authentication-config.yaml, pattern: "^(/[A-Za-z0-9_][A-Za-z0-9._-]*)+$"}
                         issuerURL:
-                          description: The url of the issuer in that file whose certificateAuthority is kept.
+                          description: The URL of the issuer in that file whose certificateAuthority is kept up to date.
                           type: string
                           maxLength: 512
                           pattern: "^https://[^\\s]+$"
                         timeoutSeconds: {type: integer, minimum: 1, maximum: 1800, default: 180}
                         restartWithoutMetric:
-                          description: Of an API server that does not tell the hash of what it runs with (older than 1.34), that it is restarted.
+                          description: Restarts an API server that does not report the hash of its loaded configuration (versions before 1.34).
                           type: boolean
                           default: false
             status:

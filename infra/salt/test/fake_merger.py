@@ -1,8 +1,8 @@
 """
 A stand-in for the pillar-merger's side of the Redis bridge, for tests of Salt's side alone.
 
-As a program it answers from a file: ``fake_merger.py --port 6379 --pillars pillars.json`` where the file maps a
-minion's id to its pillar, or to ``{"$error": code}``. Ends on SIGTERM, or when its standard input closes.
+As a program, it answers from a file: ``fake_merger.py --port 6379 --pillars pillars.json`` where the file maps a
+minion's id to its pillar, or to ``{"$error": code}``. Exits on SIGTERM, or when its standard input closes.
 """
 
 import argparse

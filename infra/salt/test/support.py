@@ -121,7 +121,7 @@ def load_module(name="salt.loaded.ext.pillar.colonnade"):
     module = sys.modules.setdefault(name, types.ModuleType(name))
     loader = importlib.machinery.SourceFileLoader(name, str(MODULE))
     module.__file__ = str(MODULE)
-    exec(loader.get_code(name), module.__dict__)  # what load_module does for a module it knows
+    exec(loader.get_code(name), module.__dict__)  # as load_module does for a loaded module
     return module
 
 

@@ -132,10 +132,10 @@ class Failures(ModuleCase):
 
 
 class WithoutTheLibrary(unittest.TestCase):
-    """Salt skips a module that cannot be imported; so this one must always import and fail only when called."""
+    """Salt skips a module that cannot be imported, so this one must always load and fail only when called."""
 
     def run_isolated(self, code, module=MODULE):
-        # -I -S: no site-packages, no environment: only the standard library.
+        # -I and -S ignore the environment and site-packages, leaving only the standard library.
         return subprocess.run(
             [sys.executable, "-I", "-S", "-B", "-c", code, str(module)], capture_output=True, text=True, timeout=30
         )
@@ -249,7 +249,7 @@ class OldRedis(ModuleCase):
 
 
 def _hang_up(server, calls):
-    """Reads one command of each caller and closes."""
+    """Reads one command from each client, then closes the connection."""
     try:
         while True:
             connection, _ = server.accept()
@@ -260,7 +260,7 @@ def _hang_up(server, calls):
 
 
 def _drip(server):
-    """Answers every command by one byte each tenth of a second, so that no single read ever times out."""
+    """Sends each response at one byte every 100 ms, so that no single read ever times out."""
     connection, _ = server.accept()
     try:
         while True:

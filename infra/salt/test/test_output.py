@@ -1,4 +1,4 @@
-"""What ``salt-run colonnade.explain`` prints."""
+"""The output of ``salt-run colonnade.explain``."""
 
 import importlib.util
 import pathlib

@@ -23,7 +23,7 @@ def seal_reply(sealed, request, text):
 
 
 class SealingMerger(FakeMerger):
-    """Borrows the keys of this process's seal. ``behave(good, text)`` gets a good reply, sealed and plain."""
+    """Uses this process's seal keys. ``behave(good, text)`` gets a valid reply, encrypted and in plain text."""
 
     def _answer(self, entry, request):
         self.requests.append(request)
@@ -96,7 +96,7 @@ class SealedMaster(ModuleCase):
         seen = []
         with self.merger(lambda good, text: seen.append(good) or seen[0]):
             self.compile("web-1")
-            # Replayed, and then swapped with that of another minion.
+            # Replay a reply, then swap it with another minion's.
             self.refuse("COLONNADE_NOT_SEALED", "web-1")
             self.refuse("COLONNADE_NOT_SEALED", "db-1")
 
@@ -113,7 +113,7 @@ class SealedMaster(ModuleCase):
     def test_the_limit_of_a_request_includes_its_seal(self):
         with self.merger(lambda good, text: good) as merger:
             self.compile("a")
-            # The digits of ttl_ms can differ by one.
+            # The number of digits in ttl_ms can differ by one.
             self.refuse("COLONNADE_BAD_REQUEST", "a" * (16 * 1024 - len(merger.requests[0]) + 10))
         self.assertEqual(len(merger.requests), 1)
 

@@ -11,7 +11,7 @@ from support import MASTER, REDIS_SERVER, ModuleCase, RedisServer, free_port, wa
 
 
 def make_certificates(folder):
-    """An authority, and a server's certificate for `redis.example` alone."""
+    """Create a CA and a server certificate that is valid only for `redis.example`."""
 
     def openssl(*arguments):
         subprocess.run(["openssl", *arguments], cwd=folder, check=True, capture_output=True)

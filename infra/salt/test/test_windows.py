@@ -47,7 +47,7 @@ class TaskTokens(unittest.TestCase):
         self.folder = f"{self.home}/tasks"
 
     def deliver(self, folder, is_windows):
-        """The folders that hold the token afterwards."""
+        """Return the folders that end up containing the token."""
         opts = {"id": "web", "root_dir": str(self.root_dir)}
         sync = runpy.run_path(str(FILE_ROOTS / "_modules" / "colonnade_tasks.py"), {"__opts__": opts})["sync"]
         parcel = {"folder": folder, "tokens": {"t1": "token"}, "version": "v"}

@@ -8,7 +8,7 @@ export type BatchedMessage = {
   headers?: Readonly<Record<string, string>>;
 };
 
-/** The server gives each batch a file of its own, which costs more than syncing a few messages. */
+/** The server gives each batch its own file, which costs more than syncing a few messages. */
 const SMALLEST_BATCH = 16;
 
 /**

@@ -31,7 +31,7 @@ export type Installation = Caller & {
   /** Empty with Kubernetes. */
   hosts: readonly string[];
   ports: Ports;
-  /** What `checkHosts` found on each host. Empty for commands that do not contact the hosts. */
+  /** The results of `checkHosts` for each host. Empty for commands that do not contact the hosts. */
   facts: Map<string, HostFacts>;
   /** The unreachable hosts that this command skips, each with ssh's error. Filled by `noteMissingHosts`. */
   missing: Map<string, string>;
@@ -50,7 +50,7 @@ export type Installation = Caller & {
 
 /** The inputs to a host's files, other than colonnade.yaml. */
 export type HostFacts = {
-  /** What `redis-server --version` prints. */
+  /** The output of `redis-server --version`. */
   redisVersion: string;
   /** The IPv4 address of each named host, as this host resolves it. */
   addresses: ReadonlyMap<string, string>;

@@ -1,4 +1,4 @@
-// What apply and backups decide when services move or a host is missing.
+// Tests how apply and backups behave when services move or a host is missing.
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';

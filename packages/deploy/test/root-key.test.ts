@@ -196,7 +196,7 @@ describe('root_key', { skip: skipWithoutPrograms('age') }, () => {
     const { at, open, openProtected } = await prepare(t);
     open(SYSTEMD).secrets.rootKey();
     await makeRecoveryKey(at('other'));
-    assert.throws(() => protect(openProtected('other')), /other does not open .*root_key\.recovery/u);
+    assert.throws(() => protect(openProtected('other')), /other cannot decrypt .*root_key\.recovery/u);
     const wraps = {
       cat: /printed the root key itself/u,
       base64: /printed the root key itself/u,

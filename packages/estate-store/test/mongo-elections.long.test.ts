@@ -83,7 +83,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
   soakTest(
     'reads and writes resume when the primary goes silent without closing its connections',
     async (t) => {
-      // As `colonnade deploy` sets it.
+      // Use the same value as `colonnade deploy`.
       await using store = await start(4000);
       await using reader = await openMongoReader(options);
       const look = { since: undefined, scopes: ['base'], collections: false, masters: [], minions: [] };

@@ -6,7 +6,7 @@ const TAG = /!(?:secret(?:-ref|-text)?|sealed|generate|remove|ref|text|!binary)(
 const TAG_AT_VALUE = new RegExp(String.raw`(?:^|[:?-]\s|[[{,])\s*(?:&[\w-]+\s+)?(${TAG.source})`, 'gu');
 const QUOTED_OR_COMMENT = /"[^"]*"|'[^']*'|(?:^|\s)#.*/gu;
 
-/** Returns the marker tags in a text, counting only those that YAML would read as tags. */
+/** Returns the marker tags in a string, counting only those that YAML would read as tags. */
 export function tagsIn(text: string): string[] {
   if (!TAG.test(text)) return [];
   try {

@@ -69,7 +69,7 @@ const KINDS = [
 
 /**
  * `pick` chooses among the values, versions or places that the kind offers. `deleteOwner` is a deletion that only the
- * store refuses, because the minion has a pillar of its own.
+ * store refuses, because the minion has its own pillar.
  */
 type Step = {
   role: Role;

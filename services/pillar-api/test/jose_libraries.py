@@ -1,8 +1,8 @@
 """
-Verifies tokens with PyJWT and joserfc, knowing the issuer's URL and nothing else of Colonnade.
+Verifies tokens with PyJWT and joserfc, given only the issuer's URL.
 
-Reads {"issuer": ..., "base": ..., "tokens": [{"token": ..., "audience": ...}]}, writes for each token what both libraries say:
-the subject, or the name of the error.
+Reads {"issuer": ..., "base": ..., "tokens": [{"token": ..., "audience": ...}]}. For each token, prints
+both libraries' results: the subject, or the name of the error.
 """
 
 import json

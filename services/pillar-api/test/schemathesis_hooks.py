@@ -1,4 +1,4 @@
-"""Bodies that schemathesis cannot make up or read: streams of records, as imports take and exports give them."""
+"""Teaches schemathesis to generate and parse the record streams that imports and exports use."""
 
 import json
 import os
@@ -15,7 +15,7 @@ VALUES = st.recursive(
 )
 KINDS = st.sampled_from(["collection", "master", "minion", "pillar", "estate", "nothing"])
 NAMES = st.sampled_from(["web", "salt-west", "web-1.example", "motd", ""]) | st.text(max_size=8)
-# Fields of all kinds of records, some of them in place and some not.
+# Mix the fields of all record kinds, so that some are valid for the kind and some are not.
 RECORDS = st.fixed_dictionaries(
     {"kind": KINDS},
     optional={
@@ -34,23 +34,23 @@ def encode(separator):
     return lambda parts: separator.join(parts).encode("utf-8", "surrogatepass")
 
 
-# JSON is YAML, so the records are the same; what else stands in between is not.
+# JSON is YAML, so both formats use the same records and differ only in the separator.
 schemathesis.openapi.media_type("application/x-ndjson", PARTS.map(encode("\n")))
 schemathesis.openapi.media_type("application/yaml", PARTS.map(encode("\n---\n")))
 
 
-# All its types of YAML: the first one that is akin is used, and its own reader takes one document only.
+# Override every YAML media type, because schemathesis uses the first match and its parser reads only one document.
 @schemathesis.deserializer("application/x-ndjson", *YAML_MEDIA_TYPES)
 def deserialize(ctx, response):
-    """A text of UTF-8, as the document says; what stands in it other tests say."""
+    """Check only that the body is UTF-8, as the OpenAPI document says. Other tests check its contents."""
     return response.content.decode("utf-8")
 
 
 @schemathesis.hook
 def before_call(ctx, case, kwargs):
-    """Keeps requests short, and the servers on this host."""
+    """Keep requests short, and prevent the servers from contacting other hosts."""
     body = case.body if isinstance(case.body, dict) else {}
-    # Without a colon an issuer is no URL, so crypto-kms can never ask it for keys.
+    # Without a colon, an issuer is not a URL, so crypto-kms can never ask it for keys.
     if isinstance(body.get("issuer"), str) and ":" in body["issuer"]:
         case.body = {**body, "issuer": body["issuer"].replace(":", "_")}
     if type(body.get("wait_s")) is int and 0 < body["wait_s"] <= 30:
@@ -58,13 +58,13 @@ def before_call(ctx, case, kwargs):
     # A run that deletes its own token gets only 401 from then on.
     if case.path == "/tokens/{id}" and case.path_parameters.get("id") == os.environ["TOKEN_ID"]:
         case.path_parameters = {"id": "0" * 16}
-    # A stream of changes has no end unless it is asked for once.
+    # The change stream never ends unless `once` is set.
     if case.path == "/changes" and (case.query or {}).get("once") in (None, [], "false", ["false"], False):
         case.query = {**(case.query or {}), "once": "true"}
 
 
 @schemathesis.hook
 def after_call(ctx, case, response):
-    """Notes each answer, for the test to count."""
+    """Record each response so that the test can count them."""
     with open(os.environ["ANSWERS_FILE"], "a", encoding="utf-8") as file:
         print(response.status_code, case.method.upper(), case.path, file=file)

@@ -111,7 +111,7 @@ export function readMergerConfig(env: Readonly<Record<string, string | undefined
 function findSealFault({ requireSealed, bridgeKeyFiles, saltBoxRedisUrl }: MergerConfig): string | undefined {
   if (!requireSealed) return undefined;
   if (bridgeKeyFiles === undefined)
-    return 'BRIDGE_KEY_FILES: is missing; with BRIDGE_REQUIRE_SEALED, no master could be answered. "colonnade bridge-key FILE" creates a key';
+    return 'BRIDGE_KEY_FILES: is missing; BRIDGE_REQUIRE_SEALED needs a key. Create one with "colonnade bridge-key FILE"';
   if (saltBoxRedisUrl !== undefined)
     return "BRIDGE_REQUIRE_SEALED: excludes SALT_BOX_REDIS_URL, because Salt.Box's channel cannot be sealed; remove one of them";
   return undefined;

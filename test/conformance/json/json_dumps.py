@@ -1,6 +1,6 @@
 """The Python side of the canonical JSON comparison. Uses only the standard library.
 
-    json_dumps.py rewrite               each line of stdin, a JSON text, as json.dumps writes what json.loads read
+    json_dumps.py rewrite               passes each line of stdin through json.loads and json.dumps
     json_dumps.py generate SEED COUNT   COUNT pairs of lines: a random value in some notation, then in the canonical one
 """
 

@@ -50,7 +50,7 @@ def check(value):
 def answer(document):
     try:
         value = salt.utils.yaml.safe_load(document)
-    except Exception:  # Salt's own mistakes, such as an IndexError for `0_`, are its errors too.
+    except Exception:  # Bugs in Salt, such as an IndexError for `0_`, also count as errors.
         return "error"
     try:
         check(value)

@@ -113,7 +113,7 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
   };
 }
 
-/** Each systemd needs a control group of its own. These are the roots of the legacy, hybrid and unified layouts. */
+/** Each systemd needs its own control group. These are the roots of the legacy, hybrid and unified layouts. */
 const CGROUPS = '/sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup';
 export const IN_OWN_CGROUP = `for root in ${CGROUPS}; do
   [ -e $root/cgroup.procs ] || continue

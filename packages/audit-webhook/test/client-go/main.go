@@ -1,4 +1,4 @@
-// Judges kubeconfig files as kube-apiserver does when it starts: one path a line in, `ok` or the fault a line out.
+// Validates kubeconfig files as kube-apiserver does at startup. Reads one path per line, and prints `ok` or the error.
 package main
 
 import (

@@ -114,7 +114,7 @@ export async function requireDescent(
   if (descends === true) return;
   const why =
     descends === undefined
-      ? `this clone lacks the applied commit ${applied}; fetch the whole history`
+      ? `this clone does not have the applied commit ${applied}; fetch the full history`
       : `HEAD does not descend from the applied commit ${applied}, so it would undo that commit; merge or rebase first`;
   throw stale(`${why}. If history was rewritten, pass that commit with --after`);
 }

@@ -145,5 +145,5 @@ export function logPath(options: { log: string | undefined }, env: NodeJS.Proces
 export function skippedNote({ file, lines }: Skipped): string {
   const what =
     lines === undefined ? 'has no journal, so it' : `has ${lines} lines that are not in its journal, which`;
-  return `${file} ${what} is left out: see audit verify`.replace('which is', 'which are');
+  return `${file} ${what} was skipped; run "audit verify"`.replace('which was', 'which were');
 }

@@ -16,7 +16,7 @@ export const compliance = defineCommand({
     'Reports each directive in the minion’s last accepted generation as applied, failed, missing or discarded. The returns are the output of state.apply or jobs.lookup_jid with --out=json; for several minions, also pass --static to salt. They never leave this host. Exits with code 8 if a directive failed or is missing.',
   args: { master: { help: 'logical master' }, id: { help: 'minion' } },
   options: {
-    returns: { value: 'FILE', required: true, help: 'Salt’s returns as JSON; "-": standard input' },
+    returns: { value: 'FILE', required: true, help: 'Salt’s returns as JSON; use "-" for stdin' },
   },
   examples: [
     [

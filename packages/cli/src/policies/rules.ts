@@ -25,7 +25,7 @@ export const RULES = [
     },
     options: {
       ...TARGET_OPTIONS,
-      parameters: { value: 'FILE', help: 'its parameters, YAML or JSON; "-": standard input' },
+      parameters: { value: 'FILE', help: 'its parameters in YAML or JSON; use "-" for stdin' },
       name: { value: 'TEXT', help: 'name, which determines the order of directives in a rule' },
       priority: { value: 'N', help: 'from 0 (highest) to 10 (lowest) (default: 5)' },
     },

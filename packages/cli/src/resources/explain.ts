@@ -28,7 +28,7 @@ export const explain = defineCommand({
     pillarenv: { value: 'ENVS', help: 'comma-separated environments (default: auto)' },
     name: { value: 'NAME', help: 'only this pillar' },
     at: { value: 'WHEN', help: 'as of this clock or time: 8h, 2026-12-24 or RFC 3339' },
-    with: { value: 'FILE', help: 'preview these changes, YAML or JSON; "-": standard input' },
+    with: { value: 'FILE', help: 'preview these changes in YAML or JSON; use "-" for stdin' },
     collection: {
       value: 'ID',
       repeat: true,

@@ -26,7 +26,7 @@ export const importCommand = defineCommand({
   summary: 'preview and import records from YAML, JSON or CSV, all or nothing',
   details:
     'Lists the changes and asks before writing. If the file or one of its records changes in the meantime, nothing is written. Standard input can be read only once, so it requires --dry-run or --yes. If any record is refused, nothing is imported and the exit code is 7. You can also import a Salt pillar tree or plain per-minion YAML files; their pillars are stored unencrypted unless they match --secret. A tree that uses Jinja is not rendered.',
-  args: { file: { help: 'records in the export format; "-": standard input', optional: true } },
+  args: { file: { help: 'records in the export format; use "-" for stdin', optional: true } },
   options: {
     format: {
       value: 'FORMAT',

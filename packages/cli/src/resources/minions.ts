@@ -58,7 +58,7 @@ export const MINIONS = [
     details:
       'The inventory is YAML or JSON with any of hostname, os (name, version, service_pack, string), ips, agent_type, roles and properties. It replaces the previous inventory and updates the minion’s rule-based memberships.',
     args,
-    options: { file: { value: 'FILE', required: true, help: 'the inventory; "-": standard input' } },
+    options: { file: { value: 'FILE', required: true, help: 'the inventory; use "-" for stdin' } },
     examples: [['inventory send salt-east shop-1.example --file inventory.yaml', 'from a file']],
     calls: 'POST /inventories',
     async body({ args: { master, id }, options: { file } }, out) {

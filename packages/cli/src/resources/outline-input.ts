@@ -128,7 +128,7 @@ async function askForSecret(found: Found): Promise<string> {
   const path = showPath(found.path);
   if (!canAsk()) {
     const how = isInList(found)
-      ? 'in a list, keep a field with the !sealed ID that "pillar get" shows, or write !secret TEXT'
+      ? 'to keep a field in a list, use the !sealed ID that "pillar get" shows, or write !secret TEXT'
       : 'no secret field is stored there, so write !secret TEXT';
     throw usageError(
       `the !secret at ${path} is empty, and there is no terminal to prompt on; ${how} in a file`,

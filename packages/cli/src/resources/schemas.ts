@@ -29,7 +29,7 @@ export const SCHEMAS = [
       ...SCOPE_OPTIONS,
       schema: {
         value: 'FILE',
-        help: 'a JSON Schema, YAML or JSON; "-": standard input (default: any value)',
+        help: 'a JSON Schema in YAML or JSON; use "-" for stdin (default: any value)',
       },
       required: { help: 'every minion in the scope must get the pillar' },
     },

@@ -41,7 +41,7 @@ export const TASKS = [
       save: { value: 'DIR', help: 'write the task’s token to the file "token" in this folder (mode 0600)' },
       identity: {
         value: 'FILE',
-        help: 'its identity block, YAML or JSON, such as {file: true}; "-": standard input',
+        help: 'identity block in YAML or JSON, such as {file: true}; use "-" for stdin',
       },
       'save-as-defaults': { help: 'also save the values as your defaults' },
       'expires-in': {

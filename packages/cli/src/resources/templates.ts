@@ -13,7 +13,7 @@ export const TEMPLATES = [
     args: { id: { help: 'the template’s ID, which cannot be changed later' } },
     options: {
       name: { value: 'NAME', orArgument: true, help: 'display name (default: the ID)' },
-      schema: { value: 'FILE', required: true, help: 'its JSON Schema, YAML or JSON; "-": standard input' },
+      schema: { value: 'FILE', required: true, help: 'its JSON Schema in YAML or JSON; use "-" for stdin' },
     },
     examples: [['template create deploy --name "Deploy a version" --schema deploy.json', 'from a file']],
     calls: 'POST /tasks/templates',
@@ -58,7 +58,7 @@ export const TEMPLATES = [
     summary: 'delete a task template and everyone’s defaults for it',
     args,
     examples: [['template delete deploy --yes', 'without asking']],
-    asks: ({ id }) => `delete template ${id}, with everybody's defaults`,
+    asks: ({ id }) => `delete template ${id} and everyone's defaults for it`,
     calls: 'DELETE /tasks/templates/:tpl_id',
   }),
   defineCommand({
@@ -87,11 +87,11 @@ export const TEMPLATES = [
   }),
   defineCommand({
     path: 'template set',
-    summary: 'change the name or the schema of a task template',
+    summary: 'change a task template’s name or schema',
     args,
     options: {
       name: { value: 'NAME', orArgument: true, help: 'the new display name' },
-      schema: { value: 'FILE', help: 'its JSON Schema, YAML or JSON; "-": standard input' },
+      schema: { value: 'FILE', help: 'its JSON Schema in YAML or JSON; use "-" for stdin' },
       ...IF_MATCH_OPTION,
     },
     examples: [['template set deploy --schema deploy.json', 'replace the schema']],

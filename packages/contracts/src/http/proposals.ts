@@ -28,7 +28,7 @@ export const zProposalView = z.strictObject({
   approvals: z.array(z.strictObject({ by: z.string(), at: zTime, digest: z.string() })),
   repository: z.string().optional(),
   commit: z.string().optional(),
-  /** Who applied, closed or acknowledged the proposal. Absent if a seal or a purge closed it. */
+  /** The user who applied, closed or acknowledged the proposal. Absent if a seal or a purge closed it. */
   ended: z.strictObject({ by: z.string(), at: zTime, reason: z.string().optional() }).optional(),
   clock: int(),
 });

@@ -58,7 +58,7 @@ export function serviceFiles(site: Installation, service: Service, host: string,
     ...(service === 'pillar-merger' && bridgeKeyFiles(site.secrets)),
   };
   const lines = Object.entries(settings).map(([name, value]) => {
-    // The unit of an extra merger sets a port of its own.
+    // Each extra merger's unit sets its own port.
     if (name === 'OPS_PORT' && service === 'pillar-merger') return `export ${name}=\${${name}:-${value}}\n`;
     if (typeof value === 'string') return `export ${name}=${quote(value)}\n`;
     const file = name

@@ -29,7 +29,7 @@ export function decryptWithRecovery(recoveryKey: string, encrypted: string, what
   if (!existsSync(recoveryKey))
     throw new ColonnadeError('misconfigured', `--recovery-key: there is no file ${recoveryKey}`);
   const args = ['--decrypt', '--identity', path.resolve(recoveryKey)];
-  return String(run(`${recoveryKey} does not open ${what}: age`, 'age', args, { input: encrypted })).trim();
+  return String(run(`${recoveryKey} cannot decrypt ${what}: age`, 'age', args, { input: encrypted })).trim();
 }
 
 /**

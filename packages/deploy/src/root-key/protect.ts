@@ -53,7 +53,9 @@ function requireProtected(site: Installation, name: RootKeyName): void {
     .map((ending) => `${name}.${ending}`)
     .find((file) => !secrets.find(file));
   if (missing?.endsWith('.pub'))
-    throw refuse('the root key takes the place of the bootstrap token: add --recovery-key FILE once');
+    throw refuse(
+      'the root key is replacing the bootstrap token: add --recovery-key FILE once to make the switch',
+    );
   if (missing !== undefined)
     throw refuse(
       secrets.has(name)

@@ -69,7 +69,7 @@ export function createRecordReads(read: Read) {
         const query = { where: { state, id: { below } }, order: 'last', limit: limit + 1 } as const;
         return cutPage(await rows.find('proposals', query), limit, ({ id }) => id);
       }),
-    /** What an open proposal would write. */
+    /** The changes that an open proposal would write. */
     getProposed: (id: string) => read(async (rows) => (await rows.get('proposed', id))?.content),
   };
 }

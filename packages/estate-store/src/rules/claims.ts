@@ -19,7 +19,7 @@ export type Basis = {
   clock: Clock;
   /** Claims that would invalidate the check. */
   dependsOn: readonly string[];
-  /** What this change does that could invalidate the check of another. */
+  /** The effects of this change that could invalidate another change's checks. */
   claims: readonly string[];
 };
 

@@ -27,8 +27,8 @@ export function holderOf({ id, sub, tick, identity, madeBy, makers = '[]' }: Api
 }
 
 /**
- * Returns the `makers` field for a token that this caller creates. The chain stops at the first token that is older
- * than every protection.
+ * Returns the `makers` field for a token that this caller creates: the caller's token, the token that created it, and
+ * so on. The list stops at the first token that is older than every protection.
  */
 export async function makersOf(store: Store, principal: Principal): Promise<string> {
   const { tokens } = await personOf(store, principal);

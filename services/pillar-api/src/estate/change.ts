@@ -23,7 +23,7 @@ export type Door =
 
 export type Check = 'references' | 'schemas' | 'certificates';
 
-/** Who is making a change, and how they want checks and protections handled. */
+/** The author of a change, and how they want checks and protections handled. */
 export type Actor = {
   /** The author to record in the history. */
   name: string;
@@ -101,7 +101,7 @@ export type Outcome = Required<Write> & {
   effects: Effects | undefined;
   faults: readonly Fault[];
   skipped: readonly Check[];
-  /** What the checks relied on. The store refuses the commit if that has changed. */
+  /** The state that the checks relied on. The store refuses the commit if it has changed. */
   basis?: Basis | undefined;
   /**
    * The protections that would hold the change. Only effect and proposal previews fill this in; a write relies on the
@@ -122,7 +122,7 @@ export type Content = Proposed & {
   isForced: boolean;
 };
 
-/** As much of a write as fits in a proposal. */
+/** The part of a write that fits in a proposal. */
 export type Offered = {
   content: Content;
   /** The number of changes that did not fit. */

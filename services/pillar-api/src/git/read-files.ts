@@ -18,7 +18,7 @@ export type SentFiles = { head: FilesHead; readRest(): Promise<Lined[]> };
 export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<SentFiles> {
   const all = readValid(limited(stream));
   const { value: first } = await all.next();
-  if (first?.record.kind !== 'head') throw refuse('the first record must be of kind head');
+  if (first?.record.kind !== 'head') throw refuse('the first record must have kind "head"');
   const head = first.record;
   return {
     head,

@@ -150,7 +150,7 @@ async function deleteToken(
 
 /**
  * Requires that the caller's own admin token survives, because only an admin can create another. It is the only token
- * that somebody is known to hold: the response that carried any other may have been lost.
+ * that someone is known to hold: the response that carried any other may have been lost.
  */
 function keepAdmin(principal: Principal, token: ApiTokenRecord): Bookkeeping {
   if (principal.tokenId === undefined) {

@@ -41,7 +41,7 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
           <dd>{formatNumber(impact.overridden)}</dd>
         </dl>
       )}
-      {!seesEstate() && <p class="faint">Your role does not cover all minions that it reaches.</p>}
+      {!seesEstate() && <p class="faint">Your role does not cover all minions with this pillar.</p>}
       {seesEstate() && loaded.data?.length === 0 && <p class="faint">No minions.</p>}
       <Await loaded={loaded} what="the minions">
         {(minions) =>

@@ -1,5 +1,5 @@
-// @ts-nocheck: it runs in a browser, whose types are not part of this program.
-// Shows /openapi.json. Text goes into the page as text only; nothing is loaded from anywhere else.
+// @ts-nocheck: this file runs in a browser, and the project does not include the DOM types.
+// Renders /openapi.json. Strings are never inserted as HTML, and nothing is loaded from other origins.
 
 /** @param {string} name @param {...(Node | string)} children */
 function element(name, ...children) {
@@ -8,7 +8,7 @@ function element(name, ...children) {
   return made;
 }
 
-/** A text in which backticks mark code. */
+/** Renders a string in which backticks mark code. */
 function prose(text = '') {
   return text.split('`').map((part, at) => (at % 2 === 1 ? element('code', part) : part));
 }
@@ -29,7 +29,7 @@ function typeOf(schema) {
   return schema.type === 'array' ? `list of ${typeOf(schema.items ?? {})}` : String(schema.type ?? 'any');
 }
 
-/** A value of a schema. Its names and ids are those of the request's example. */
+/** Builds a sample value for a schema, reusing the names and IDs from the example request. */
 function sample(schema = {}, known = {}) {
   const [first] = schema.anyOf ?? schema.oneOf ?? [];
   if (first !== undefined) return sample(first, known);
@@ -41,7 +41,7 @@ function sample(schema = {}, known = {}) {
   return schema.const ?? schema.enum?.[0] ?? { integer: 1, number: 1.5, boolean: false }[schema.type] ?? '…';
 }
 
-/** It never repeats `value`, since an answer masks a secret. */
+/** Never reuses the request's `value`, because responses mask secrets. */
 function sampleField(name, schema, known) {
   if (name === 'next_cursor') return null;
   if (name.endsWith('_at')) return '2026-01-31T12:00:00.000Z';
