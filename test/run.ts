@@ -13,7 +13,7 @@ import { prepareServers } from './runner/prepare-servers.ts';
 import { prepareSlow } from './runner/prepare-slow.ts';
 import { printFile, printSlowest, printSummary } from './runner/print.ts';
 import { runFile } from './runner/run-file.ts';
-import { runSideBySide } from './runner/schedule.ts';
+import { runConcurrently } from './runner/schedule.ts';
 import { selectFiles } from './runner/select-files.ts';
 import { shareMongo } from './runner/share-mongo.ts';
 import { addResult, emptyTally, failedCount, passedCount } from './runner/tally.ts';
@@ -96,6 +96,6 @@ async function runAndPrint(file: string): Promise<void> {
   printFile(result, `${tally.results.length}/${files.length}`, requireAll);
 }
 
-await runSideBySide(files, runAndPrint, stopping.signal);
+await runConcurrently(files, runAndPrint, stopping.signal);
 printSlowest(tally);
 printSummary(tally, requireAll, Date.now() - start);

@@ -8,9 +8,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { report } from './steps.mjs';
 
 /** Longer than any install. A timeout is needed because we can't check whether an owner on another host is alive. */
-const forgottenMs = 20 * 60_000;
+const remoteLockTimeoutMs = 20 * 60_000;
 /** How long a lock file may be empty, since it is created before its owner is written. */
-const fillingMs = 10_000;
+const emptyLockTimeoutMs = 10_000;
 
 /**
  * Runs `work` while holding the lock file.
@@ -65,7 +65,7 @@ async function dropStale(file) {
   if (!(await take(guard, ''))) {
     // The guard's holder may have been killed.
     const held = await stat(guard).catch(() => undefined);
-    if (held && Date.now() - held.mtimeMs > fillingMs) await unlink(guard).catch(() => {});
+    if (held && Date.now() - held.mtimeMs > emptyLockTimeoutMs) await unlink(guard).catch(() => {});
     return false;
   }
   try {
@@ -82,9 +82,9 @@ async function dropStale(file) {
  * @param {number} ageMs
  */
 function isStale(owner, ageMs) {
-  if (owner === '') return ageMs > fillingMs;
+  if (owner === '') return ageMs > emptyLockTimeoutMs;
   const [pid, host] = owner.split(' ');
-  if (host !== os.hostname()) return ageMs > forgottenMs;
+  if (host !== os.hostname()) return ageMs > remoteLockTimeoutMs;
   try {
     process.kill(Number(pid), 0);
     return false;

@@ -11,7 +11,7 @@ import { replaceFile } from '../../packages/service-kit/src/replace-file.ts';
 import { billOf } from './bill.ts';
 import { DIRECT_IMPORTS } from './direct-imports.ts';
 import { licencesOf } from './licences.ts';
-import { BESIDE_SOURCES, BUNDLE_OPTIONS, ENGLISH_ONLY } from './options.ts';
+import { BUNDLE_OPTIONS, ENGLISH_ONLY, RELOCATE_PATHS } from './options.ts';
 import { distinct, packagesIn } from './packages.ts';
 import { WORKERS } from './workers.ts';
 
@@ -33,7 +33,7 @@ const LOAD_ON_DEMAND: Plugin = {
   },
 };
 
-const PLUGINS = [DIRECT_IMPORTS, BESIDE_SOURCES, ENGLISH_ONLY, LOAD_ON_DEMAND];
+const PLUGINS = [DIRECT_IMPORTS, RELOCATE_PATHS, ENGLISH_ONLY, LOAD_ON_DEMAND];
 
 type File = readonly [name: string, content: string | Uint8Array];
 

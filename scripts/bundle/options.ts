@@ -41,7 +41,7 @@ export const ENGLISH_ONLY: Plugin = {
 };
 
 /** Lets a bundle in `lib/` find the files next to its sources, as well as the bundles of its worker threads. */
-export const BESIDE_SOURCES: Plugin = {
+export const RELOCATE_PATHS: Plugin = {
   name: 'beside the sources',
   setup({ onLoad }) {
     onLoad({ filter: /\.ts$/, namespace: 'file' }, async ({ path: file }) => {

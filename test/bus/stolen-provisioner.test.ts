@@ -6,7 +6,7 @@ import { type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 /** A request to encrypt a value, as it appears on the bus. */
-const ON_ITS_WAY = '{"items":[{"value":"correct horse"}]}';
+const SEAL_REQUEST = '{"items":[{"value":"correct horse"}]}';
 
 const SECOND_NS = 1_000_000_000;
 
@@ -54,8 +54,8 @@ describe('a stolen provisioner nkey', () => {
       subjects: [...config.subjects, kmsSeal.subject],
       no_ack: true,
     });
-    await publish('pillar-api', kmsSeal.subject, ON_ITS_WAY);
-    await waitFor('the value', () => heard.includes(ON_ITS_WAY));
+    await publish('pillar-api', kmsSeal.subject, SEAL_REQUEST);
+    await waitFor('the value', () => heard.includes(SEAL_REQUEST));
   });
 
   test('can make a stream discard its messages', async () => {
@@ -72,7 +72,7 @@ describe('a stolen provisioner nkey', () => {
 
   test('cannot call a service, publish, or purge or delete a stream', async () => {
     const raw = await bus.raw('provisioner');
-    await assert.rejects(raw.request(kmsSeal.subject, ON_ITS_WAY, { timeout: 500 }));
+    await assert.rejects(raw.request(kmsSeal.subject, SEAL_REQUEST, { timeout: 500 }));
     for (const stream of [AUDIT_STREAM, EVENTS_STREAM]) {
       await assert.rejects(manager.streams.purge(stream));
       await assert.rejects(manager.streams.delete(stream));

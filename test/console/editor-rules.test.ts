@@ -115,9 +115,9 @@ const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) =
 }));
 
 /** Returns the value after applying the changes made by `sides`. */
-function carryOut(plan: Plan, sides: Side[]): Value | undefined {
+function applyChanges(plan: Plan, sides: Side[]): Value | undefined {
   if (Array.isArray(plan)) {
-    const members = plan.map(([key, inner]) => [key, carryOut(inner, sides)] as const);
+    const members = plan.map(([key, inner]) => [key, applyChanges(inner, sides)] as const);
     return objectOf(members.filter((member): member is [string, Value] => member[1] !== undefined));
   }
   if (!sides.includes(plan.by)) return plan.deed === 'add' ? undefined : 'old';
@@ -134,7 +134,7 @@ function shapeIn(value: Value, model: Value | undefined): Value {
 
 test('changes to different fields are all kept, and the base fields keep their order', () => {
   const property = fc.property(mapping, (plan) => {
-    const after = (...sides: Side[]) => carryOut(plan, sides) ?? null;
+    const after = (...sides: Side[]) => applyChanges(plan, sides) ?? null;
     const [base, wanted] = [after(), after('mine', 'theirs')];
     const both = keepBoth(base, after('mine'), after('theirs'));
     assert.deepEqual(both, { outline: wanted, clashes: [] });

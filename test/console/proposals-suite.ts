@@ -61,7 +61,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       return await tab.page.locator('.decisions button').allTextContents();
     };
     /** Returns the proposals on the signed-in user's overview. */
-    async function turns(): Promise<string[]> {
+    async function pendingProposals(): Promise<string[]> {
       await tab.go('overview');
       await settle(tab.page);
       const links = tab.page
@@ -127,10 +127,10 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     });
 
     test('a second person approves only the plan that is shown, and applies it', async () => {
-      assert.deepEqual(await turns(), []);
+      assert.deepEqual(await pendingProposals(), []);
       await signIn('lead', 'proposals');
       await settle(tab.page);
-      assert.deepEqual(await turns(), [`Approve: ${MARKUP}`]);
+      assert.deepEqual(await pendingProposals(), [`Approve: ${MARKUP}`]);
       await tab.go('proposals');
       await tab.row(MARKUP).waitFor();
       await tab.page.keyboard.press('j');
@@ -145,7 +145,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.button('Approve').click();
       await tab.sees('and has 1');
 
-      assert.deepEqual(await turns(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
+      assert.deepEqual(await pendingProposals(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
 
       await referToNtp('timer');
       await tab.go(proposal);

@@ -4,7 +4,7 @@ import { describeRequest } from '@colonnade/audit';
 import { OPERATIONS } from '@colonnade/contracts';
 import { markerOf, withState } from '@colonnade/value/outline';
 import { contrast, showChange } from '../../packages/console/app/lib/changes.ts';
-import { describeDeed } from '../../packages/console/app/screens/activity/deeds.ts';
+import { describeAction } from '../../packages/console/app/screens/activity/actions.ts';
 import { describeChange } from '../../packages/console/app/screens/minion/note.ts';
 
 const version = (op: string, value: Record<string, bigint>) => ({ op, name: 'nginx', value });
@@ -68,7 +68,7 @@ test('a reference whose target changes is described by its path', () => {
   assert.equal(showChange(whole(16n), whole(2n)), '16 → 2');
 });
 
-function tell(request: string, more: Partial<Parameters<typeof describeDeed>[0]> = {}): string {
+function tell(request: string, more: Partial<Parameters<typeof describeAction>[0]> = {}): string {
   const [method = '', route = ''] = request.split(' ');
   const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, key]) => [key, 'N']));
   const { verb, objectRef } = describeRequest({ method, route, params, query: {} });
@@ -81,7 +81,7 @@ function tell(request: string, more: Partial<Parameters<typeof describeDeed>[0]>
     uri: route,
     status: 200,
   } as const;
-  const { deed, object, summary } = describeDeed({ ...record, ...more });
+  const { deed, object, summary } = describeAction({ ...record, ...more });
   return [deed, object, summary].filter(Boolean).join(' ');
 }
 

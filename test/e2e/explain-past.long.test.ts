@@ -37,7 +37,7 @@ describe('what a minion would have received at a past clock', () => {
     return Number(found.clock);
   };
   /** Strips the details that differ only because the explanation looks back, such as purged values. */
-  const told = ({ keys }: Explained) =>
+  const comparableKeys = ({ keys }: Explained) =>
     keys.map(({ purged: _, winner, overrode, ...key }) => ({
       ...key,
       from: [winner, ...overrode].map(({ version: __, ...origin }) => origin),
@@ -74,7 +74,7 @@ describe('what a minion would have received at a past clock', () => {
     assert.equal(then.size, 7);
     for (const [clock, noted] of then) {
       const found = await explain({ at: String(clock) });
-      assert.deepEqual(told(found), told(noted), `at ${clock}`);
+      assert.deepEqual(comparableKeys(found), comparableKeys(noted), `at ${clock}`);
       assert.deepEqual([Number(found.at), found.scopes], [clock, noted.scopes]);
       assert.ok(!JSON.stringify(found).includes('horse'));
     }
@@ -107,7 +107,7 @@ describe('what a minion would have received at a past clock', () => {
     const { scopes, at, clock: now } = await explain({ at: String(clock) });
     assert.ok(scopes.join().includes('collection:web') && Number(at) === clock && Number(now) > clock);
     const supposed = await preview({ at: clock, collections: ['web'] });
-    assert.deepEqual(told(supposed), told(before));
+    assert.deepEqual(comparableKeys(supposed), comparableKeys(before));
     const { items } = await send('POST', '/pillars/list', { ...root, name: 'depth' });
     const [depth] = items as { pid: string }[];
     await onPillar('DELETE', depth?.pid, '');

@@ -136,7 +136,7 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
   }
 
   /** Returns the minions that the master was told to refresh after the stream entry `since`. */
-  const told = async (since: string) => {
+  const refreshedMinions = async (since: string) => {
     const entries = await redis.xrange(bridgeRefreshKey(MASTER), `(${since}`, '+');
     return new Set(
       entries.flatMap(([, [, data]]) => (JSON.parse(data ?? '{}') as { minions: string[] }).minions),
@@ -207,7 +207,7 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
         await waitFor(
           'the refresh of all',
           async () => {
-            const minions = await told(since);
+            const minions = await refreshedMinions(since);
             return MINIONS.every((minion) => minions.has(minion));
           },
           LONG,

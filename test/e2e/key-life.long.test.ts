@@ -6,7 +6,7 @@ import type { ColonnadeError } from '@colonnade/contracts';
 import { type BridgeClient, type ServiceProcess, startService } from '@colonnade/embedded';
 import { type EstateReader, openSqliteReader } from '@colonnade/estate-store';
 import { fromPlain, toPlain } from '@colonnade/value';
-import { callOffDeath, mortalEnv, orderDeath } from '../support/die-at.ts';
+import { callOffDeath, killableEnv, orderDeath } from '../support/die-at.ts';
 import { isSoakTest } from '../support/generated-cases.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
@@ -23,7 +23,7 @@ const KMS = ['crypto-kms', 'crypto-kms-2'];
 /**
  * The errors that a merge may get while a process it needs is down. Any other error means that a secret is unreadable.
  */
-const PASSING = new Set(['kms_unavailable', 'unavailable', 'expired']);
+const TRANSIENT_ERRORS = new Set(['kms_unavailable', 'unavailable', 'expired']);
 
 type Version = {
   name: string;
@@ -36,11 +36,11 @@ type Version = {
 };
 type Sample = { startMs: number; kid: string };
 /** A process that can be told where to die, and is restarted when it does. */
-type Mortal = { process: ServiceProcess; orderFile: string; back: Promise<void> };
+type KillableProcess = { process: ServiceProcess; orderFile: string; back: Promise<void> };
 
 describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at every step', () => {
   let stack: TestStack;
-  const mortals = new Map<string, Mortal>();
+  const mortals = new Map<string, KillableProcess>();
   let deaths = 0;
   let bridge: BridgeClient;
   let reader: EstateReader;
@@ -54,9 +54,9 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     const orders = owned.use(await tempDir('orders')).path;
     const orderOf = (name: string) => path.join(orders, name);
     const env = async ({ name }: { name: string }): Promise<Record<string, string>> => {
-      if (name === 'crypto-kms') return { ...KMS_ENV, ...mortalEnv(orderOf(name)) };
+      if (name === 'crypto-kms') return { ...KMS_ENV, ...killableEnv(orderOf(name)) };
       if (name !== 'pillar-api') return {};
-      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...mortalEnv(orderOf(name)) };
+      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...killableEnv(orderOf(name)) };
     };
     stack = owned.use(await stackForTests({ mergers: 2, env }));
     const { dir, secrets, nats, storePath } = stack.stack;
@@ -68,7 +68,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
         logFile: path.join(dir, 'logs', 'crypto-kms-2.log'),
         env: {
           ...KMS_ENV,
-          ...mortalEnv(orderOf('crypto-kms-2')),
+          ...killableEnv(orderOf('crypto-kms-2')),
           NATS_URL: nats.url,
           NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
           KMS_STATE_DIR: path.join(dir, 'kms'),
@@ -88,7 +88,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     })) {
       const mortal = { process, orderFile: orderOf(one), back: Promise.resolve() };
       mortals.set(one, mortal);
-      startAnew(mortal);
+      startAgain(mortal);
     }
     bridge = stack.bridge(await stack.addMaster('m1'));
     reader = owned.use(await openSqliteReader({ path: storePath }));
@@ -120,7 +120,8 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
 
   /** Describes what is wrong with a reply, which must be complete and contain every secret's original value. */
   function faultOf(reply: Awaited<ReturnType<typeof merge>>): string | undefined {
-    if (!reply.ok) return PASSING.has(reply.error.code) ? '' : `${reply.error.code}: ${reply.error.message}`;
+    if (!reply.ok)
+      return TRANSIENT_ERRORS.has(reply.error.code) ? '' : `${reply.error.code}: ${reply.error.message}`;
     const pillar = reply.pillar as { [name: string]: unknown };
     for (let i = 0; i < SECRETS; i += 1)
       if (pillar[`s${i}`] !== `secret ${i}`) return `s${i} is ${String(pillar[`s${i}`])}`;
@@ -163,7 +164,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     }
   }
 
-  function startAnew(mortal: Mortal): void {
+  function startAgain(mortal: KillableProcess): void {
     void mortal.process.endedByItself().then(({ signal }) => {
       if (signal !== 'SIGKILL') faults.push(`${mortal.process.name} ended with ${signal}`);
       deaths += 1;
@@ -171,7 +172,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     });
   }
 
-  async function bringBack(mortal: Mortal): Promise<void> {
+  async function bringBack(mortal: KillableProcess): Promise<void> {
     const start = async () => {
       // A process that is ordered to die during startup needs one more restart.
       await callOffDeath(mortal.orderFile);
@@ -179,14 +180,14 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       return true;
     };
     await waitFor(`${mortal.process.name} to be back`, start, { limitMs: 30_000 });
-    startAnew(mortal);
+    startAgain(mortal);
   }
 
   /**
    * Repeats a request until it has taken effect. Meanwhile, any process that reaches the given number of file changes
    * is killed and restarted.
    */
-  async function through(
+  async function retryThroughKills(
     what: string,
     { step, names }: { step: number; names: readonly string[] },
     ask: () => Promise<unknown>,
@@ -228,7 +229,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     const busy = [mergeAllTheTime(), sealAllTheTime()];
     for (const [life, step] of STEPS.entries()) {
       const [before, next] = [life + 1, life + 2];
-      await through(
+      await retryThroughKills(
         `version ${next} is made`,
         { step, names: KMS },
         () => post('rotate'),
@@ -237,32 +238,32 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       await waitFor('it to seal', async () => ((await stateOf(next)) === 'active' ? true : undefined), {
         limitMs: 30_000,
       });
-      await through(
+      await retryThroughKills(
         'the rewrap has ended',
         { step, names: [...KMS, 'pillar-api'] },
         () => post('rewrap'),
         async () => (await left()) === 0,
       );
-      await through(
+      await retryThroughKills(
         `version ${before} opens nothing`,
         { step, names: [...KMS, 'pillar-api'] },
         () => post('min-version', { version: next }),
         async () => (await versions()).some((one) => one.version === before && !one.opens),
       );
-      await through(
+      await retryThroughKills(
         `version ${before} is destroyed`,
         { step, names: KMS },
         () => post('destroy', { version: before }),
         async () => (await stateOf(before)) === 'destroyed',
       );
-      await through(
+      await retryThroughKills(
         `version ${before} is taken back`,
         { step, names: KMS },
         () => post('undestroy', { version: before }),
         async () => (await stateOf(before)) === 'retired',
       );
       // No process is ordered to die here, but a replica may have died at the very end of the previous step.
-      await through(
+      await retryThroughKills(
         `version ${before} is destroyed again`,
         { step, names: [] },
         () => post('destroy', { version: before }),

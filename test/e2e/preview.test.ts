@@ -19,7 +19,7 @@ describe('a preview matches the result of saving the same changes', () => {
   const explain = () =>
     send('GET', `/explain?${new URLSearchParams(MINION)}`) as unknown as Promise<Explanation>;
   /** Strips pids, which exist only after saving, and the fields that only a preview has. */
-  const told = ({ keys }: Explanation) =>
+  const comparableKeys = ({ keys }: Explanation) =>
     keys.map(({ winner, overrode, ...key }) => ({
       ...key,
       from: [winner, ...overrode].map(({ tgt_type, tgt_id, pillarenv }) => ({ tgt_type, tgt_id, pillarenv })),
@@ -43,7 +43,7 @@ describe('a preview matches the result of saving the same changes', () => {
     const gone = await send('POST', '/pillars', { ...root, name: 'gone', value: 1 });
     await send('POST', '/pillars', { ...root, name: 'password', value: 'p', is_secret: true });
     await send('POST', '/pillars', { ...web, name: 'level', value: 1.5 });
-    const before = told(await explain());
+    const before = comparableKeys(await explain());
     const changes = [
       { op: 'set', ...root, name: 'motd', value: { text: 'new', level: 7 } },
       { op: 'delete', ...root, name: 'gone' },
@@ -53,7 +53,7 @@ describe('a preview matches the result of saving the same changes', () => {
     const seen = await preview({ changes, collections: ['web'] });
     assert.ok(!JSON.stringify(seen).includes('horse'));
     assert.deepEqual(seen.keys.find(({ name }) => name === 'motd')?.winner.pid, motd.pid);
-    assert.deepEqual(told(await explain()), before, 'nothing was saved');
+    assert.deepEqual(comparableKeys(await explain()), before, 'nothing was saved');
 
     const write = writeEstate(stack.api);
     const etag = String((await send('GET', `/pillars/${motd.pid}`)).etag);
@@ -63,7 +63,7 @@ describe('a preview matches the result of saving the same changes', () => {
     for (const { op: _, ...body } of changes.slice(2)) await send('POST', '/pillars', body);
     await write.minion('m1', 'web', ['web']);
     const done = await explain();
-    assert.deepEqual(told(seen), told(done));
+    assert.deepEqual(comparableKeys(seen), comparableKeys(done));
     assert.deepEqual(
       done.keys.map(({ name, value: shown }) => [name, shown]),
       [

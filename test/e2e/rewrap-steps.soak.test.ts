@@ -13,7 +13,7 @@ import {
 } from '@colonnade/estate-store';
 import { type Keys, openValue, sealValue } from '@colonnade/keyring';
 import type { Value } from '@colonnade/value';
-import { type DeathOrder, killAtEachStep, runMortal } from '../support/die-at.ts';
+import { type DeathOrder, killAtEachStep, runKillable } from '../support/die-at.ts';
 import { tempDir } from '../support/temp.ts';
 import { NEW_KID, OLD_KID, rewrapAndClose, rewrapKeys } from './rewrap-parts.ts';
 
@@ -83,7 +83,7 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
     const ticks = await mergeOnce(merger, KEYS);
     const order = JSON.stringify({ step, when, below: folder });
     let isOver = false;
-    const running = runMortal(program, orderFile, [order, file, ...HEX]).finally(() => {
+    const running = runKillable(program, orderFile, [order, file, ...HEX]).finally(() => {
       isOver = true;
     });
     do {

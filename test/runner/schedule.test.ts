@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { availableParallelism } from 'node:os';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { runSideBySide } from './schedule.ts';
+import { runConcurrently } from './schedule.ts';
 
 const FILES = Array.from({ length: 10 * availableParallelism() }, (_, i) => `${i}.test.ts`);
 
@@ -12,7 +12,7 @@ test('every file runs once, and the run ends only after the last of them', async
     await setImmediate();
     ended.push(file);
   };
-  await runSideBySide(FILES, run, new AbortController().signal);
+  await runConcurrently(FILES, run, new AbortController().signal);
   assert.deepEqual(ended, FILES);
 });
 
@@ -23,6 +23,6 @@ test('no further file starts after a stop', async () => {
     started.push(file);
     stop.abort();
   };
-  await runSideBySide(FILES, run, stop.signal);
+  await runConcurrently(FILES, run, stop.signal);
   assert.deepEqual(started, FILES.slice(0, 1));
 });

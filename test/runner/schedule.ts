@@ -7,10 +7,10 @@ const WATCH_MS = 500;
 /** Start another file when the running ones leave at least this fraction of a core idle. */
 const SPARE_CORES = 0.25;
 /** Cap the number of files, because those that are waiting now may all need the CPU later. */
-const MOST_FILES_A_CORE = 3;
+const MAX_FILES_PER_CORE = 3;
 
 /** Runs the files in order, one more at a time than there are cores, and more while the machine has idle time. */
-export async function runSideBySide(
+export async function runConcurrently(
   files: readonly string[],
   run: (file: string) => Promise<void>,
   stop: AbortSignal,
@@ -22,7 +22,7 @@ export async function runSideBySide(
     // those pauses.
     while (running.size > cores) {
       const idleCores = await Promise.race([countIdleCores(), ...running]);
-      if ((idleCores ?? 0) >= SPARE_CORES && running.size < MOST_FILES_A_CORE * cores) break;
+      if ((idleCores ?? 0) >= SPARE_CORES && running.size < MAX_FILES_PER_CORE * cores) break;
     }
     if (stop.aborted) break;
     const ended: Promise<void> = run(file).finally(() => running.delete(ended));

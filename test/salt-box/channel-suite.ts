@@ -8,7 +8,7 @@ import { fromPlain, toPlain } from '@colonnade/value';
 import { watchHealth } from '../support/health.ts';
 import type { TestStack } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
-import { type Answer, type Asked, type Channel, overhear } from './channel.ts';
+import { type Answer, type Channel, overhear, type PillarQuery } from './channel.ts';
 import { IDS, MASTERS, MERGED, MERGED_AUTO, SECRET_MARK } from './database.ts';
 
 const REQUESTS = MERGED.map(({ master, minionId, pillarenv }) => ({
@@ -18,7 +18,7 @@ const REQUESTS = MERGED.map(({ master, minionId, pillarenv }) => ({
 }));
 const ANSWERS = MERGED.map(({ master, pillar }) => ({ master, pillars: pillar, error: null }));
 /** This minion's pillar has secrets, so its merge waits for crypto-kms. */
-const WEB_1: Asked = { master: 'm1', minion_id: 'web-1', pillarenv: 'base' };
+const WEB_1: PillarQuery = { master: 'm1', minion_id: 'web-1', pillarenv: 'base' };
 const [OF_WEB_1] = ANSWERS;
 
 const MESSAGES = 'merger_salt_box_messages_total';
@@ -99,10 +99,10 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       assert.ok(Math.max(...replies) <= 1, `replies to each request: ${replies}`);
       return isSettled ? { result, replies } : undefined;
     };
-    const askOnce = async (...requests: readonly Asked[]) =>
+    const askOnce = async (...requests: readonly PillarQuery[]) =>
       (await settled(requests.length, () => channel.ask(...requests)))?.result ?? [];
     /** Sends the requests concurrently. A request whose reply is late or missing is retried on its own. */
-    const ask = async (...requests: readonly Asked[]) => {
+    const ask = async (...requests: readonly PillarQuery[]) => {
       const first = await askOnce(...requests);
       const answers: Answer[] = [];
       for (const [index, request] of requests.entries()) {
@@ -114,7 +114,7 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       }
       return answers;
     };
-    const errorOf = async (request: Asked) => (await ask(request))[0]?.error ?? '';
+    const errorOf = async (request: PillarQuery) => (await ask(request))[0]?.error ?? '';
     const setMaster = (id: string, fields: object) =>
       world.api.call('PUT', `/masters/${id}`, fromPlain({ envs: [], ...fields }), { 'if-match': '*' });
     /** Returns the holder of a request's claim, and when the claim expires. */

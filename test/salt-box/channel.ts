@@ -12,7 +12,7 @@ import { redisForTests } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { saltBoxPython } from './database.ts';
 
-export type Asked = { master: string; minion_id: string; pillarenv?: string };
+export type PillarQuery = { master: string; minion_id: string; pillarenv?: string };
 /** `pillars` is the data that Python received, as JSON. */
 export type Answer = { master: string; pillars: string; error: string | null };
 export type Channel = Awaited<ReturnType<typeof startChannel>>;
@@ -44,7 +44,7 @@ export async function startChannel() {
     redis,
     admin,
     tokensDir,
-    ask: (...requests: readonly Asked[]) => master.ask(...requests),
+    ask: (...requests: readonly PillarQuery[]) => master.ask(...requests),
     /** FastStream's connections do not survive a restart of Redis. */
     async reconnectMaster() {
       master = owned.use(await startMaster(redis));
@@ -86,7 +86,7 @@ async function startMaster({ host, port, adminUser, adminPassword }: RedisServer
   const closed = once(child, 'close');
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   child.stdin.on('error', () => {}).write(`redis://${adminUser}:${adminPassword}@${host}:${port}\n`);
-  const ask = async (...requests: readonly Asked[]): Promise<(Answer | null)[]> => {
+  const ask = async (...requests: readonly PillarQuery[]): Promise<(Answer | null)[]> => {
     child.stdin.write(`${JSON.stringify(requests)}\n`);
     const { value } = await lines.next();
     return JSON.parse(value ?? assert.fail('the FastStream client has ended'));

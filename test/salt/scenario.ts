@@ -238,7 +238,7 @@ function assertTellsCodesOnly({ text }: SaltResult): void {
  * module between two runs of the same master, as a failed upgrade would.
  */
 export async function checkGuard(scene: Scene): Promise<void> {
-  const mend = await breakFile(scene.moduleFile, 'import a_module_that_is_not_there\n');
+  const restore = await breakFile(scene.moduleFile, 'import a_module_that_is_not_there\n');
   try {
     const careless = await scene.saltCall('state.apply', 'app');
     assert.equal(careless.code, 0, 'Salt refuses by itself: then the guard is not needed any more');
@@ -249,7 +249,7 @@ export async function checkGuard(scene: Scene): Promise<void> {
     assert.match(guarded.text, /the pillar did not come from Colonnade/);
     assert.ok(!existsSync(scene.target), 'the guard came too late');
   } finally {
-    await mend();
+    await restore();
   }
   // This is how the README tells administrators to test the guard.
   const tried = await scene.saltCall('state.apply', 'pillar={"colonnade": {"bridge": "no"}}');

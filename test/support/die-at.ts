@@ -16,7 +16,7 @@ const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
  * Returns the environment that lets a test order a service to die. It enables the compile cache, because the service
  * restarts often.
  */
-export function mortalEnv(orderFile: string): Record<string, string> {
+export function killableEnv(orderFile: string): Record<string, string> {
   return {
     DIE_AT_FILE: orderFile,
     NODE_OPTIONS: `--disable-warning=ExperimentalWarning --import=${PRELOAD}`,
@@ -39,13 +39,13 @@ export async function callOffDeath(orderFile: string): Promise<void> {
  * @returns whether it ran to completion
  * @throws Error with its output if it failed in any other way
  */
-export async function runMortal(
+export async function runKillable(
   program: string,
   orderFile: string,
   args: readonly string[],
 ): Promise<boolean> {
   await callOffDeath(orderFile);
-  const env = { ...process.env, ...mortalEnv(orderFile) };
+  const env = { ...process.env, ...killableEnv(orderFile) };
   const child: ChildProcess = spawn(process.execPath, [program, ...args], {
     env,
     stdio: ['ignore', 'pipe', 'pipe'],

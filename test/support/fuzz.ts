@@ -57,7 +57,7 @@ export function textChanges(others: readonly string[]): fc.Arbitrary<Change> {
     ),
     fc.tuple(fc.constantFrom(...others), place, place).map(([other, i, j]) => swapPart(other, i, j)),
     fc.tuple(odd, place).map(([text, i]) => swapPart(text, i, 0)),
-    place.map((i) => changePart(i, (part) => spellAnew(part, i))),
+    place.map((i) => changePart(i, (part) => reencodeBase64(part, i))),
     fc.constantFrom<Change[]>(
       (text) => text.toUpperCase(),
       (text) => text.toLowerCase(),
@@ -108,7 +108,7 @@ export async function assertRefused(
     codes.includes(outcome.code),
     `${outcome.code}: ${outcome.message} ${String(outcome.cause ?? '')}`,
   );
-  assertTellsNothing(outcome.message, secrets);
+  assertNoSecretIn(outcome.message, secrets);
 }
 
 /**
@@ -129,7 +129,7 @@ export function assertMutantsRefused(
 }
 
 /** Asserts that `text` contains no part of any secret. */
-export function assertTellsNothing(text: string, secrets: readonly string[]): void {
+export function assertNoSecretIn(text: string, secrets: readonly string[]): void {
   for (const part of secrets.flatMap((secret) => secret.split('.')))
     assert.ok(part.length < 8 || !text.includes(part), 'the answer holds a part of what is secret');
 }
@@ -164,7 +164,7 @@ function swapPart(other: string, place: number, from: number): Change {
 }
 
 /** Returns different base64 for the same bytes, using stray trailing bits, padding or spaces. */
-function spellAnew(part: string, place: number): string {
+function reencodeBase64(part: string, place: number): string {
   const last = part.at(-1) ?? '';
   const alphabet = ALPHABET.includes(last) ? ALPHABET : STANDARD;
   const stray = alphabet[alphabet.indexOf(last) ^ ((place % 3) + 1)] ?? last;

@@ -42,16 +42,16 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   [/^ | $/gmu, ''],
 ];
 
-const steady = (text: string) => VARYING.reduce((now, [varies, name]) => now.replace(varies, name), text);
+const normalize = (text: string) => VARYING.reduce((now, [varies, name]) => now.replace(varies, name), text);
 
 /** In `shown`, `…` matches any text within a line, and a line with only `…` matches any number of lines. */
 export function isShown(shown: string, output: string): boolean {
-  const lines = steady(shown).match(/.*\n/gu) ?? [];
+  const lines = normalize(shown).match(/.*\n/gu) ?? [];
   const pattern = lines.map((line) => {
     if (line === '…\n') return '(?:.*\\n)*';
     return line.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&').replaceAll('…', '.*');
   });
-  return new RegExp(`^${pattern.join('')}$`, 'u').test(steady(output));
+  return new RegExp(`^${pattern.join('')}$`, 'u').test(normalize(output));
 }
 
 /**

@@ -54,7 +54,7 @@ class Breaker(ModuleCase):
         self.fail_times(1)
         self.refuse("COLONNADE_CIRCUIT_OPEN", port=self.port, breaker=BREAKER)
 
-    def test_a_success_between_failures_starts_the_count_anew(self):
+    def test_a_success_between_failures_resets_the_count(self):
         def one_failure():
             with FakeMerger(self.redis.connection(), MASTER, lambda request, entry: None):
                 self.refuse("COLONNADE_TIMEOUT", breaker=BREAKER, budget_ms=200)

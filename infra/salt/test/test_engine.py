@@ -103,7 +103,7 @@ class Engine(ModuleCase):
         self.assertEqual(self.calls, [["web-1"]])
         self.assertEqual(self.logged().count("is malformed"), 9)
 
-    def test_a_stream_that_began_anew_behind_its_clock_is_read(self):
+    def test_a_stream_that_restarted_behind_its_clock_is_read(self):
         self.add("a")
         self.turn()
         with self.redis.admin() as client:

@@ -8,4 +8,4 @@ export {
 } from './api-client.ts';
 export type { Answer, Body, Item, OperationOf, Params, Query, Request } from './operations.ts';
 export { ETAG_PATHS, FORCEABLE, REVIEWABLE } from './traits.generated.ts';
-export { type Api, createApi, ProposalWaits, type ReviewWay } from './typed-client.ts';
+export { type Api, createApi, ProposalCreated, type ReviewMode } from './typed-client.ts';

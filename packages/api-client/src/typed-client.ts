@@ -11,7 +11,7 @@ type StreamedRequest<Name extends OperationName> = Omit<Request<Name>, 'body'> &
 /**
  * Calls pillar-api by operation name. Responses are typed but not validated, so that the client works with later
  * releases. Every method throws a ColonnadeError: the API's own, or `unavailable` if the server does not respond. A
- * write that becomes a proposal throws ProposalWaits.
+ * write that becomes a proposal throws ProposalCreated.
  */
 export type Api = {
   call<Name extends OperationName>(name: Name, request?: Request<Name>): Promise<Answer<Name>>;
@@ -34,7 +34,7 @@ export type Api = {
 };
 
 /** Thrown when a write becomes a proposal instead of being applied. */
-export class ProposalWaits extends Error {
+export class ProposalCreated extends Error {
   readonly proposal: Answer<'GET /proposals/:id'>;
 
   constructor(proposal: Answer<'GET /proposals/:id'>) {
@@ -44,13 +44,13 @@ export class ProposalWaits extends Error {
 }
 
 /** How a client handles writes that a protection would block. */
-export type ReviewWay = 'propose' | 'emergency';
+export type ReviewMode = 'propose' | 'emergency';
 
 /** @param baseUrl the URL of pillar-api; its path, if any, is prepended to every route */
 export function createApi(
   baseUrl: string,
   token: string,
-  options: ApiClientOptions & { review?: ReviewWay } = {},
+  options: ApiClientOptions & { review?: ReviewMode } = {},
 ): Api {
   const client = createApiClient(baseUrl, token, options);
   const requestOf = <Name extends OperationName>(name: Name, request: Request<Name> = {}) => {
@@ -64,7 +64,8 @@ export function createApi(
     name: Name,
     { status, value }: Pick<ApiAnswer, 'status' | 'value'>,
   ) => {
-    if (status === 202 && REVIEWABLE.has(name)) throw new ProposalWaits(value as ProposalWaits['proposal']);
+    if (status === 202 && REVIEWABLE.has(name))
+      throw new ProposalCreated(value as ProposalCreated['proposal']);
     if (status !== 200 || isMapping(value)) return value as Answer<Name>;
     throw new ColonnadeError('internal', `${new URL(baseUrl).origin} does not answer as pillar-api does`);
   };

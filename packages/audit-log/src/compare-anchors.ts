@@ -38,7 +38,7 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
   const leaps: { stream: string; from: number; to: number }[] = [];
   let begun: ChainPoint | undefined;
   let older = 0;
-  const isLeapt = ({ stream_created, seq }: AuditAnchor) =>
+  const isInGap = ({ stream_created, seq }: AuditAnchor) =>
     leaps.some(({ stream, from, to }) => stream === stream_created && seq > from && seq <= to);
   return {
     pass({ stream, seq, head }, at, opening = false) {
@@ -70,8 +70,8 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
       }
       const file = path.basename(logPath);
       // A loss that the log declares must not hide an undeclared one.
-      const missing = first >= 0 ? (missed.find((a) => !isLeapt(a)) ?? missed[0]) : findAhead(missed, end);
-      if (missing !== undefined) return missingAnchor(file, missing, end, isLeapt(missing));
+      const missing = first >= 0 ? (missed.find((a) => !isInGap(a)) ?? missed[0]) : findAhead(missed, end);
+      if (missing !== undefined) return missingAnchor(file, missing, end, isInGap(missing));
       if (first >= 0 || all.length === 0 || result.lines === 0) return undefined;
       const newest = missed.at(-1);
       // The log was started on an empty disk after the last anchor, as its gap record shows.

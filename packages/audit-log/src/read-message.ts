@@ -26,14 +26,14 @@ export function readMessage(payload: Uint8Array): ReadEvent[] {
   const read = parse(payload);
   if (!read.ok) return [{ ...read, bytes: payload }];
   const { parsed, text } = read;
-  if (!isList(parsed)) return [judge(parsed, text, payload)];
-  return sliceItems(text).map((item) => judge(JSON.parse(item), item, Buffer.from(item)));
+  if (!isList(parsed)) return [validateEvent(parsed, text, payload)];
+  return sliceItems(text).map((item) => validateEvent(JSON.parse(item), item, Buffer.from(item)));
 }
 
 /** Like readMessage, but for a single event. */
 export function readEvent(payload: Uint8Array): ReadEvent {
   const read = parse(payload);
-  return read.ok ? judge(read.parsed, read.text, payload) : { ...read, bytes: payload };
+  return read.ok ? validateEvent(read.parsed, read.text, payload) : { ...read, bytes: payload };
 }
 
 type Parsed = { ok: true; parsed: unknown; text: string };
@@ -55,7 +55,7 @@ function isList(parsed: unknown): boolean {
   return kind === 'EventList' && apiVersion === 'audit.k8s.io/v1' && Array.isArray(items);
 }
 
-function judge(parsed: unknown, text: string, bytes: Uint8Array): ReadEvent {
+function validateEvent(parsed: unknown, text: string, bytes: Uint8Array): ReadEvent {
   const fault = faultOf(parsed);
   if (fault !== undefined) return { ok: false, reason: 'not_an_event', detail: fault, bytes };
   return { ok: true, event: parsed as ParsedEvent, text, bytes };

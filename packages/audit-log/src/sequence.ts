@@ -32,7 +32,7 @@ export function isBeginning(header: JournalHeader, { kind, seq }: JournalRecord)
  * or fall within the range of a gap record.
  * @param line the record's line in the log, or undefined if the log file is missing
  */
-export function goesOn(
+export function followsPrevious(
   before: number,
   last: JournalRecord | undefined,
   { kind, seq }: JournalRecord,

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { AnchorCheck } from './compare-anchors.ts';
 import { type LogPart, type RawLine, readRawLines, tryHeader } from './files.ts';
 import { type JournalHeader, type JournalRecord, nextHead, parseRecord, readRemoval } from './journal.ts';
-import { goesOn, isBeginning, judgeFirst, judgeHeader } from './sequence.ts';
+import { followsPrevious, isBeginning, judgeFirst, judgeHeader } from './sequence.ts';
 import type { ChainPoint, Fault, Verification } from './verification.ts';
 
 /** The state of a verification walk across the files of a log. */
@@ -36,8 +36,8 @@ type PartWalk = {
  * An active log may have lines past its last journal record. The walk waits for those records for twice as long as a
  * slow disk needs.
  */
-const LOOK_MS = 50;
-const LOOKS = 60;
+const POLL_MS = 50;
+const MAX_POLLS = 60;
 
 /**
  * Verifies one file.
@@ -74,9 +74,9 @@ export async function verifyPart(
     // Everything that was in the log on the first pass now has a journal record or has been truncated.
     if ((size === at.end || at.end >= (seen ?? size + 1)) && at.last?.kind !== 'p') break;
     seen ??= size;
-    if (looks === LOOKS)
+    if (looks === MAX_POLLS)
       return fail('line_added', at.number + 1, at.place.seq, 'the journal has no record of it yet');
-    await sleep(LOOK_MS);
+    await sleep(POLL_MS);
   }
   // A file without records has not reported the new numbering, so the next file still must.
   return at.last === undefined ? (before ?? at.place) : at.place;
@@ -139,7 +139,7 @@ async function takeRecord(
   const leap = opens ? judgeFirst(walk.before, header, record) : undefined;
   if (leap !== undefined) return leap;
   const text = record.kind === 'g' ? line?.toString('utf8') : undefined;
-  if (!goesOn(before, last, record, text)) return 'sequence_jump';
+  if (!followsPrevious(before, last, record, text)) return 'sequence_jump';
   const isLeap = record.kind === 'g' && record.seq > before;
   if (isLeap) walk.check.leaps(place, record.seq);
   const keptFrom = text === undefined ? undefined : readRemoval(text);

@@ -33,7 +33,7 @@ export async function* readVouched(
   const pending: RawLine[] = [];
   let skipped = 0;
   // The number of consecutive records whose line was not found.
-  let unfit = 0;
+  let unmatchedRecords = 0;
   const { header, records } = await openJournal(journal);
   if (header === undefined) return onSkipped({ file: name, lines: undefined });
   let { head } = header;
@@ -48,14 +48,14 @@ export async function* readVouched(
         pending,
         (bytes) => nextHead(before, record, bytes) === record.head,
       );
-      unfit = found.bytes === undefined ? unfit + 1 : 0;
+      unmatchedRecords = found.bytes === undefined ? unmatchedRecords + 1 : 0;
       skipped += found.skipped;
       if (found.bytes !== undefined) yield { record, bytes: found.bytes };
     }
   } finally {
     await lines.return(undefined);
   }
-  if (skipped + unfit > 0) onSkipped({ file: name, lines: skipped + unfit });
+  if (skipped + unmatchedRecords > 0) onSkipped({ file: name, lines: skipped + unmatchedRecords });
 }
 
 /**

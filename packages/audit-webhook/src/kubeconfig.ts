@@ -21,7 +21,7 @@ export type WebhookTarget = {
 };
 
 const MAX_FILE_BYTES = 1024 * 1024;
-const TWO_WAYS = 'a token and a username are mutually exclusive';
+const CONFLICTING_CREDENTIALS = 'a token and a username are mutually exclusive';
 
 const zCluster = z.object({
   server: z.string(),
@@ -77,7 +77,7 @@ export function readKubeconfig(file: string): WebhookTarget {
   const url = new URL(cluster.server);
   if (url.protocol !== 'https:' && url.protocol !== 'http:')
     throw fault('server must be http:// or https://');
-  if (user.token && (user.username || user.password)) throw fault(TWO_WAYS);
+  if (user.token && (user.username || user.password)) throw fault(CONFLICTING_CREDENTIALS);
   const authorization = authorizationOf(file, user);
   const tls = readTlsMaterial(file, { cluster, user, isUsed: url.protocol === 'https:' });
   // Without TLS, client-go does not read the token, so a missing one is only reported on the first delivery.
@@ -85,7 +85,7 @@ export function readKubeconfig(file: string): WebhookTarget {
   const target = { url, authorization, ...(proxyUrl && { proxyUrl }) };
   if (tls === undefined)
     return user.token || user.tokenFile || user.username ? { ...target, isInClear: true } : target;
-  if (user.tokenFile && user.username) throw fault(TWO_WAYS);
+  if (user.tokenFile && user.username) throw fault(CONFLICTING_CREDENTIALS);
   try {
     authorization();
   } catch {

@@ -14,12 +14,12 @@ import {
   policyOf,
   type RealBus,
   readRecords,
+  recordingWatch,
   removeStream,
   restoreStream,
   startApp,
   startRealBus,
   type TestApp,
-  tellingWatch,
   zThing,
 } from './support.ts';
 
@@ -186,7 +186,7 @@ describe('a request', () => {
         rename(`${file}.new`, file),
       );
     await write('- level: Metadata');
-    await using policy = openPolicySource({ file, strict: true, watch: tellingWatch().watch });
+    await using policy = openPolicySource({ file, strict: true, watch: recordingWatch().watch });
     await using app = await started({ mode: 'blocking', policy });
     const turns = ['- level: None', '- level: Metadata\n  omitStages: [Panic]'];
     for (let i = 0; i < 40; i += 1) {

@@ -31,7 +31,7 @@ import {
 export type Told = { what: keyof AuditWatch; fields: object };
 
 /** Returns a watch that records every call. */
-export function tellingWatch(): { watch: AuditWatch; told: Told[] } {
+export function recordingWatch(): { watch: AuditWatch; told: Told[] } {
   const told: Told[] = [];
   const names = [
     'stored',
@@ -106,7 +106,7 @@ export type TestAppOptions = {
 
 /** Starts a real Fastify server with the plugin, problem-document errors and a strict JSON parser. */
 export async function startApp(options: TestAppOptions): Promise<TestApp> {
-  const { watch, told } = tellingWatch();
+  const { watch, told } = recordingWatch();
   const policy = options.policy ?? compilePolicy(DEFAULT_POLICY);
   const plugin = auditPlugin({
     auditor: createAuditor({ bus: options.bus, service: 'pillar-api', policy, watch }),

@@ -61,12 +61,14 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       ...tlsOf(servers, options.caFile),
     });
   } catch (thrown) {
-    throw new ColonnadeError('bus_unavailable', whyNot(thrown, options, timeout), { cause: thrown });
+    throw new ColonnadeError('bus_unavailable', describeConnectError(thrown, options, timeout), {
+      cause: thrown,
+    });
   }
 }
 
 /** Distinguishes a hung server, a rejected login and an unreachable server, because each needs a different fix. */
-function whyNot(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
+function describeConnectError(thrown: unknown, { servers, user }: BusOptions, limitMs: number): string {
   if (thrown instanceof errors.TimeoutError) return `NATS at ${servers} does not answer within ${limitMs} ms`;
   const message = thrown instanceof Error ? thrown.message : String(thrown);
   const isRefused =

@@ -209,7 +209,7 @@ async function collect<T>(answers: Promise<QueuedIterator<T>>): Promise<T[]> {
 async function listStreams(connection: NatsConnection, timeout = CONNECT_MS): Promise<StreamFill[]> {
   const manager = await jetstreamManager(connection, { checkAPI: false, timeout });
   const found = POSSIBLE_STREAMS.map(async (name): Promise<StreamFill[]> => {
-    const info = await manager.streams.info(name).catch(whenMissing(name));
+    const info = await manager.streams.info(name).catch(ignoreNotFound(name));
     if (info === undefined) return [];
     const { messages, bytes, first_seq: firstSeq, last_seq: lastSeq } = info.state;
     return [
@@ -248,7 +248,7 @@ async function lookAtConsumers(connection: NatsConnection, timeout: number): Pro
   const found = POSSIBLE_CONSUMERS.map(async ({ stream, durable: name }): Promise<ConsumerLag[]> => {
     const info = await manager.consumers
       .info(stream, name)
-      .catch((thrown) => (isNotPermitted(thrown) ? undefined : whenMissing(name)(thrown)));
+      .catch((thrown) => (isNotPermitted(thrown) ? undefined : ignoreNotFound(name)(thrown)));
     if (info === undefined) return [];
     const { num_pending: pending, num_ack_pending: unacknowledged, num_waiting: readers } = info;
     const [redelivered, handledSeq] = [info.num_redelivered, info.ack_floor.stream_seq];
@@ -258,7 +258,7 @@ async function lookAtConsumers(connection: NatsConnection, timeout: number): Pro
 }
 
 /** Turns "not found" into undefined, and rethrows any other failure. */
-function whenMissing(what: string): (thrown: unknown) => undefined {
+function ignoreNotFound(what: string): (thrown: unknown) => undefined {
   return (thrown) => {
     if (isNotFound(thrown)) return undefined;
     throw fromNatsError(thrown, what);
@@ -287,14 +287,14 @@ async function* readDeadLetters(
 /** Yields a stream's messages, oldest first, or nothing if the stream does not exist. */
 async function* readStream(connection: NatsConnection, stream: string): AsyncGenerator<StoredMsg> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
-  const info = await manager.streams.info(stream).catch(whenMissing(stream));
+  const info = await manager.streams.info(stream).catch(ignoreNotFound(stream));
   if (info === undefined) return;
   const { first_seq: first, last_seq: last } = info.state;
   for (let from = Math.max(first, 1); from <= last; from += READ_AT_ONCE) {
     const until = Math.min(last, from + READ_AT_ONCE - 1);
     const seqs = Array.from({ length: until - from + 1 }, (_, i) => from + i);
     const messages = await Promise.all(
-      seqs.map((seq) => manager.direct.getMessage(stream, { seq }).catch(whenMissing(stream))),
+      seqs.map((seq) => manager.direct.getMessage(stream, { seq }).catch(ignoreNotFound(stream))),
     );
     for (const message of messages) if (message) yield message;
   }

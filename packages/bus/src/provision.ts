@@ -17,7 +17,7 @@ import {
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from './not-found.ts';
-import { takesBatches } from './publish-batch.ts';
+import { supportsBatches } from './publish-batch.ts';
 import { removeWebhookReader } from './remove-webhook-reader.ts';
 import {
   type PresentStreams,
@@ -26,7 +26,7 @@ import {
   wantedConsumer,
   wantedStreams,
 } from './streams.ts';
-import { untilLed } from './until-led.ts';
+import { retryWhileLeaderless } from './until-led.ts';
 
 /** One difference between the actual and the desired configuration. */
 export type StreamChange = {
@@ -73,7 +73,7 @@ export async function planStreams(
 ): Promise<ProvisioningPlan> {
   const manager = await jetstreamManager(connection, { checkAPI: false });
   const present = await readStreams(manager);
-  const streams = wantedStreams(settings, present, takesBatches(connection));
+  const streams = wantedStreams(settings, present, supportsBatches(connection));
   const steps = streams.map((wanted) => stepForStream(wanted, present));
   for (const consumer of [...CONSUMERS, ...(settings.auditCopy ? [auditCopyConsumer] : [])]) {
     const there = present.has(consumer.stream) ? await infoOf(manager, consumer) : undefined;
@@ -90,7 +90,9 @@ export async function planStreams(
     changes: steps.flatMap(({ changes }) => changes),
     async apply() {
       for (const { run, runsOnce } of steps.filter(({ changes }) => changes.length > 0))
-        await (runsOnce ? run(manager) : untilLed(() => run(manager))).catch(explainSpace(streams));
+        await (runsOnce ? run(manager) : retryWhileLeaderless(() => run(manager))).catch(
+          explainSpace(streams),
+        );
     },
   };
 }
@@ -114,14 +116,14 @@ function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never
 async function readStreams(manager: JetStreamManager): Promise<PresentStreams> {
   const present = new Map<string, StreamConfig>();
   for (const name of POSSIBLE_STREAMS) {
-    const info = await untilLed(() => manager.streams.info(name)).catch(undefinedIfNotFound);
+    const info = await retryWhileLeaderless(() => manager.streams.info(name)).catch(undefinedIfNotFound);
     if (info !== undefined) present.set(name, info.config);
   }
   return present;
 }
 
 function infoOf(manager: JetStreamManager, { stream, durable }: ConsumerDefinition) {
-  return untilLed(() => manager.consumers.info(stream, durable)).catch(undefinedIfNotFound);
+  return retryWhileLeaderless(() => manager.consumers.info(stream, durable)).catch(undefinedIfNotFound);
 }
 
 function stepForStream(wanted: WantedStream, present: PresentStreams): Step {

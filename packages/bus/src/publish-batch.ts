@@ -15,7 +15,7 @@ const SMALLEST_BATCH = 16;
  * Whether the server is nats-server 2.15 or later, where atomic batches pay off. Earlier versions sync each message
  * separately, and some acknowledge a batch even if they failed to store part of it.
  */
-export function takesBatches({ info }: NatsConnection): boolean {
+export function supportsBatches({ info }: NatsConnection): boolean {
   return (info?.api_lvl ?? 0) >= 5;
 }
 
@@ -42,7 +42,7 @@ export async function appendBatch(
   messages: readonly BatchedMessage[],
   timeoutMs: number,
 ): Promise<{ seq: number } | undefined> {
-  if (messages.length < SMALLEST_BATCH || !takesBatches(connection)) return undefined;
+  if (messages.length < SMALLEST_BATCH || !supportsBatches(connection)) return undefined;
   const batch = randomUUID();
   for (const [at, { subject, msgId, payload, headers: own = {} }] of messages.entries()) {
     const head = headers();

@@ -31,13 +31,13 @@ export async function publishUntilAnswered(
   const isTransient = (thrown: unknown) => {
     const isLost = options.hasId && isTimeout(thrown);
     isRepeated ||= isLost;
-    return isLost || isPassing(thrown);
+    return isLost || isRetryable(thrown);
   };
   const ack = await retryWithin(budgetMs, isTransient, (leftMs) => publish(Math.min(leftMs, longestMs)));
   return { ack, isRepeated };
 }
 
-function isPassing(thrown: unknown): boolean {
+function isRetryable(thrown: unknown): boolean {
   const { code, cause } = thrown as { code?: unknown; cause?: unknown };
   return code === SUBJECT_IN_FLIGHT || isNoResponders(cause);
 }

@@ -10,7 +10,7 @@ export type PullResult<T> = { messages: T[]; end: PullEnd };
  * The server answers 503 both for a missing consumer and while it is starting. Only the provisioner can create a
  * consumer.
  */
-function faultText(what: string, code: number, description: string): string {
+function describePullError(what: string, code: number, description: string): string {
   const said = `${what} cannot be read: ${code} ${description}`.trim();
   if (code !== 503 && !/deleted/iu.test(description)) return said;
   return `${said}; if JetStream runs, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
@@ -62,7 +62,7 @@ export function createPullWait<T>(options: {
       if (code === 409 && /maxbytes/iu.test(description)) return finish('bytes');
       if (code === 404 || code === 408 || (code === 409 && !/deleted/iu.test(description)))
         return finish('time');
-      fail(new ColonnadeError('bus_unavailable', faultText(options.what, code, description)));
+      fail(new ColonnadeError('bus_unavailable', describePullError(options.what, code, description)));
     },
     fail,
     giveUp: () => finish('time'),

@@ -33,10 +33,10 @@ export async function removeWebhookReader(
   const record = (gap: Waiting) => storeGap(connection, String(created), gap);
   const from = consumer.ack_floor.stream_seq + 1;
   const first = { from, to: state.last_seq, count: consumer.num_pending + consumer.num_ack_pending };
-  const isSaid = first.count === 0 || (await record(first).then(() => true, falseIfFull));
+  const isRecorded = first.count === 0 || (await record(first).then(() => true, falseIfFull));
   await manager.consumers.delete(stream, durable);
   const { state: after } = await manager.streams.info(stream);
-  if (!isSaid) return untilThereIsRoom(() => record({ ...first, to: after.last_seq }));
+  if (!isRecorded) return untilThereIsRoom(() => record({ ...first, to: after.last_seq }));
   // Count the records that arrived between the two reads, excluding the first gap record.
   const count = after.last_seq - first.to - (first.count === 0 ? 0 : 1);
   if (count > 0) await record({ from: first.to + 1, to: after.last_seq, count });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { JetStreamApiError } from '@nats-io/jetstream';
 import { errors } from '@nats-io/transport-node';
-import { untilLed } from './until-led.ts';
+import { retryWhileLeaderless } from './until-led.ts';
 
 const refusal = (err_code: number) => new JetStreamApiError({ code: 503, err_code, description: 'no' });
 
@@ -16,10 +16,13 @@ const failingWith =
   };
 
 test('retries a request that a cluster drops or defers', async () => {
-  assert.equal(await untilLed(failingWith(new errors.TimeoutError(), refusal(10008))), 'answered');
+  assert.equal(
+    await retryWhileLeaderless(failingWith(new errors.TimeoutError(), refusal(10008))),
+    'answered',
+  );
 });
 
 test('gives up on any other error, or on a timeout once the budget is spent', async () => {
-  await assert.rejects(untilLed(failingWith(refusal(10047))), { code: 10047 });
-  await assert.rejects(untilLed(failingWith(new errors.TimeoutError()), 0), errors.TimeoutError);
+  await assert.rejects(retryWhileLeaderless(failingWith(refusal(10047))), { code: 10047 });
+  await assert.rejects(retryWhileLeaderless(failingWith(new errors.TimeoutError()), 0), errors.TimeoutError);
 });

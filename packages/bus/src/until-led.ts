@@ -10,7 +10,7 @@ const NO_LEADER = 10008;
  * During that time a cluster drops or rejects requests. The request must be safe to repeat.
  * @throws the last error from `request`
  */
-export function untilLed<T>(request: () => Promise<T>, budgetMs = 30_000): Promise<T> {
+export function retryWhileLeaderless<T>(request: () => Promise<T>, budgetMs = 30_000): Promise<T> {
   return retryWithin(budgetMs, isLeaderless, request);
 }
 

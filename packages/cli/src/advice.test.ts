@@ -13,7 +13,7 @@ const hasCommand = (words: string) => COMMANDS.some(({ path }) => path.join(' ')
 const ofApi = (command: string, code: ErrorCode, message = '') =>
   adviceFor(new ColonnadeError(code, 'reworded', inferReason(message)), {
     command,
-    isOfApi: true,
+    isFromApi: true,
     hasCommand,
   });
 
@@ -33,7 +33,7 @@ test('gives advice only when it applies to the error', () => {
     ofApi('minion set', 'unprocessable', 'collections.0: no such collection') ?? '',
     /collection list$/u,
   );
-  const here = { command: 'pillar get', isOfApi: false, hasCommand };
+  const here = { command: 'pillar get', isFromApi: false, hasCommand };
   assert.equal(adviceFor(usageError('give a target'), here), 'see colonnade pillar get --help');
   assert.equal(adviceFor(refusal('not confirmed'), here), undefined);
 });

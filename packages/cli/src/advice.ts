@@ -3,24 +3,24 @@ import { type ColonnadeError, detailsOf, type ErrorCode, type ErrorReason } from
 import { Refusal } from './errors.ts';
 
 /** The context in which an error occurred. */
-export type Circumstances = {
+export type ErrorContext = {
   /** The command's name, such as `pillar get`. */
   command: string;
   /** The command's `id` argument, if it has one. */
   id?: string | undefined;
   /** True if pillar-api returned the error, and false if the CLI raised it. */
-  isOfApi: boolean;
+  isFromApi: boolean;
   hasCommand(words: string): boolean;
 };
 
 /** Undefined means that no advice suits every such error, so the message has to explain the problem. */
-type Advice = string | undefined | ((error: ColonnadeError, where: Circumstances) => string | undefined);
+type Advice = string | undefined | ((error: ColonnadeError, where: ErrorContext) => string | undefined);
 
 const ofApi =
   (advice: string, otherwise?: string): Advice =>
-  (_, { isOfApi }) =>
-    isOfApi ? advice : otherwise;
-const help = ({ command }: Circumstances) => `see ${`colonnade ${command}`.trim()} --help`;
+  (_, { isFromApi }) =>
+    isFromApi ? advice : otherwise;
+const help = ({ command }: ErrorContext) => `see ${`colonnade ${command}`.trim()} --help`;
 const isOfSignIn = (error: ColonnadeError) =>
   error instanceof RefusedRequest && error.path.startsWith('/sign-in');
 const seeList: Advice = (error, { hasCommand }) => {
@@ -41,14 +41,14 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
   method_not_allowed:
     'check that the address points to pillar-api, and that pillar-api is not older than this CLI',
   unsupported_media_type: undefined,
-  unauthorized: (error, { isOfApi }) =>
-    isOfApi && !isOfSignIn(error)
+  unauthorized: (error, { isFromApi }) =>
+    isFromApi && !isOfSignIn(error)
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
-  forbidden(error, { isOfApi, command }) {
+  forbidden(error, { isFromApi, command }) {
     // Don't suggest another role, because no role makes someone an approver.
     if (command.startsWith('proposal ')) return undefined;
-    if (!isOfApi || isOfSignIn(error)) return undefined;
+    if (!isFromApi || isOfSignIn(error)) return undefined;
     return error.reason === 'needs_api_token'
       ? 'ask an admin for an API token from "colonnade token create", and use it with "colonnade login"'
       : 'ask for a token whose role allows this; "colonnade whoami" shows yours';
@@ -84,15 +84,15 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
     'NATS is down, or a stream is full: see "colonnade status"',
     'check that NATS is running, and that its address and the nkey of the "operator" user are correct',
   ),
-  unavailable(error, { isOfApi }) {
-    if (isOfApi) return SEE_STATUS;
+  unavailable(error, { isFromApi }) {
+    if (isFromApi) return SEE_STATUS;
     if (!(error instanceof NoAnswer)) return undefined;
     if (error.obstacle === 'proxy') return 'check HTTPS_PROXY, or add the host to NO_PROXY';
     return error.obstacle === 'certificate'
       ? 'specify the CA that signed its certificate in COLONNADE_CA_FILE, or with "login --ca-file"'
       : 'check that it is running and that the address is correct';
   },
-  misconfigured: (error, where) => (where.isOfApi || error instanceof Refusal ? undefined : help(where)),
+  misconfigured: (error, where) => (where.isFromApi || error instanceof Refusal ? undefined : help(where)),
   internal: ofApi(SEE_LOG),
 };
 
@@ -122,7 +122,7 @@ const ADVICE_BY_REASON: Readonly<Partial<Record<ErrorReason, Advice>>> = {
 };
 
 /** Suggests a next step beyond what the error's message says, or returns undefined if there is none. */
-export function adviceFor(error: ColonnadeError, where: Circumstances): string | undefined {
+export function adviceFor(error: ColonnadeError, where: ErrorContext): string | undefined {
   const { code, reason } = error;
   const advice = reason !== undefined && reason in ADVICE_BY_REASON ? ADVICE_BY_REASON[reason] : ADVICE[code];
   return typeof advice === 'function' ? advice(error, where) : advice;

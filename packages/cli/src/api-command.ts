@@ -163,7 +163,7 @@ export function conditionOn(etag: string | undefined): Record<string, string> {
  * Reads a record, applies `change`, writes it back and shows the result. Fails if someone else wrote first.
  * @throws ColonnadeError
  */
-export async function changeAsRead<Name extends OperationName & `PUT ${string}`>(
+export async function readModifyWrite<Name extends OperationName & `PUT ${string}`>(
   session: Session,
   name: Name,
   { params, etag }: { params: Params<Name>; etag?: string | undefined },

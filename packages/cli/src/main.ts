@@ -1,10 +1,10 @@
-import { obeyProxy } from './host/proxy.ts';
+import { configureProxy } from './host/proxy.ts';
 import { run } from './run.ts';
 
 /** The CLI's version is the same as the repository's. */
 const VERSION = '0.4.0';
 
-void obeyProxy(process.env).then(async () => {
+void configureProxy(process.env).then(async () => {
   const code = await run(process.argv.slice(2), process.env, VERSION);
   process.exitCode = code;
   // Force an exit: the NATS client cannot cancel a connection attempt to an unresponsive host, which would keep the

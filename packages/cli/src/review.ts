@@ -1,4 +1,4 @@
-import { type ProposalWaits, REVIEWABLE, type ReviewWay } from '@colonnade/api-client';
+import { type ProposalCreated, REVIEWABLE, type ReviewMode } from '@colonnade/api-client';
 import type { Command, Given } from './command.ts';
 import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
@@ -29,7 +29,7 @@ export function withReview(command: Command): Command {
  * Validates the review options before the command prompts or sends anything.
  * @throws ColonnadeError `misconfigured`
  */
-export function reviewWayOf({ path }: Command, { options }: Given): ReviewWay | undefined {
+export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode | undefined {
   const [way, other] = (['propose', 'emergency'] as const).filter((name) => options[name] === true);
   if (other !== undefined) throw usageError('give either --propose or --emergency');
   // `apply` takes its reason from the commit.
@@ -39,7 +39,7 @@ export function reviewWayOf({ path }: Command, { options }: Given): ReviewWay | 
 }
 
 /** @returns the exit code */
-export async function tellProposed({ out, json }: Session, { proposal }: ProposalWaits): Promise<number> {
+export async function tellProposed({ out, json }: Session, { proposal }: ProposalCreated): Promise<number> {
   const { id, protections } = proposal;
   if (json) await out.json(proposal);
   else await out.line(escapeLine(`Nothing was written. The proposal ${id} waits.`));

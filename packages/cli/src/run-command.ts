@@ -1,4 +1,4 @@
-import { ProposalWaits } from '@colonnade/api-client';
+import { ProposalCreated } from '@colonnade/api-client';
 import { ColonnadeError, type ErrorCode, reasonOf } from '@colonnade/contracts';
 import { loadCommands } from './commands.ts';
 import { NotFoundWithHint } from './errors.ts';
@@ -18,7 +18,7 @@ export async function runCommand(session: Session, parsed: Parsed): Promise<unkn
   try {
     return await parsed.command.run(session, parsed.given);
   } catch (thrown) {
-    if (thrown instanceof ProposalWaits) return await tellProposed(session, thrown);
+    if (thrown instanceof ProposalCreated) return await tellProposed(session, thrown);
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     const { code, message, field, cause } = thrown;
     const isOfCollection = code === 'unprocessable' && /collection|parent/u.test(field ?? '');

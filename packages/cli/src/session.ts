@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import tls from 'node:tls';
-import { type Api, createApi, type ReviewWay } from '@colonnade/api-client';
+import { type Api, createApi, type ReviewMode } from '@colonnade/api-client';
 import type { Inspector } from '@colonnade/bus';
 import { usageError } from './errors.ts';
 import { apiSettings, busSettings, type Chosen } from './host/profiles.ts';
@@ -17,7 +17,7 @@ export type Session = {
   readonly env: NodeJS.ProcessEnv;
   readonly chosen: Chosen;
   /** Whether writes are sent as proposals or as emergency changes. */
-  readonly review?: ReviewWay | undefined;
+  readonly review?: ReviewMode | undefined;
   /** @throws ColonnadeError `misconfigured` without a profile */
   api(): Api;
   /** Returns a copy of the session that uses this reason for writes, unless the user gave one. */
@@ -41,7 +41,7 @@ export function createSession(
     profile: string | undefined;
     url: string | undefined;
     reason?: string | undefined;
-    review?: ReviewWay | undefined;
+    review?: ReviewMode | undefined;
   },
 ): Session {
   const chosen = { profile: options.profile, url: options.url };

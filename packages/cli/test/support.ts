@@ -16,7 +16,7 @@ export type Mode = 'pipe' | 'terminal';
 export const MODES: readonly Mode[] = process.argv[1]?.includes('.terminal.') ? ['terminal'] : ['pipe'];
 
 /** The state available to a step: names unique to its mode, and values kept by earlier steps. */
-export type Memory = {
+export type StepContext = {
   mode: Mode;
   /** Returns a name that the other mode does not use. */
   own(name: string): string;
@@ -29,7 +29,7 @@ export type Memory = {
 export type Step = {
   /** The command's name, as listed in the command table. */
   command: string;
-  args: (memory: Memory) => readonly string[];
+  args: (memory: StepContext) => readonly string[];
   /** A pattern that the human-readable output must match. */
   shows: RegExp;
   /** The step changes nothing, so pipe mode runs it twice: as text and as JSON. */
@@ -38,14 +38,14 @@ export type Step = {
   stdin?: string;
   /** The user's input on a terminal. */
   types?: readonly { expect: string; send: string }[];
-  env?: (memory: Memory) => Record<string, string>;
+  env?: (memory: StepContext) => Record<string, string>;
   /** Set when the output is not a single JSON document, but JSON lines or no JSON at all. */
   json?: 'lines' | 'none';
   /** The response fields that later steps need, keyed by the name to keep them under. */
   keep?: Readonly<Record<string, string>>;
   /** Makes further assertions about the terminal output. */
   looks?: (output: string) => void;
-  after?: (memory: Memory) => Promise<void>;
+  after?: (memory: StepContext) => Promise<void>;
 };
 
 type RunWithPipes = (
@@ -111,7 +111,7 @@ export function environmentOf({ stack }: TestStack): Record<string, string> {
   };
 }
 
-async function createMemory(cli: Cli, mode: Mode, kept: Record<string, string> = {}): Promise<Memory> {
+async function createMemory(cli: Cli, mode: Mode, kept: Record<string, string> = {}): Promise<StepContext> {
   const dir = path.join(cli.dir, mode);
   await mkdir(dir);
   return { mode, dir, kept: { ...kept }, own: (name) => `${mode}-${name}` };
@@ -128,7 +128,7 @@ export function testSteps(
 ): void {
   for (const mode of MODES) {
     describe(`in a ${mode}`, () => {
-      let memory: Memory;
+      let memory: StepContext;
       before(async () => {
         memory = await createMemory(cli(), mode, more.kept?.(mode));
       });
@@ -140,7 +140,7 @@ export function testSteps(
 }
 
 /** Runs a step in its mode, and checks the guarantees that every command makes. */
-async function runStep(cli: Cli, step: Step, memory: Memory): Promise<void> {
+async function runStep(cli: Cli, step: Step, memory: StepContext): Promise<void> {
   const args = [...step.command.split(' '), ...step.args(memory)];
   const env = step.env?.(memory) ?? {};
   const code = step.code ?? 0;
@@ -190,6 +190,6 @@ export async function privateFile(dir: string, name: string, content: string): P
   return file;
 }
 
-function keep(step: Step, memory: Memory, read: (field: string) => unknown): void {
+function keep(step: Step, memory: StepContext, read: (field: string) => unknown): void {
   for (const [name, field] of Object.entries(step.keep ?? {})) memory.kept[name] = String(read(field));
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int } from './codec.ts';
 import { defineEndpoint, subjectOf } from './endpoints.ts';
-import { zTimeAsked } from './http/common.ts';
+import { zTimeInput } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 
 /** The outcome of a recorded request. `read` covers everything else, including calls between services. */
@@ -21,8 +21,8 @@ export const zAuditFilter = z.strictObject({
   kind: z
     .enum([...AUDIT_KINDS, 'notable'], `must be notable, or one of ${AUDIT_KINDS.join(', ')}`)
     .optional(),
-  since: zTimeAsked.optional(),
-  until: zTimeAsked.optional(),
+  since: zTimeInput.optional(),
+  until: zTimeInput.optional(),
 });
 
 /** A completed request in the audit log, without its bodies. Strings that the record lacks are empty. */

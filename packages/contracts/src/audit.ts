@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Value } from '@colonnade/value';
 import { z } from 'zod';
-import { decodeTree, int, parseMessage, zTextsByName, zValue } from './codec.ts';
+import { decodeTree, int, parseMessage, zStringMap, zValue } from './codec.ts';
 import { type BusUser, subjectOf } from './endpoints.ts';
 import { buildOwnEvent, type CloudEvent } from './events.ts';
 import { LIMITS } from './limits.ts';
@@ -104,7 +104,7 @@ export const zAuditEvent = z.strictObject({
   /** RFC 3339 with microseconds, as Kubernetes writes them. */
   requestReceivedTimestamp: z.string(),
   stageTimestamp: z.string(),
-  annotations: zTextsByName.optional(),
+  annotations: zStringMap.optional(),
 });
 export type AuditEvent = z.infer<typeof zAuditEvent>;
 

@@ -91,7 +91,7 @@ export function readerRights({ stream, durable }: ConsumerDefinition): readonly 
 }
 
 /** The subjects that the provisioner needs for a consumer. It can delete only optional consumers. */
-export function makerRights({ stream, durable, optional }: ConsumerDefinition): readonly string[] {
+export function provisionerRights({ stream, durable, optional }: ConsumerDefinition): readonly string[] {
   return [
     `$JS.API.CONSUMER.CREATE.${stream}.${durable}`,
     `$JS.API.CONSUMER.INFO.${stream}.${durable}`,

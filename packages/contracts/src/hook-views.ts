@@ -53,7 +53,7 @@ export const hooksList = defineEndpoint({
 });
 
 /** `POST /hooks/{event}/run` */
-export const zHookTry = z.strictObject({
+export const zManualRunRequest = z.strictObject({
   /** All of the event's parameters, except those that the runner fills in itself. */
   parameters: z
     .record(
@@ -71,7 +71,7 @@ export const zHookTry = z.strictObject({
   dry_run: z.boolean('must be true or false').optional(),
 });
 
-export const zHookTried = z.strictObject({
+export const zManualRunResult = z.strictObject({
   event: z.string(),
   /** The run's name in the history, or null for a dry run. */
   run: z.string().nullable(),
@@ -94,8 +94,8 @@ export const hooksTry = defineEndpoint({
   subject: subjectOf('hooks', 'try'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  request: zHookTry.extend({ event: zHookEventName, by: z.string().min(1).max(256) }),
-  response: zHookTried,
+  request: zManualRunRequest.extend({ event: zHookEventName, by: z.string().min(1).max(256) }),
+  response: zManualRunResult,
 });
 
 export const zHookRunView = z.strictObject({

@@ -100,7 +100,7 @@ const zFormerPlace = z.strictObject({
 export type FormerPlace = z.infer<typeof zFormerPlace>;
 
 /** Hypothetical memberships that replace a minion's own, in merge order. */
-export const zSupposedCollections = z
+export const zPreviewCollections = z
   .array(zCollectionId)
   .max(LIMITS.collectionsPerMinion, `more than ${LIMITS.collectionsPerMinion} collections`)
   .refine((ids) => new Set(ids).size === ids.length, 'a collection is listed twice');
@@ -115,7 +115,7 @@ export const mergerExplain = defineEndpoint({
     pillarenv: zPillarenvRequest,
     omit_values: z.boolean().optional(),
     changes: z.array(zUnsavedChange).max(LIMITS.previewChanges).optional(),
-    collections: zSupposedCollections.optional(),
+    collections: zPreviewCollections.optional(),
     /**
      * Replaces the current contents of these scopes. If the merge needs another scope, the call fails with
      * `unavailable` and should be retried.

@@ -43,13 +43,13 @@ export function keepOrder(sealed: Value, plain: Value): Value {
 
 /** Copies the key order to a value that was encrypted again. */
 export function carryOrder(resealed: Value, before: Value): Value {
-  const positions = positionsBeside(before);
+  const positions = storedPositions(before);
   return joinOrder(resealed, positions && `${nonceOf(resealed)} ${positions}`);
 }
 
 /** Restores the key order of a decrypted secret. If the order is missing or invalid, the keys stay sorted. */
 export function restoreOrder(opened: Value, stored: Value): Value {
-  const positions = positionsBeside(stored)?.split(',').values();
+  const positions = storedPositions(stored)?.split(',').values();
   if (positions === undefined) return opened;
   const arrange = (value: Value): Value => {
     if (typeof value !== 'object' || value === null) return value;
@@ -74,7 +74,7 @@ function positionsIn(value: Value): number[] {
 }
 
 /** Earlier releases replace a value but leave its old order in the store. Comparing nonces detects this. */
-function positionsBeside(stored: Value): string | undefined {
+function storedPositions(stored: Value): string | undefined {
   const [nonce, positions] = splitOrder(stored).order?.split(' ') ?? [];
   return positions !== undefined && nonce === nonceOf(stored) ? positions : undefined;
 }

@@ -6,7 +6,7 @@ import { CLIENT_SECRET, DOCTOR_KEY } from './config/sign-in.ts';
 import { type Credential, credentialsIn, heldKeyIds, isAuthority } from './credentials.ts';
 import type { Installed } from './hosts/installed.ts';
 import { hostsOf, type Installation, isRetiring } from './installation.ts';
-import { findKeyId, hasRootKey, isNewKeyAsked, isOfRootKey } from './root-key/keys.ts';
+import { findKeyId, hasRootKey, isOfRootKey, isRotationRequested } from './root-key/keys.ts';
 
 /** Names of files in `secrets`. */
 export type Comparison = {
@@ -42,7 +42,7 @@ export function compareSecrets(site: Installation, held: readonly Credential[]):
     name === OLD_BRIDGE_KEY ||
     isLeafCertificate(name);
   const keyIds = heldKeyIds(held);
-  const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isNewKeyAsked(site);
+  const isKeyLost = keyIds.length > 0 && !hasRootKey(site, 'root-key') && !isRotationRequested(site);
   const isKeyChanged = !isKeyLost && keyIds.some((id) => id !== findKeyId(site, 'root-key'));
   const differs = ({ name, fits }: Credential) =>
     secrets.has(name) && !isLeafCertificate(name) && !isOfRootKey(name) && !fits(secrets.get(name));

@@ -6,7 +6,7 @@ import { BRIDGE_KEY, OLD_BRIDGE_KEY } from './bridge-keys.ts';
 import { DOCTOR_KEY, readRetiringSettings } from './config/sign-in.ts';
 import type { Instance } from './installation.ts';
 import { isService, type Service } from './parts.ts';
-import { ENDINGS, ROOT_KEYS } from './root-key/keys.ts';
+import { EXTENSIONS, ROOT_KEYS } from './root-key/keys.ts';
 import { digest, type Files, sha256 } from './text.ts';
 
 /** A file of `secrets`, as a process holds it. */
@@ -22,7 +22,7 @@ const ADMIN_TOKEN = { 'bootstrap-token': 'admin-token' };
 const ROOT_KEY_FILES = Object.fromEntries(
   ROOT_KEYS.flatMap((name) => [
     [`kms-${name}`, name],
-    ...ENDINGS.map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
+    ...EXTENSIONS.map((ending) => [`${name}.${ending}`, `${name}.${ending}`]),
   ]),
 );
 
@@ -55,23 +55,26 @@ const KEY_PEM = /-----BEGIN [A-Z ]*PRIVATE KEY-----.*/su;
 export function credentialsIn({ part, host }: Instance, files: Files): Credential[] {
   if (isService(part)) {
     const names = { 'nats-nkey-seed': `${part}.nk`, 'nats-ca': 'ca.crt', ...OF_SERVICES[part] };
-    const held = Object.entries(names).flatMap(([file, name]) => whole(name, files[file]));
+    const held = Object.entries(names).flatMap(([file, name]) => verbatimCredential(name, files[file]));
     return part === 'crypto-kms' ? [...held, ...doctorKeyIn(files['sign-in'])] : held;
   }
   const find = (file: string, pattern: RegExp) => pattern.exec(files[file] ?? '')?.[1];
   const routes = part === 'nats' ? '' : 'exchange-';
   return [
-    ...whole('ca.crt', files['ca.crt']),
-    ...whole(`${part}-${host}.crt`, files['tls.crt']),
-    ...whole(`${part}-${host}.key`, files['tls.key'] ?? KEY_PEM.exec(files['tls.pem'] ?? '')?.[0]),
-    ...whole(`${routes}routes-ca.crt`, files['routes-ca.crt']),
-    ...whole(`${routes}route-${host}.crt`, files['route.crt']),
-    ...whole(`${routes}route-${host}.key`, files['route.key']),
-    ...whole(`${part}-routes`, find('nats.conf', /user: "route", password: "([^"]+)"/u)),
-    ...whole('mongodb-members', files['members.key']),
-    ...whole('redis-replica', find('redis.conf', /^masterauth (.+)/mu)),
-    ...whole('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
-    ...whole('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
+    ...verbatimCredential('ca.crt', files['ca.crt']),
+    ...verbatimCredential(`${part}-${host}.crt`, files['tls.crt']),
+    ...verbatimCredential(
+      `${part}-${host}.key`,
+      files['tls.key'] ?? KEY_PEM.exec(files['tls.pem'] ?? '')?.[0],
+    ),
+    ...verbatimCredential(`${routes}routes-ca.crt`, files['routes-ca.crt']),
+    ...verbatimCredential(`${routes}route-${host}.crt`, files['route.crt']),
+    ...verbatimCredential(`${routes}route-${host}.key`, files['route.key']),
+    ...verbatimCredential(`${part}-routes`, find('nats.conf', /user: "route", password: "([^"]+)"/u)),
+    ...verbatimCredential('mongodb-members', files['members.key']),
+    ...verbatimCredential('redis-replica', find('redis.conf', /^masterauth (.+)/mu)),
+    ...verbatimCredential('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
+    ...verbatimCredential('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
     // Only MongoDB's own data knows this password.
     ...(part === 'mongodb' ? [{ name: 'mongodb-admin', text: undefined, fits: () => true }] : []),
     ...(part === 'nats' ? publicKeysIn(files['nats.conf'] ?? '') : []),
@@ -87,7 +90,7 @@ export function heldKeyIds(held: readonly Credential[]): string[] {
   });
 }
 
-function whole(name: string, text: string | undefined): Credential[] {
+function verbatimCredential(name: string, text: string | undefined): Credential[] {
   return text === undefined ? [] : [{ name, text: text.trim(), fits: (other) => other === text.trim() }];
 }
 
@@ -113,7 +116,7 @@ function redisUsersIn(acl: string): Credential[] {
     fits: (password: string) => sha256(password) === hash,
   }));
   const masters = [...acl.matchAll(/^user master-([\w.-]+) .*/gmu)].flatMap(([line, id]) =>
-    whole(`masters/${id}/users.acl`, line),
+    verbatimCredential(`masters/${id}/users.acl`, line),
   );
   return [...own, ...masters];
 }

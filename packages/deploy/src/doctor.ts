@@ -20,7 +20,7 @@ import {
   reachable,
 } from './installation.ts';
 import { asDoctor } from './key-sign-ins.ts';
-import { type Finding, look, withDuration } from './look.ts';
+import { type Finding, runCheck, withDuration } from './look.ts';
 import { CONFIG_ROOT, isNats } from './parts.ts';
 import { examineSealing } from './plain-masters.ts';
 import { plainKeysOf } from './root-key/protect.ts';
@@ -29,7 +29,7 @@ import { checkNatsVersion, checkStoring, copiesOf, listAllStreams } from './serv
 import { probe } from './servers/probe.ts';
 import { listRedisUsers } from './servers/redis.ts';
 import { messageOf } from './text.ts';
-import { judgeTokenLives, type ListedToken } from './token-cap.ts';
+import { checkTokenLifetimes, type ListedToken } from './token-cap.ts';
 
 type Master = { id: string; token_ids: string[] };
 
@@ -57,23 +57,23 @@ export async function examine(described: Installation, timeoutMs: number): Promi
     })),
     ...instancesOf(site).map((one) => examineProcess(site, one, timeoutMs)),
     examineStreams(site, streams),
-    look('storage of nats', () => checkStoring(site)),
+    runCheck('storage of nats', () => checkStoring(site)),
     examineAccess(site),
     examineSealing(site),
     examineStandbys(site),
     runners.length > 1 && !site.description.kubernetes
-      ? look('hooks', () => compareHooks(site, runners))
+      ? runCheck('hooks', () => compareHooks(site, runners))
       : [],
     ...reachable(site, site.hosts).flatMap((host) => [
-      look(`clock of ${host}`, () => checkClock(site, host)),
-      look(`disk of ${host}`, () => checkDisk(site, host)),
-      look(`rights on ${host}`, () => checkRights(site, host)),
-      look(`certificates on ${host}`, async () =>
+      runCheck(`clock of ${host}`, () => checkClock(site, host)),
+      runCheck(`disk of ${host}`, () => checkDisk(site, host)),
+      runCheck(`rights on ${host}`, () => checkRights(site, host)),
+      runCheck(`certificates on ${host}`, async () =>
         checkCertificates(await runOn(site, host, `cat ${CONFIG_ROOT}/*/*.crt`)),
       ),
     ]),
     site.description.kubernetes
-      ? look('certificates', () => checkCertificates(ownCertificates().join('\n')))
+      ? runCheck('certificates', () => checkCertificates(ownCertificates().join('\n')))
       : [],
     examineBackups(site, streams),
     examinePlainKeys(site),
@@ -86,10 +86,10 @@ async function examineProcess(site: Installation, one: Instance, timeoutMs: numb
   const check = `${nameOf(one)} on ${host}`;
   if (site.missing.has(host)) return [{ check, ok: false, detail: 'its host is unreachable' }];
   const startMs = performance.now();
-  const probed = await look(check, () => probe(site, one));
+  const probed = await runCheck(check, () => probe(site, one));
   const finding = withDuration(probed, performance.now() - startMs, timeoutMs);
   if (!isNats(part) || !finding.ok) return [finding];
-  const version = await look(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
+  const version = await runCheck(`version of ${part} on ${host}`, () => checkNatsVersion(site, part, host));
   // "deploy apply" accepts an old server, so this is only a warning.
   return [finding, version.ok ? version : { ...version, ok: true, warning: true }];
 }
@@ -98,7 +98,7 @@ async function examineStreams(site: Installation, listed: Promise<StreamInfo[]>)
   try {
     const streams = await listed;
     return await Promise.all(
-      streams.map((one) => look(`stream ${one.config.name}`, () => checkStream(site, one))),
+      streams.map((one) => runCheck(`stream ${one.config.name}`, () => checkStream(site, one))),
     );
   } catch (thrown) {
     return [
@@ -132,11 +132,11 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   let tokens: ListedToken[] | undefined;
   const findings = await Promise.all([
     ...reachable(site, hostsOf(site, 'redis')).map((host) =>
-      look(`Redis users on ${host}`, async () =>
+      runCheck(`Redis users on ${host}`, async () =>
         checkRedisUsers(site, await masters, await listRedisUsers(site, host)),
       ),
     ),
-    look('tokens', async () => {
+    runCheck('tokens', async () => {
       const registered = await masters;
       tokens = await listApi<ListedToken>(await reader, `${api}/tokens`);
       return checkTokens(site, registered, tokens);
@@ -144,7 +144,7 @@ async function examineAccess(site: Installation): Promise<Finding[]> {
   ]);
   const maxDays = site.description.sign_in?.max_token_days;
   if (maxDays === undefined || tokens === undefined) return findings;
-  return [...findings, judgeTokenLives(tokens, maxDays, Date.now())];
+  return [...findings, checkTokenLifetimes(tokens, maxDays, Date.now())];
 }
 
 function checkRedisUsers(site: Installation, masters: readonly Master[], users: readonly string[]): string {

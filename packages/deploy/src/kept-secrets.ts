@@ -5,7 +5,7 @@ import { BRIDGE_KEY } from './bridge-keys.ts';
 import { isAuthority } from './credentials.ts';
 import type { Installation } from './installation.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
-import { hasRootKey, isNewKeyAsked } from './root-key/keys.ts';
+import { hasRootKey, isRotationRequested } from './root-key/keys.ts';
 
 /** Lists the file names, one per line. */
 const LIST = '.used';
@@ -18,7 +18,7 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
   const { secrets } = site;
   // If the last run had an old key already, the root key was lost, not renamed.
   const hadOldKey = secrets.find(LIST)?.split('\n').includes('old-root-key.id');
-  if (hasRootKey(site, 'root-key') || (isNewKeyAsked(site) && !hadOldKey)) return;
+  if (hasRootKey(site, 'root-key') || (isRotationRequested(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
   throw new ColonnadeError(
     'misconfigured',

@@ -8,7 +8,7 @@ export type Finding = { check: string; ok: boolean; warning?: boolean; detail: s
 const SLOW_MS = 3000;
 
 /** Runs a check, which either returns a description of what it found or throws. */
-export async function look(check: string, see: () => Promise<string> | string): Promise<Finding> {
+export async function runCheck(check: string, see: () => Promise<string> | string): Promise<Finding> {
   try {
     return { check, ok: true, detail: await see() };
   } catch (thrown) {

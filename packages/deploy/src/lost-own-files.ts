@@ -43,7 +43,7 @@ export function lostOwnFiles({ dir }: Installation, installed: readonly Installe
 }
 
 /** Prints the files that `apply` will remove from the hosts. */
-export function tellLostOwnFiles(site: Installation, installed: readonly Installed[]): void {
+export function reportLostOwnFiles(site: Installation, installed: readonly Installed[]): void {
   for (const { name } of lostOwnFiles(site, installed))
     site.say(`${path.join(site.dir, name)} is missing: apply removes it from the hosts`);
 }

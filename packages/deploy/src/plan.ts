@@ -19,7 +19,7 @@ import { noteMissingHosts } from './hosts/missing.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
 import { hostsOf, type Installation, instancesOf, nameOf, reachable } from './installation.ts';
-import { ownFilesIn, tellLostOwnFiles } from './lost-own-files.ts';
+import { ownFilesIn, reportLostOwnFiles } from './lost-own-files.ts';
 import { mastersCutOff, warnOfOldCa } from './master-trust.ts';
 import { checkMastersKept } from './masters.ts';
 import { requireNamedFiles } from './named-files.ts';
@@ -94,7 +94,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
     site,
     'Add them, or correct the names. "colonnade deploy recover" fetches any that the hosts still have',
   );
-  tellLostOwnFiles(site, installed);
+  reportLostOwnFiles(site, installed);
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
   warnOfOldCa(site);

@@ -5,7 +5,7 @@ import type { Finding } from './look.ts';
 export type ListedToken = { id: string; sub: string; created_at: string; expires_at: string | null };
 
 /** Lists the API tokens whose lifetime exceeds the current cap. They stay valid, so this is only a warning. */
-export function judgeTokenLives(tokens: readonly ListedToken[], maxDays: number, nowMs: number): Finding {
+export function checkTokenLifetimes(tokens: readonly ListedToken[], maxDays: number, nowMs: number): Finding {
   const check = 'lives of tokens';
   const over = tokens.filter(({ sub, created_at, expires_at }) => {
     const endMs = expires_at === null ? Number.POSITIVE_INFINITY : Date.parse(expires_at);

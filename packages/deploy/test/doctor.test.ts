@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { withDuration } from '../src/look.ts';
 import { judgeSealing } from '../src/plain-masters.ts';
 import { judgeNatsVersion } from '../src/servers/nats.ts';
-import { judgeTokenLives } from '../src/token-cap.ts';
+import { checkTokenLifetimes } from '../src/token-cap.ts';
 
 test('reports a late answer as slow, and a timeout as possibly slow', () => {
   const after = (ok: boolean, ms: number) => withDuration({ check: 'redis', ok, detail: 'said' }, ms, 15_000);
@@ -48,7 +48,7 @@ test('valid tokens that outlive the cap are listed, except the bootstrap token',
     expires_at,
     created_at: sub === 'over' ? '2025-01-01' : '2026-01-01',
   }));
-  const { ok, warning, detail } = judgeTokenLives(tokens, 90, Date.parse('2026-02-01'));
+  const { ok, warning, detail } = checkTokenLifetimes(tokens, 90, Date.parse('2026-02-01'));
   assert.deepEqual([ok, warning], [true, true]);
   assert.match(detail, /: endless \(1\), long \(2\)$/u);
 });

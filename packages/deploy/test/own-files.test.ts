@@ -13,7 +13,7 @@ import { filesOf } from '../src/config/files.ts';
 import { wantedOf } from '../src/hosts/install.ts';
 import type { Installed } from '../src/hosts/installed.ts';
 import { instancesOf, openInstallation } from '../src/installation.ts';
-import { lostOwnFiles, tellLostOwnFiles, writeOwnFiles } from '../src/lost-own-files.ts';
+import { lostOwnFiles, reportLostOwnFiles, writeOwnFiles } from '../src/lost-own-files.ts';
 import { requireNamedFiles } from '../src/named-files.ts';
 import { configDir, isService } from '../src/parts.ts';
 import { changeOf } from '../src/plan.ts';
@@ -91,7 +91,7 @@ test('ignores file names from a host that point outside the folder', async (t) =
 test('apply reports a hook that it removes', async (t) => {
   const { site, installed, told, at, lose } = await install(t);
   lose('hooks.d/pillar-changed/10-note');
-  tellLostOwnFiles(site, installed);
+  reportLostOwnFiles(site, installed);
   assert.deepEqual(told, [
     `${at('hooks.d/pillar-changed/10-note')} is missing: apply removes it from the hosts`,
   ]);

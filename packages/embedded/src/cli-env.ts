@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import type { Stack } from './stack.ts';
 
-type Asked = Pick<Stack, 'dir' | 'api' | 'nats' | 'auditLog'> & {
+type CliEnvSource = Pick<Stack, 'dir' | 'api' | 'nats' | 'auditLog'> & {
   secrets: Pick<Stack['secrets'], 'busNkeyFiles'>;
 };
 
@@ -11,7 +11,7 @@ type Asked = Pick<Stack, 'dir' | 'api' | 'nats' | 'auditLog'> & {
  * The file contains the paths of secrets, but no secrets.
  * @returns the path of the file
  */
-export async function writeCliEnv({ dir, api, nats, auditLog, secrets }: Asked): Promise<string> {
+export async function writeCliEnv({ dir, api, nats, auditLog, secrets }: CliEnvSource): Promise<string> {
   const variables = {
     COLONNADE_URL: api.url,
     COLONNADE_TOKEN_FILE: path.join(dir, 'secrets', 'admin-token'),

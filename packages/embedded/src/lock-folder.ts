@@ -18,7 +18,7 @@ export async function lockFolder(dir: string): Promise<AsyncDisposable> {
       throw cannotUse(dir, error);
     });
     if (handle !== undefined) {
-      await handle.writeFile(`${process.pid} ${birthOf(process.pid)}\n`);
+      await handle.writeFile(`${process.pid} ${startTimeOf(process.pid)}\n`);
       await handle.close();
       return { [Symbol.asyncDispose]: () => rm(file, { force: true }) };
     }
@@ -66,11 +66,11 @@ function isHeld(pid: number, birth: string): boolean {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'EPERM') return false;
   }
-  return birth === birthOf(pid);
+  return birth === startTimeOf(pid);
 }
 
 /** Returns a process's start time as a boot ID and a clock tick, or an empty string on systems without /proc. */
-function birthOf(pid: number): string {
+function startTimeOf(pid: number): string {
   try {
     const boot = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');

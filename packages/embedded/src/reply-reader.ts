@@ -33,7 +33,7 @@ export function createReplyReader(open: () => Redis): ReplyReader {
     waiting.delete(key);
     if (waiter !== undefined) end(waiter);
   };
-  const aside = createAside(open, settle);
+  const aside = createOverflowReader(open, settle);
   let line: Redis | undefined;
   let lined = 0;
   let isHeldUp = false;
@@ -75,7 +75,10 @@ export function createReplyReader(open: () => Redis): ReplyReader {
 }
 
 /** Runs the second connection, which waits on all of its keys with one command and repeats until none are left. */
-function createAside(open: () => Redis, settle: (key: string, end: (waiter: Waiter) => void) => void) {
+function createOverflowReader(
+  open: () => Redis,
+  settle: (key: string, end: (waiter: Waiter) => void) => void,
+) {
   const keys = new Set<string>();
   let redis: Redis | undefined;
   let isRunning = false;

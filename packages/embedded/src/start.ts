@@ -94,7 +94,7 @@ export async function start(options: StartOptions): Promise<void> {
     hasSample ? `minions/${SHOWN.master}/${SHOWN.minionId}` : 'minions',
   );
   (options.json ? process.stderr : process.stdout).write(
-    doors(stack, link, await writeCliEnv(stack), options.command),
+    formatEndpoints(stack, link, await writeCliEnv(stack), options.command),
   );
   const stopped = new AbortController();
   for (const [name, server] of partsOf(stack)) void keepRunning(name, server, report, stopped.signal);
@@ -142,7 +142,7 @@ async function show(stack: Stack, options: StartOptions, report: (text: string) 
   return true;
 }
 
-function doors(stack: Stack, consoleLink: string, cliEnv: string, command: string): string {
+function formatEndpoints(stack: Stack, consoleLink: string, cliEnv: string, command: string): string {
   const rows = [
     ['console (signs in once)', consoleLink],
     ['pillar-api', stack.api.url],

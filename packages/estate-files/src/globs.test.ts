@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fitsGlob } from './globs.ts';
+import { matchesGlob } from './globs.ts';
 
 test('matches shell globs without catastrophic backtracking', () => {
   const cases: [glob: string, fits: string[], not: string[]][] = [
@@ -16,8 +16,8 @@ test('matches shell globs without catastrophic backtracking', () => {
     ['a.b', ['a.b'], ['axb']],
   ];
   for (const [glob, fits, not] of cases) {
-    for (const text of fits) assert.ok(fitsGlob(glob, text), `${glob} ${text}`);
-    for (const text of not) assert.ok(!fitsGlob(glob, text), `${glob} ${text}`);
+    for (const text of fits) assert.ok(matchesGlob(glob, text), `${glob} ${text}`);
+    for (const text of not) assert.ok(!matchesGlob(glob, text), `${glob} ${text}`);
   }
-  assert.ok(!fitsGlob(`${'*a'.repeat(100)}b`, 'a'.repeat(250)));
+  assert.ok(!matchesGlob(`${'*a'.repeat(100)}b`, 'a'.repeat(250)));
 });

@@ -1,5 +1,5 @@
 /** Whether a string matches a shell glob, with the syntax of Salt's `fnmatch`: `*`, `?`, `[seq]`, `[!seq]`. */
-export function fitsGlob(glob: string, text: string): boolean {
+export function matchesGlob(glob: string, text: string): boolean {
   const known = new Map<string, boolean>();
   const parts = partsOf(glob);
   const characters = [...text];

@@ -1,7 +1,7 @@
 import { type BulkRecord, ColonnadeError, decodeTree, zBulkRecord } from '@colonnade/contracts';
 import { fromPlain, type Value, type ValueObject } from '@colonnade/value';
 import { plainOf, readKey, sealScalars } from '@colonnade/value/outline';
-import { fitsGlob } from './globs.ts';
+import { matchesGlob } from './globs.ts';
 import type { Converted, Note, Problem } from './problem.ts';
 import { hasKeys, readSls } from './read-sls.ts';
 
@@ -64,7 +64,7 @@ export function addPillars(
       problems.push({ file, reason: `the pillar name ${name} is a number; put it in quotes` });
       continue;
     }
-    const globs = secrets.filter((glob) => fitsGlob(glob, name));
+    const globs = secrets.filter((glob) => matchesGlob(glob, name));
     for (const glob of globs) sealed.add(glob);
     const [record, value, isSecret] = [
       { kind: 'pillar', ...target, name },

@@ -1,5 +1,5 @@
 import type { Value, ValueObject } from '@colonnade/value';
-import { fitsGlob } from './globs.ts';
+import { matchesGlob } from './globs.ts';
 import type { Note, Problem } from './problem.ts';
 import { mergeValues, readSls } from './read-sls.ts';
 
@@ -47,7 +47,8 @@ export function createRenderer(
     return state;
   };
   const available = namesOf(files);
-  const fitting = (name: string) => (GLOB.test(name) ? available.filter((one) => fitsGlob(name, one)) : []);
+  const fitting = (name: string) =>
+    GLOB.test(name) ? available.filter((one) => matchesGlob(name, one)) : [];
   const renderOne = (name: string, from: string, seen: Seen): ValueObject => {
     const file = fileOf(files, name);
     if (file === undefined) {

@@ -1,5 +1,5 @@
 import { createKeyFinder, isMapping, type Value, type ValueObject } from '@colonnade/value';
-import { fitsGlob } from './globs.ts';
+import { matchesGlob } from './globs.ts';
 import type { Problem } from './problem.ts';
 
 /** A top file target and its SLS names, in order. */
@@ -66,7 +66,7 @@ function readTarget(
   const isPlain = matcher === 'compound' || matcher === 'glob';
   if (Object.hasOwn(collections, match)) {
     const isGlob = isPlain && GLOB.test(match);
-    const takes = isGlob ? (minion: string) => fitsGlob(match, minion) : undefined;
+    const takes = isGlob ? (minion: string) => matchesGlob(match, minion) : undefined;
     return { match, names, kind: 'collection', id: collections[match] as string, takes };
   }
   if (isPlain && match === '*') return { match, names, kind: 'root' };

@@ -17,7 +17,7 @@ export * from './port-bulk.ts';
 export type * from './port-history.ts';
 export type * from './port-keys.ts';
 export type { MinionFilter } from './reads/records.ts';
-export type { Remembered, State } from './records/former.ts';
+export type { RecordsWithHistory, State } from './records/former.ts';
 export type * from './records/pillars.ts';
 export { type Proposed, readProposed, writeProposed } from './records/proposed.ts';
 export type * from './records/records.ts';

@@ -1,7 +1,7 @@
-import type { Remembered, State } from './records/former.ts';
+import type { RecordsWithHistory, State } from './records/former.ts';
 import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars.ts';
 import type { Clock } from './records/traces.ts';
-import type { Page, PageAsk } from './rules/page.ts';
+import type { Page, PageRequest } from './rules/page.ts';
 
 /** The store's history operations. */
 
@@ -48,7 +48,7 @@ export interface HistoryStore {
   /** The newest version of a pillar that is older than a tick. */
   getVersionBefore(pid: string, tick: number): Promise<PillarVersion | undefined>;
   /** The last version of each deleted pillar, by pid. A page may be short, or empty, and still have a next one. */
-  listDeleted(filter: { name?: string }, page: PageAsk): Promise<Page<PillarVersion>>;
+  listDeleted(filter: { name?: string }, page: PageRequest): Promise<Page<PillarVersion>>;
   /** Returns at most `limit` versions, restricted to `pids` if given. */
   readScopeHistory(
     pillarenv: string,
@@ -71,7 +71,10 @@ export interface HistoryStore {
    * former records, so there can be gaps between states.
    * @param key an ID, or `master/id`
    */
-  readStates<T extends keyof Remembered>(table: T, key: string): Promise<readonly State<Remembered[T]>[]>;
+  readStates<T extends keyof RecordsWithHistory>(
+    table: T,
+    key: string,
+  ): Promise<readonly State<RecordsWithHistory[T]>[]>;
   /** Returns the reason for each tick that has one. */
   readReasons(ticks: readonly number[]): Promise<ReadonlyMap<number, string>>;
   /**

@@ -14,7 +14,7 @@ import type {
   TaskRecord,
 } from './records/records.ts';
 import type { ChangeKey, Clock, Lease, OutboxRow } from './records/traces.ts';
-import type { Page, PageAsk } from './rules/page.ts';
+import type { Page, PageRequest } from './rules/page.ts';
 
 /**
  * The interface of the estate store. It has one writer (pillar-api) and any number of readers (pillar-merger). Every
@@ -86,9 +86,9 @@ export interface EstateStore extends EstateReader, RecordReads, BulkStore, Histo
     name: string,
     pillarenv: string,
   ): Promise<PillarRecord | undefined>;
-  listPillars(filter: PillarFilter, page: PageAsk): Promise<Page<PillarRecord>>;
+  listPillars(filter: PillarFilter, page: PageRequest): Promise<Page<PillarRecord>>;
   /** Lists the pillars with outlines, in pid order. Minions' own generated values are left out. */
-  listOutlines(page: PageAsk): Promise<Page<PillarRecord>>;
+  listOutlines(page: PageRequest): Promise<Page<PillarRecord>>;
   /**
    * Returns the path from the root to the collection, or an empty list if it is unknown. Matches Salt.Box's
    * get_ancestors_ids with include_self.

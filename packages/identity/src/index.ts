@@ -1,8 +1,8 @@
-export { type IssuerWords, OIDC_ALGORITHMS, verifyIssuerToken } from './issuer-token.ts';
+export { OIDC_ALGORITHMS, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
 export { proveKey, publicKeyOf, ruleOfKey } from './key-proof.ts';
 export { createKeySet, type KeySet, type KeySetOptions, type VerifyKey } from './key-set.ts';
 export { createIssuerKeys } from './oidc-discovery.ts';
-export { type Held, readGroupRoles, rolesOfClaims } from './oidc-roles.ts';
+export { type HeldRoles, readGroupRoles, rolesOfClaims } from './oidc-roles.ts';
 export { userNameIn, userNameOf } from './oidc-user.ts';
 export { checkPlatformTrust, createPlatformVerifier } from './platform.ts';
 export {

@@ -13,7 +13,7 @@ export const OIDC_ALGORITHMS = [
 const CLOCK_TOLERANCE_S = 30;
 
 /** The wording that error messages use for one kind of token and its settings. */
-export type IssuerWords = {
+export type TokenWording = {
   /** Such as `the bearer token`. */
   subject: string;
   /** Describes the maximum token age, for example by naming its setting. */
@@ -30,7 +30,7 @@ export async function verifyIssuerToken(
   token: string,
   keys: IssuerKeys,
   options: JWTVerifyOptions & { issuer: string; audience: string; requiredClaims: string[] },
-  words: IssuerWords,
+  words: TokenWording,
 ): Promise<JWTPayload> {
   if (token.length > LIMITS.oidcTokenChars)
     throw refuseToken(words, `it has more than ${LIMITS.oidcTokenChars} characters. ${words.fewerGroups}`);
@@ -50,12 +50,12 @@ export async function verifyIssuerToken(
   }
 }
 
-export function refuseToken({ subject }: IssuerWords, why: string): ColonnadeError {
+export function refuseToken({ subject }: TokenWording, why: string): ColonnadeError {
   return new ColonnadeError('unauthorized', `${subject} is refused: ${why}`);
 }
 
 /** Describes what is wrong with the token, or returns undefined if the problem lies with the issuer. */
-function faultOf(thrown: unknown, { maxAge }: IssuerWords): string | undefined {
+function faultOf(thrown: unknown, { maxAge }: TokenWording): string | undefined {
   if (thrown instanceof errors.JWTExpired)
     return thrown.claim === 'iat' ? `it is older than ${maxAge}` : 'it has expired';
   if (thrown instanceof errors.JWTClaimValidationFailed) return `wrong or missing "${thrown.claim}"`;

@@ -10,9 +10,9 @@ import {
   zGroupRoles,
 } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import { type IssuerWords, refuseToken } from './issuer-token.ts';
+import { refuseToken, type TokenWording } from './issuer-token.ts';
 
-export type Held = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
+export type HeldRoles = { roles: readonly Role[]; scopedRoles: readonly ScopedRole[] };
 
 /**
  * Reads OIDC_ROLES_FILE.
@@ -35,8 +35,8 @@ export function rolesOfClaims(
   lines: readonly GroupRole[],
   claims: JWTPayload,
   groupsClaim: string,
-  words: IssuerWords,
-): Held {
+  words: TokenWording,
+): HeldRoles {
   if (Object.hasOwn(claims._claim_names ?? {}, groupsClaim)) {
     const why = `the user has too many groups, so the issuer left out "${groupsClaim}"`;
     throw refuseToken(words, `${why}. ${words.fewerGroups}`);
@@ -48,7 +48,7 @@ export function rolesOfClaims(
 }
 
 /** Separates estate-wide roles from scoped ones. */
-export function rolesOfLines(lines: readonly RoleLine[]): Held {
+export function rolesOfLines(lines: readonly RoleLine[]): HeldRoles {
   return {
     roles: [...new Set(lines.filter(isForWholeEstate).map(({ role }) => role))],
     scopedRoles: lines.filter((line) => !isForWholeEstate(line)) as ScopedRole[],

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { LIMITS, zUserSub } from '@colonnade/contracts';
 import type { JWTPayload } from 'jose';
-import { type IssuerWords, refuseToken } from './issuer-token.ts';
+import { refuseToken, type TokenWording } from './issuer-token.ts';
 
 const ESCAPED_END = /~sub-[0-9a-f]{32}$/u;
 
@@ -20,7 +20,7 @@ export function userNameOf(subject: string): string {
  * Reads the user name from the given claim.
  * @throws ColonnadeError `unauthorized`
  */
-export function userNameIn(claims: JWTPayload, claim: string, words: IssuerWords): string {
+export function userNameIn(claims: JWTPayload, claim: string, words: TokenWording): string {
   const subject = claims[claim];
   if (typeof subject !== 'string' || subject === '' || imitatesEscaped(subject))
     throw refuseToken(words, `its claim "${claim}" is missing, or is not a valid user id`);

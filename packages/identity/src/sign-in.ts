@@ -13,15 +13,15 @@ import {
   zSignInSettings,
 } from '@colonnade/contracts';
 import { createLocalJWKSet, type JWTPayload } from 'jose';
-import { type IssuerWords, refuseToken, verifyIssuerToken } from './issuer-token.ts';
+import { refuseToken, type TokenWording, verifyIssuerToken } from './issuer-token.ts';
 import { ageLimitOf, ruleOfKey } from './key-proof.ts';
 import { createIssuerKeys, type IssuerKeys } from './oidc-discovery.ts';
-import { type Held, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
+import { type HeldRoles, rolesOfClaims, rolesOfLines } from './oidc-roles.ts';
 import { userNameIn } from './oidc-user.ts';
 import { API_TOKEN_PREFIX } from './token-rules.ts';
 
 /** A signed-in person or job, with its roles and expiry time. */
-export type SignedIn = Held & {
+export type SignedIn = HeldRoles & {
   sub: string;
   identity: SignInIdentity;
   expiresAtMs: number;
@@ -45,14 +45,14 @@ export const CI_PREFIX = 'ci/';
 export const ROOT_KEY_SUB = `${CI_PREFIX}${ROOT_KEY_RULE}`;
 const ROOT_KEY_LIFE_S = 3600;
 
-const OF_PERSON: IssuerWords = {
+const OF_PERSON: TokenWording = {
   subject: 'the ID token',
   maxAge: `${LIMITS.idTokenAgeMs / 60_000} minutes`,
   fewerGroups:
     'Use app roles (groups_claim: roles), or let the issuer send only groups assigned to the application',
 };
-const OF_JOB: IssuerWords = { ...OF_PERSON, subject: "the platform's token" };
-const OF_ROOT_KEY: IssuerWords = { ...OF_PERSON, subject: 'the proof of the root key', maxAge: '2 minutes' };
+const OF_JOB: TokenWording = { ...OF_PERSON, subject: "the platform's token" };
+const OF_ROOT_KEY: TokenWording = { ...OF_PERSON, subject: 'the proof of the root key', maxAge: '2 minutes' };
 
 /**
  * Reads SIGN_IN_FILE, if it is set.
@@ -207,7 +207,7 @@ async function checkJob(
   };
 }
 
-function subjectOf({ sub }: JWTPayload, words: IssuerWords): string {
+function subjectOf({ sub }: JWTPayload, words: TokenWording): string {
   if (typeof sub === 'string' && sub !== '' && sub.isWellFormed()) return sub;
   throw refuseToken(words, 'wrong or missing "sub"');
 }

@@ -7,13 +7,13 @@ import {
   type Scope,
   type SignInSettings,
 } from '@colonnade/contracts';
-import type { Held } from './oidc-roles.ts';
+import type { HeldRoles } from './oidc-roles.ts';
 
 /** When sign-in for people is enabled, new API token names must have this prefix and people's names must not. */
 export const API_TOKEN_PREFIX = 'token/';
 
 /** Returns the rights that crypto-kms grants to a token with these roles. */
-export function readerRights({ roles, scopedRoles }: Held): (typeof READER_RIGHTS)[number][] {
+export function readerRights({ roles, scopedRoles }: HeldRoles): (typeof READER_RIGHTS)[number][] {
   const permissions = permissionsOf([...roles, ...scopedRoles.map(({ role }) => role)]);
   const reveal = permissions.has('secret:reveal') ? (['reveal'] as const) : [];
   const admin = permissions.has('token:write') ? (['admin'] as const) : [];
@@ -22,7 +22,7 @@ export function readerRights({ roles, scopedRoles }: Held): (typeof READER_RIGHT
 }
 
 /** crypto-kms limits a token's reveals to its scopes, as far as it can check them without the estate. */
-export function revealScopes({ roles, scopedRoles }: Held): { reveal_scopes?: Scope[] } {
+export function revealScopes({ roles, scopedRoles }: HeldRoles): { reveal_scopes?: Scope[] } {
   const reveals = (role: Role) => permissionsOf([role]).has('secret:reveal');
   if (roles.some(reveals)) return {};
   const scopes = scopedRoles.filter(({ role }) => reveals(role)).map(({ role: _, ...scope }) => scope);

@@ -26,13 +26,13 @@ type KeyChange = z.output<typeof zKeyChange>;
 export type KeyDecision = Pick<KeyChange, 'op' | 'version' | 'erase_after_ms'>;
 
 /** The destruction status of a key version. */
-type KeyEnd = { destroyedAtMs: number; eraseAfterMs: number; isErased: boolean };
-export type KeyRules = { minVersion: number; ends: ReadonlyMap<number, KeyEnd> };
+type KeyDestruction = { destroyedAtMs: number; eraseAfterMs: number; isErased: boolean };
+export type KeyRules = { minVersion: number; ends: ReadonlyMap<number, KeyDestruction> };
 
 /** Replays the decisions in order to get the current rules. */
 function rulesOf(changes: readonly KeyChange[]): KeyRules {
   let minVersion = 1;
-  const ends = new Map<number, KeyEnd>();
+  const ends = new Map<number, KeyDestruction>();
   for (const { op, version, at_ms, erase_after_ms } of changes) {
     const end = ends.get(version);
     if (op === 'min-version') minVersion = version;
@@ -45,14 +45,14 @@ function rulesOf(changes: readonly KeyChange[]): KeyRules {
 }
 
 /** The state of a version at the time of a decision about it. */
-type Known = { state: KeyState | undefined; activeVersion: number; nowMs: number };
+type VersionStatus = { state: KeyState | undefined; activeVersion: number; nowMs: number };
 
 /**
  * Rejects an unsafe decision. An active or pending version can never be barred, and a version that can still decrypt
  * can never be destroyed.
  * @throws ColonnadeError `not_found`, `conflict`, `bad_request`
  */
-export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, known: Known): void {
+export function checkDecision({ op, version }: KeyDecision, rules: KeyRules, known: VersionStatus): void {
   if (known.state === undefined) throw new ColonnadeError('not_found', 'there is no such version of the key');
   const end = rules.ends.get(version);
   switch (op) {

@@ -86,7 +86,7 @@ export type KeyringOptions = {
  * it was wrong. The limit can't be lower: to a slow clock every pending version looks far away, and its replacement
  * would become active immediately on the other replicas.
  */
-const WAIT_MOST_MS = 3_600_000;
+const MAX_PENDING_MS = 3_600_000;
 
 /**
  * Opens a named key, creating its first version if needed. If several replicas start on the same folder at once,
@@ -102,7 +102,7 @@ export async function openKeyring(options: KeyringOptions): Promise<Keyring> {
   let readAtMs = 0;
   const stored = openVersionFiles({ ...options, dir });
   const { files } = stored;
-  const farMs = Math.max(2 * prepublishMs, WAIT_MOST_MS);
+  const farMs = Math.max(2 * prepublishMs, MAX_PENDING_MS);
 
   const refresh = async (): Promise<boolean> => {
     const startedMs = nowMs();

@@ -8,7 +8,7 @@ export const AUTO_ENV = 'auto';
 export const BASE_ENV = 'base';
 
 /** The requested environments, and the scopes (canonical pillarenvs) to apply for them, in order. */
-type AskedScopes = { envs: readonly string[]; scopes: readonly string[] };
+type RequestedScopes = { envs: readonly string[]; scopes: readonly string[] };
 
 /**
  * Turns a request's comma-separated pillarenv into the scopes to merge.
@@ -27,7 +27,7 @@ export function resolveScopes(
   minion: Pick<MinionRecord, 'master' | 'id' | 'collections'>,
   tree: CollectionTree,
   listed?: readonly string[],
-): AskedScopes {
+): RequestedScopes {
   const asked = pillarenv.split(',');
   if (asked.length > LIMITS.envsPerRequest) {
     throw new ColonnadeError(

@@ -38,7 +38,7 @@ export async function acquireFileLock(
  * The device and inode of the file at a path. No other file has them while this one is open.
  * @returns undefined if there is no file, or it cannot be examined
  */
-export function fileMark(file: string): string | undefined {
+export function fileIdentity(file: string): string | undefined {
   try {
     const { dev, ino } = statSync(file, { bigint: true });
     return `${dev}:${ino}`;
@@ -81,7 +81,7 @@ export function watchHold(look: () => boolean): Hold {
 function tryLock(file: string): FileLock | undefined {
   const database = lock(file);
   if (database === undefined) return undefined;
-  const mark = fileMark(file);
+  const mark = fileIdentity(file);
   // If a second lock succeeds, the file was replaced after we opened it, so ours isn't the one that others lock.
   const other = mark === undefined ? undefined : lock(file);
   if (mark === undefined || other !== undefined) {
@@ -89,7 +89,7 @@ function tryLock(file: string): FileLock | undefined {
     database.close();
     return undefined;
   }
-  return { isHeld: () => fileMark(file) === mark, [Symbol.dispose]: () => database.close() };
+  return { isHeld: () => fileIdentity(file) === mark, [Symbol.dispose]: () => database.close() };
 }
 
 /** @returns undefined if someone else holds the lock */

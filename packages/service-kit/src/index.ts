@@ -11,7 +11,7 @@ export {
   secretSetting,
   setting,
 } from './config.ts';
-export { acquireFileLock, type FileLock, fileMark, type Hold, watchHold } from './file-lock.ts';
+export { acquireFileLock, type FileLock, fileIdentity, type Hold, watchHold } from './file-lock.ts';
 export {
   createHealth,
   createOpsServer,

@@ -25,8 +25,8 @@ export async function runService(options: {
     level: levelOf(process.env.LOG_LEVEL),
     destination: openLogDestination(options.logFd?.(process.env) ?? 1),
   });
-  process.on('uncaughtException', (err) => leave(logger, err, 'uncaught exception'));
-  process.on('unhandledRejection', (err) => leave(logger, err, 'unhandled rejection'));
+  process.on('uncaughtException', (err) => exitWithError(logger, err, 'uncaught exception'));
+  process.on('unhandledRejection', (err) => exitWithError(logger, err, 'unhandled rejection'));
   useLastAddresses();
   try {
     const asked = stopSignal();
@@ -44,7 +44,7 @@ export async function runService(options: {
     process.exitCode = 0;
     setTimeout(() => process.exit(0), 500).unref();
   } catch (thrown) {
-    leave(logger, thrown, 'cannot start');
+    exitWithError(logger, thrown, 'cannot start');
   }
 }
 
@@ -61,7 +61,7 @@ function stopSignal(): Promise<string> {
   });
 }
 
-function leave(logger: Logger, thrown: unknown, message: string): never {
+function exitWithError(logger: Logger, thrown: unknown, message: string): never {
   const misconfigured = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
   logger.fatal({ err: thrown }, message);
   logger.flush();

@@ -28,7 +28,7 @@ export function showName(name: string): string {
 }
 
 /** Explains why a name could be mistaken for another, or returns undefined if it couldn't. */
-export function doubtName(name: string): string | undefined {
+export function warnAboutName(name: string): string | undefined {
   if (showName(name) === name) return undefined;
   const what =
     escapeInvisible(name) === name ? 'begins or ends with a space' : 'contains an invisible character';

@@ -8,7 +8,7 @@ export {
   typeOfValue,
   type ValueType,
 } from './describe.ts';
-export { doubtName, escapeInvisible, showName } from './invisible.ts';
+export { escapeInvisible, showName, warnAboutName } from './invisible.ts';
 export { entriesOf, objectOf, valuesIdentical } from './order.ts';
 export { parseValue } from './parse.ts';
 export { asExactText, asJson, asText, readTyped, type Typed, tryJson } from './typed.ts';

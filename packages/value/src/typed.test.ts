@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { describeRespelling, describeValue } from './describe.ts';
-import { doubtName } from './invisible.ts';
+import { warnAboutName } from './invisible.ts';
 import { parseValue } from './parse.ts';
 import { asJson, asJsonOrText, asText, type Format, readTyped } from './typed.ts';
 import { asYaml } from './yaml-read.ts';
@@ -76,9 +76,9 @@ test('reports each line where YAML may have truncated a password', () => {
 });
 
 test('flags a name that could be mistaken for another', () => {
-  assert.equal(doubtName('pad '), 'the name "pad " begins or ends with a space');
-  assert.equal(doubtName('a\u200bb'), 'the name a\\u200bb contains an invisible character');
-  assert.equal(doubtName('größe 1'), undefined);
+  assert.equal(warnAboutName('pad '), 'the name "pad " begins or ends with a space');
+  assert.equal(warnAboutName('a\u200bb'), 'the name a\\u200bb contains an invisible character');
+  assert.equal(warnAboutName('größe 1'), undefined);
 });
 
 test('explains common mistakes in handwritten files', () => {

@@ -1,6 +1,6 @@
 import { type Document, isMap, isScalar, isSeq, parseDocument, Scalar } from 'yaml';
 import { errorAt } from './errors.ts';
-import { findPasteSlip } from './yaml-pasted.ts';
+import { findPasteArtifact } from './yaml-pasted.ts';
 
 /** The total number of nodes and characters that a document's aliases and merges may add. */
 export const ALIAS_BUDGET = 100_000;
@@ -41,7 +41,7 @@ export function parseDocumentOf(text: string, hasTags = false): Document.Parsed 
   const [problem] = [...document.errors, ...warnings];
   if (problem !== undefined) {
     const code = problem.code === 'RESOURCE_EXHAUSTION' ? 'too_deep' : 'syntax';
-    const slip = findPasteSlip(text);
+    const slip = findPasteArtifact(text);
     if (slip !== undefined) throw errorAt(code, `not valid YAML: ${slip.what}`, text, slip.offset);
     // The library's own message may quote the text, which may be a secret.
     throw errorAt(

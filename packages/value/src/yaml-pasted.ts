@@ -7,7 +7,7 @@ const SLIPS: readonly (readonly [RegExp, string])[] = [
  * Looks for artifacts of pasting from a web page or chat in invalid YAML. The parser would report an error only several
  * lines later.
  */
-export function findPasteSlip(text: string): { offset: number; what: string } | undefined {
+export function findPasteArtifact(text: string): { offset: number; what: string } | undefined {
   for (const [pattern, what] of SLIPS) {
     const found = pattern.exec(text);
     if (found !== null) return { offset: found.index + found[0].length - 1, what };

@@ -9,7 +9,7 @@ import {
 } from '@colonnade/contracts';
 import { checkNewToken } from '@colonnade/identity';
 import type { Readers } from './api-tokens.ts';
-import { changeOnRecord } from './audit-trail.ts';
+import { auditedChange } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
 import type { MasterTokens } from './master-tokens.ts';
 import type { SignIns } from './sign-ins.ts';
@@ -31,14 +31,14 @@ export function identityRoutes(
     route(kmsIssueMaster, (message, call) => {
       const { master, lifetime_s } = message;
       const objectRef = { resource: 'masters', name: master, subresource: 'token' };
-      return guard({ endpoint: kmsIssueMaster, message, call, objectRef }, changeOnRecord, async () => {
+      return guard({ endpoint: kmsIssueMaster, message, call, objectRef }, auditedChange, async () => {
         const { token, jti, expiresAtMs } = await tokens.issue(master, lifetime_s);
         return { token, jti, expires_at_ms: expiresAtMs };
       });
     }),
     route(kmsRevokeIdentity, (message, call) => {
       const objectRef = { resource: 'identities', name: message.jti };
-      return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, changeOnRecord, async () => {
+      return guard({ endpoint: kmsRevokeIdentity, message, call, objectRef }, auditedChange, async () => {
         await revocations.revoke(message.jti, nowS() + LONGEST_LIFE_S);
         return {};
       });
@@ -60,7 +60,7 @@ export function readerRoutes(
     route(kmsPutReader, (message, call) => {
       const { grant: _, ...reader } = message;
       const objectRef = { resource: 'readers', name: reader.token_id };
-      return guard({ endpoint: kmsPutReader, message, call, objectRef }, changeOnRecord, async () => {
+      return guard({ endpoint: kmsPutReader, message, call, objectRef }, auditedChange, async () => {
         const { sub, expires_at_ms: endMs } = reader;
         checkNewToken(settings, sub, endMs === null ? undefined : (endMs - Date.now()) / 1000 - SKEW_S);
         await readers.put({ ...reader, origin: 'api' });
@@ -69,7 +69,7 @@ export function readerRoutes(
     }),
     route(kmsDeleteReader, (message, call) => {
       const objectRef = { resource: 'readers', name: message.token_id };
-      return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, changeOnRecord, async () => ({
+      return guard({ endpoint: kmsDeleteReader, message, call, objectRef }, auditedChange, async () => ({
         deleted: (await readers.remove(message.token_id)) || (await signIns.end(message.token_id)),
       }));
     }),

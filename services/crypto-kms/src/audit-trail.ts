@@ -17,7 +17,7 @@ import type { RecordQueue } from './record-queue.ts';
  * One request to this service. The NATS subject identifies the calling service, and `user` is the user that it acts
  * for.
  */
-type Act = {
+type AuditedRequest = {
   verb: string;
   call: Call;
   endpoint: Endpoint;
@@ -27,10 +27,10 @@ type Act = {
 };
 
 /** Starts a request's audit record once its user is known. */
-export type BeginAs = (user: Act['user']) => AuditSpan;
+export type BeginAs = (user: AuditedRequest['user']) => AuditSpan;
 
 export type Trail = {
-  begin(act: Act): AuditSpan;
+  begin(act: AuditedRequest): AuditSpan;
   /**
    * Queues the record, so that the reply doesn't have to wait for the stream.
    * @throws ColonnadeError `overloaded`
@@ -70,7 +70,7 @@ export function createTrail(auditor: Auditor, queue: RecordQueue): Trail {
  * Runs audited work. The record of its success or failure is acknowledged before the caller sees the result.
  * @throws ColonnadeError whatever the work threw, or `bus_unavailable` if the record can't be stored
  */
-export async function onRecord<T>(
+export async function audited<T>(
   span: AuditSpan,
   work: () => Promise<T>,
   annotate?: (result: T) => Readonly<Record<string, string>>,
@@ -90,7 +90,7 @@ export async function onRecord<T>(
  * Authenticates the caller, and records a refusal as anonymous before the caller sees it.
  * @throws whatever `verify` threw, or ColonnadeError `bus_unavailable` if the record can't be stored
  */
-export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {
+export async function auditedVerify<T>(begin: BeginAs, verify: () => Promise<T>): Promise<T> {
   try {
     return await verify();
   } catch (thrown) {
@@ -99,14 +99,14 @@ export async function verifyOnRecord<T>(begin: BeginAs, verify: () => Promise<T>
   }
 }
 
-/** Like `onRecord`, but also records the request before the change starts. */
-export async function changeOnRecord<T>(
+/** Like `audited`, but also records the request before the change starts. */
+export async function auditedChange<T>(
   span: AuditSpan,
   work: () => Promise<T>,
   annotate?: (result: T) => Readonly<Record<string, string>>,
 ): Promise<T> {
   await span.received();
-  return onRecord(span, work, annotate);
+  return audited(span, work, annotate);
 }
 
 export function failure(error: ColonnadeError, annotations?: Readonly<Record<string, string>>): AuditOutcome {

@@ -4,7 +4,7 @@ import { type Keys, openValue } from '@colonnade/keyring';
 import { isMapping, objectOf, type Value, type ValueObject } from '@colonnade/value';
 import { FIELD_ID, markerOf } from '@colonnade/value/outline';
 import { aadOf } from './context.ts';
-import type { Generate, Made } from './generate/recipes.ts';
+import type { Generate, GeneratedValue } from './generate/recipes.ts';
 
 /**
  * Picks the named secret fields from a decrypted `$enc`.
@@ -41,7 +41,7 @@ export async function changeFields(
   return { plaintext: Object.keys(fields).length === 0 ? null : fields, made };
 }
 
-function outlineOfMade({ type }: Recipe, made: Made, seal: (text: string) => Value): Value {
+function outlineOfMade({ type }: Recipe, made: GeneratedValue, seal: (text: string) => Value): Value {
   if (typeof made === 'string') return seal(made);
   const parts = Object.entries(GENERATED_PARTS[type as keyof typeof GENERATED_PARTS]);
   return objectOf(

@@ -96,15 +96,15 @@ type GrantClaims = z.output<typeof zGrantClaims>;
 function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
   if (claims.sub !== reader.sub) throw refuse("names a different user from the API token's");
   if (claims.act !== act) throw refuse('is for another action');
-  if (!equalSecretly(claims.res, resource)) throw refuse('is for another resource');
-  if (act === 'reader.delete' && isOwnEnd(reader, resource)) return;
+  if (!constantTimeEqual(claims.res, resource)) throw refuse('is for another resource');
+  if (act === 'reader.delete' && isOwnSignOut(reader, resource)) return;
   const rights = RIGHTS_FOR[act];
   if (rights.some((right) => reader.rights.includes(right))) return;
   throw new ColonnadeError('forbidden', `the API token does not have the right "${rights[0]}"`);
 }
 
 /** Signing out doesn't require any right. */
-function isOwnEnd({ isSignIn, token_id }: Holder, resource: string): boolean {
+function isOwnSignOut({ isSignIn, token_id }: Holder, resource: string): boolean {
   return isSignIn === true && resource === grantResource(kmsDeleteReader, { token_id });
 }
 
@@ -147,7 +147,7 @@ async function verifySignature(readers: Holders, grant: string, nowS: number) {
   return { reader: reader as Holder, claims: claims.data };
 }
 
-function equalSecretly(a: string, b: string): boolean {
+function constantTimeEqual(a: string, b: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest();
   return timingSafeEqual(digest(a), digest(b));
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KeyVersion } from '@colonnade/keyring';
-import { newsOf, type ToldKey } from './key-events.ts';
+import { eventsSince, type PublishedKey } from './key-events.ts';
 
 const version = (number: number, changes: Partial<KeyVersion> = {}): KeyVersion => ({
   version: number,
@@ -19,59 +19,67 @@ const ringOf = (versions: readonly KeyVersion[], minVersion = 1) => ({
   versions: () => versions,
   minVersion: () => minVersion,
 });
-const look = (told: ToldKey | undefined, versions: readonly KeyVersion[], minVersion = 1, nowMs = 1000) => {
-  const found = newsOf(told, ringOf(versions, minVersion), nowMs);
-  return { told: found.told, ids: found.news.map(({ id }) => id), news: found.news };
+const look = (
+  published: PublishedKey | undefined,
+  versions: readonly KeyVersion[],
+  minVersion = 1,
+  nowMs = 1000,
+) => {
+  const found = eventsSince(published, ringOf(versions, minVersion), nowMs);
+  return { published: found.published, ids: found.events.map(({ id }) => id), events: found.events };
 };
-const typesOf = ({ news }: ReturnType<typeof look>) => news.map(({ type }) => type.split('.')[2]);
+const typesOf = ({ events }: ReturnType<typeof look>) => events.map(({ type }) => type.split('.')[2]);
 
 const start = look(undefined, [version(1, { state: 'active' })]);
 
 test('emits no events for a key that has no published state', () => {
   assert.deepEqual(start.ids, []);
-  assert.deepEqual(look(start.told, [version(1, { state: 'active' })]).ids, []);
+  assert.deepEqual(look(start.published, [version(1, { state: 'active' })]).ids, []);
 });
 
 test('emits missed events in order, up to the current state', () => {
-  const now = look(start.told, [version(1), version(2), version(3, { state: 'active' })]);
+  const now = look(start.published, [version(1), version(2), version(3, { state: 'active' })]);
   assert.deepEqual(
-    now.news.map(({ type, data }) => `${type.split('.')[2]} ${(data as { version: bigint }).version}`),
+    now.events.map(({ type, data }) => `${type.split('.')[2]} ${(data as { version: bigint }).version}`),
     ['retired 1', 'rotated 2', 'activated 2', 'retired 2', 'rotated 3', 'activated 3'],
   );
-  assert.deepEqual(look(now.told, [version(1), version(2), version(3, { state: 'active' })]).ids, []);
+  assert.deepEqual(look(now.published, [version(1), version(2), version(3, { state: 'active' })]).ids, []);
 });
 
 test('concurrent replicas produce the same IDs, and destroying a version again gets a new one', () => {
   const active = version(2, { state: 'active' });
-  const retired = look(start.told, [version(1), active]);
+  const retired = look(start.published, [version(1), active]);
   const gone = (at: number) => version(1, { state: 'destroyed', destroyed_at_ms: at, erase_after_ms: 5000 });
-  const destroyed = look(retired.told, [gone(300), active], 2);
+  const destroyed = look(retired.published, [gone(300), active], 2);
   assert.deepEqual(typesOf(destroyed), ['destroyed', 'barred']);
-  assert.deepEqual(look(retired.told, [gone(300), active], 2).ids, destroyed.ids);
-  const back = look(destroyed.told, [version(1), active], 2);
+  assert.deepEqual(look(retired.published, [gone(300), active], 2).ids, destroyed.ids);
+  const back = look(destroyed.published, [version(1), active], 2);
   assert.deepEqual(typesOf(back), ['undestroyed']);
-  const again = look(back.told, [gone(400), active], 2);
+  const again = look(back.published, [gone(400), active], 2);
   assert.deepEqual(typesOf(again), ['destroyed']);
   assert.notEqual(again.ids[0], destroyed.ids[0]);
-  assert.deepEqual(typesOf(look(destroyed.told, [gone(400), active], 2)), ['undestroyed', 'destroyed']);
-  const erased = look(again.told, [gone(400), active], 2, 5000);
+  assert.deepEqual(typesOf(look(destroyed.published, [gone(400), active], 2)), ['undestroyed', 'destroyed']);
+  const erased = look(again.published, [gone(400), active], 2, 5000);
   assert.deepEqual(typesOf(erased), ['erased']);
-  assert.deepEqual(look(erased.told, [gone(400), active], 2, 6000).ids, []);
+  assert.deepEqual(look(erased.published, [gone(400), active], 2, 6000).ids, []);
 });
 
 test('raising, lowering and raising the minimum version gives three IDs', () => {
   const versions = [version(1), version(2, { state: 'active' })];
   const first = look(undefined, versions);
-  const up = look(first.told, versions, 2);
-  const down = look(up.told, versions, 1);
-  const upAgain = look(down.told, versions, 2);
+  const up = look(first.published, versions, 2);
+  const down = look(up.published, versions, 1);
+  const upAgain = look(down.published, versions, 2);
   assert.deepEqual([up, down, upAgain].flatMap(typesOf), ['barred', 'unbarred', 'barred']);
   assert.equal(new Set([up, down, upAgain].flatMap(({ ids }) => ids)).size, 3);
 });
 
 test('a slow clock never retracts an event', () => {
-  const ahead = look(start.told, [version(1), version(2, { state: 'active' })]);
-  const behind = look(ahead.told, [version(1, { state: 'active' }), version(2, { state: 'prepublished' })]);
+  const ahead = look(start.published, [version(1), version(2, { state: 'active' })]);
+  const behind = look(ahead.published, [
+    version(1, { state: 'active' }),
+    version(2, { state: 'prepublished' }),
+  ]);
   assert.deepEqual(behind.ids, []);
-  assert.deepEqual(look(behind.told, [version(1), version(2, { state: 'active' })]).ids, []);
+  assert.deepEqual(look(behind.published, [version(1), version(2, { state: 'active' })]).ids, []);
 });

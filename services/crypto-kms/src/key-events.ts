@@ -38,24 +38,24 @@ export async function openKeyEvents(
 ): Promise<() => Promise<void>> {
   state.open(FOLDER);
   const file = path.join(FOLDER, `${keyring.name}.json`);
-  const read = () => state.read(file, zToldKey);
-  const write = (content: ToldKey) => state.replace(file, zToldKey, content);
-  let told = await read();
-  if (told === undefined) {
-    told = newsOf(undefined, keyring, Date.now()).told;
-    await write(told);
+  const read = () => state.read(file, zPublishedKey);
+  const write = (content: PublishedKey) => state.replace(file, zPublishedKey, content);
+  let published = await read();
+  if (published === undefined) {
+    published = eventsSince(undefined, keyring, Date.now()).published;
+    await write(published);
   }
   return async () => {
-    if (newsOf(told, keyring, Date.now()).news.length === 0) return;
+    if (eventsSince(published, keyring, Date.now()).events.length === 0) return;
     // Another replica may already have published these events, possibly from a newer keyring.
     await state.refresh();
-    told = await read();
+    published = await read();
     if (await keyring.refresh()) telemetry.keysRead(keyring.versions());
-    const now = newsOf(told, keyring, Date.now());
-    for (const event of now.news) await publish(bus, event);
-    if (now.news.length > 0 || told === undefined) await write(now.told);
-    told = now.told;
-    for (const { type, subject } of now.news) telemetry.keyEventPublished(type, subject);
+    const now = eventsSince(published, keyring, Date.now());
+    for (const event of now.events) await publish(bus, event);
+    if (now.events.length > 0 || published === undefined) await write(now.published);
+    published = now.published;
+    for (const { type, subject } of now.events) telemetry.keyEventPublished(type, subject);
   };
 }
 
@@ -80,7 +80,7 @@ const REACHED = {
 } as const satisfies Record<Phase, KeyEventType>;
 
 /** The last published state of a key, kept in one file that all replicas share. */
-const zToldKey = z.strictObject({
+const zPublishedKey = z.strictObject({
   format: z.literal('colonnade-key-told/1'),
   name: zKeyName,
   /** A publication counter, used in the IDs of events that can recur. */
@@ -94,46 +94,52 @@ const zToldKey = z.strictObject({
     }),
   ),
 });
-export type ToldKey = z.output<typeof zToldKey>;
-type ToldVersion = ToldKey['versions'][number];
+export type PublishedKey = z.output<typeof zPublishedKey>;
+type PublishedVersion = PublishedKey['versions'][number];
 
-type Seen = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
+type KeyringView = Pick<Keyring, 'name' | 'versions' | 'minVersion'>;
 
 /**
  * Returns a key's events since its last published state, along with the new state. An event has the same ID on every
  * replica and every retry. A key with no published state has no events, and its current state becomes the baseline.
  */
-export function newsOf(
-  told: ToldKey | undefined,
-  keyring: Seen,
+export function eventsSince(
+  published: PublishedKey | undefined,
+  keyring: KeyringView,
   nowMs: number,
-): { news: CloudEvent[]; told: ToldKey } {
+): { events: CloudEvent[]; published: PublishedKey } {
   const versions = keyring.versions();
-  const before = new Map(told?.versions.map((one) => [one.version, one]));
-  const news: CloudEvent[] = [];
+  const before = new Map(published?.versions.map((one) => [one.version, one]));
+  const events: CloudEvent[] = [];
   const after = versions.map((version) => {
-    const is = toldOf(version, nowMs);
+    const is = publishedStateOf(version, nowMs);
     const was = before.get(version.version);
-    if (told !== undefined)
-      news.push(...stepsOf(was, is).map((type) => versionEvent(type, keyring, version, was, nowMs)));
+    if (published !== undefined)
+      events.push(...stepsOf(was, is).map((type) => versionEvent(type, keyring, version, was, nowMs)));
     return isBehind(was, is) ? was : is;
   });
-  news.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  events.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
   const minVersion = keyring.minVersion();
-  if (told !== undefined && minVersion !== told.min_version)
-    news.push(minVersionEvent(keyring, told, minVersion));
-  const number = (told?.number ?? 0) + (news.length === 0 ? 0 : 1);
+  if (published !== undefined && minVersion !== published.min_version)
+    events.push(minVersionEvent(keyring, published, minVersion));
+  const number = (published?.number ?? 0) + (events.length === 0 ? 0 : 1);
   const format = 'colonnade-key-told/1';
-  return { news, told: { format, name: keyring.name, number, min_version: minVersion, versions: after } };
+  return {
+    events,
+    published: { format, name: keyring.name, number, min_version: minVersion, versions: after },
+  };
 }
 
-function toldOf({ version, state, destroyed_at_ms, erase_after_ms }: KeyVersion, nowMs: number): ToldVersion {
+function publishedStateOf(
+  { version, state, destroyed_at_ms, erase_after_ms }: KeyVersion,
+  nowMs: number,
+): PublishedVersion {
   const isGone = state === 'destroyed' && (erase_after_ms ?? 0) <= nowMs;
   return { version, phase: isGone ? 'erased' : state, destroyed_at_ms };
 }
 
 /** Lists, in order, the events that took a version from `was` to `is`. */
-function stepsOf(was: ToldVersion | undefined, is: ToldVersion): VersionEventType[] {
+function stepsOf(was: PublishedVersion | undefined, is: PublishedVersion): VersionEventType[] {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   const from = isTakenBack ? 'retired' : was?.phase;
   const reached = PHASES.slice(placeOf(from) + 1, placeOf(is.phase) + 1).map((phase) => REACHED[phase]);
@@ -141,7 +147,7 @@ function stepsOf(was: ToldVersion | undefined, is: ToldVersion): VersionEventTyp
 }
 
 /** A replica with a slow clock must not retract what another replica has published. */
-function isBehind(was: ToldVersion | undefined, is: ToldVersion): was is ToldVersion {
+function isBehind(was: PublishedVersion | undefined, is: PublishedVersion): was is PublishedVersion {
   const isTakenBack = was?.phase === 'destroyed' && was.destroyed_at_ms !== is.destroyed_at_ms;
   return was !== undefined && !isTakenBack && placeOf(is.phase) < placeOf(was.phase);
 }
@@ -152,9 +158,9 @@ function placeOf(phase: Phase | undefined): number {
 
 function versionEvent(
   type: VersionEventType,
-  { name, versions }: Seen,
+  { name, versions }: KeyringView,
   is: KeyVersion,
-  was: ToldVersion | undefined,
+  was: PublishedVersion | undefined,
   nowMs: number,
 ): CloudEvent {
   const { version, kid, created_at_ms, active_from_ms, destroyed_at_ms, erase_after_ms } = is;
@@ -188,15 +194,19 @@ function versionEvent(
   });
 }
 
-function minVersionEvent({ name, versions }: Seen, told: ToldKey, minVersion: number): CloudEvent {
+function minVersionEvent(
+  { name, versions }: KeyringView,
+  published: PublishedKey,
+  minVersion: number,
+): CloudEvent {
   const incarnation = incarnationOf(versions());
   return buildOwnEvent({
-    type: minVersion > told.min_version ? 'key.barred' : 'key.unbarred',
+    type: minVersion > published.min_version ? 'key.barred' : 'key.unbarred',
     source: KEYS_SOURCE,
     subject: `/keys/${name}`,
     incarnation,
-    id: `${name}.${incarnation}.min-version.${told.number}.${minVersion}`,
-    data: { key: name, min_version: BigInt(minVersion), before: BigInt(told.min_version) },
+    id: `${name}.${incarnation}.min-version.${published.number}.${minVersion}`,
+    data: { key: name, min_version: BigInt(minVersion), before: BigInt(published.min_version) },
   });
 }
 

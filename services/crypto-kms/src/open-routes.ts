@@ -13,7 +13,7 @@ import { type Keys, openValue } from '@colonnade/keyring';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
 import type { Value } from '@colonnade/value';
 import type { z } from 'zod';
-import { failure, onRecord, pillarRef, type Trail, verifyOnRecord } from './audit-trail.ts';
+import { audited, auditedVerify, failure, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkMergeScope, checkOpenContext } from './context.ts';
 import { pickFields } from './fields.ts';
@@ -47,7 +47,7 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
 
   return async (request: Request, call: Call): Promise<Response> => {
     const { master, minion_id } = request;
-    await verifyOnRecord(
+    await auditedVerify(
       (user) => begin(user, request, call),
       () => tokens.verify(request.token, master),
     );
@@ -118,11 +118,11 @@ export function openRoutes(keys: Keys, guard: GrantGuard): Route[] {
       const { fields } = message;
       const show = async () =>
         fields === undefined ? open(message) : pickFields(await open(message), fields);
-      return { value: await guard(guarded, onRecord, show) };
+      return { value: await guard(guarded, audited, show) };
     }),
     route(kmsVerifyForApi, async (message, call) => {
       const guarded = { endpoint: kmsVerifyForApi, message, call, verb: 'verify', ...what(message) };
-      await guard(guarded, onRecord, () => open(message));
+      await guard(guarded, audited, () => open(message));
       return {};
     }),
   ];

@@ -18,7 +18,7 @@ import {
 } from '@colonnade/contracts';
 import { type Keys, openValue, resealValue, rewrapDek, sealValue } from '@colonnade/keyring';
 import { checkValue, typeOfValue, type Value, ValueError } from '@colonnade/value';
-import { onRecord, pillarRef, type Trail } from './audit-trail.ts';
+import { audited, pillarRef, type Trail } from './audit-trail.ts';
 import { answerEach, checkBatchBytes, type ItemResult, outcomeAnnotations } from './batch.ts';
 import { aadOf, checkOpenContext, checkSealContext } from './context.ts';
 import { changeFields, pickFields } from './fields.ts';
@@ -170,7 +170,7 @@ export function resealRoute(keys: Keys, guard: GrantGuard, telemetry: Telemetry)
       objectRef: isOne ? pillarRef(first.from) : { resource: 'pillars' },
     };
     const record = (span: AuditSpan, work: () => Promise<Done>) =>
-      onRecord(span, work, (done) => ({ ...placesOf(moves), ...outcomeAnnotations(done) }));
+      audited(span, work, (done) => ({ ...placesOf(moves), ...outcomeAnnotations(done) }));
     const done = await guard(what, record, async () => {
       checkBatchBytes(items);
       await keys.prepare(items.length);

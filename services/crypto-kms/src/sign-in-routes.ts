@@ -2,7 +2,7 @@ import { type Route, route } from '@colonnade/bus';
 import { ColonnadeError, identityNotes, kmsSignIn, kmsTradeToken, LIMITS } from '@colonnade/contracts';
 import { readerRights, revealScopes, type SignInCheck } from '@colonnade/identity';
 import type { Readers } from './api-tokens.ts';
-import { type BeginAs, changeOnRecord, type Trail, verifyOnRecord } from './audit-trail.ts';
+import { auditedChange, auditedVerify, type BeginAs, type Trail } from './audit-trail.ts';
 import type { GrantGuard } from './grants.ts';
 import type { SignIns } from './sign-ins.ts';
 
@@ -15,7 +15,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
       const objectRef = { resource: 'sign-ins', name: token_id };
       const begin: BeginAs = (user) =>
         trail.begin({ verb: 'sign-in', endpoint: kmsSignIn, call, user, caller: 'pillar-api', objectRef });
-      const signedIn = await verifyOnRecord(begin, async () => {
+      const signedIn = await auditedVerify(begin, async () => {
         const checked = await check(proof, rule, Date.now()).catch(blameThisService);
         if (checked.tokenId === undefined || checked.tokenId === token_id) return checked;
         throw new ColonnadeError('unauthorized', 'token_id does not match the ID token');
@@ -23,7 +23,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
       const { sub, identity, expiresAtMs: expires_at_ms } = signedIn;
       const rights = { rights: readerRights(signedIn), ...revealScopes(signedIn) };
       const entry = { token_id, grant_key_hex, sub, kind: identity.kind, expires_at_ms, ...rights };
-      await changeOnRecord(
+      await auditedChange(
         begin({ username: sub, groups: [`colonnade:api-token:${token_id}`] }),
         () => signIns.add(entry, Date.now()),
         () => identityNotes({ identity }),
@@ -33,7 +33,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
     route(kmsTradeToken, (message, call) => {
       const { token_id, grant_key_hex } = message;
       const objectRef = { resource: 'sign-ins', name: token_id };
-      return guard({ endpoint: kmsTradeToken, message, call, objectRef }, changeOnRecord, async (holder) => {
+      return guard({ endpoint: kmsTradeToken, message, call, objectRef }, auditedChange, async (holder) => {
         // Otherwise a sign-in could extend itself forever.
         if ((await readers.find(holder.tokenId)) === undefined)
           throw new ColonnadeError('forbidden', 'only an API token can be traded for a sign-in');

@@ -19,7 +19,7 @@ import {
   zEnc,
 } from '@colonnade/contracts';
 import { parseValue, toPlain, type Value, ValueError, valuesEqual } from '@colonnade/value';
-import { assertTellsNothing, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
+import { assertNoSecretIn, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
 import { type EncFields, encMutants, encText } from '../../../test/support/fuzz-enc.ts';
 import { fc } from '../../../test/support/property.ts';
 import { headers, type NatsConnection } from '../../../test/support/real-bus.ts';
@@ -77,7 +77,7 @@ describe('fuzzing a running KMS', () => {
       if (genuine.includes(token)) return;
       const { code, text } = await ask(connection, subject, JSON.stringify(bodyOf(token)));
       assert.ok(['unauthorized', 'bad_request'].includes(code), `${code}: ${text}`);
-      assertTellsNothing(text, [...genuine, SECRET]);
+      assertNoSecretIn(text, [...genuine, SECRET]);
     });
     await fc.assert(property, fuzzRuns(250));
   }
@@ -138,7 +138,7 @@ describe('fuzzing a running KMS', () => {
         const body = `{"items":[${small.map((text) => `{"context":${contextText},"enc":${text}}`).join(',')}]}`;
         const checked = await ask(rawApi, kmsCheck.subject, body);
         assert.equal(checked.code, 'ok', checked.text);
-        assertTellsNothing(checked.text, [SECRET]);
+        assertNoSecretIn(checked.text, [SECRET]);
         const opened = await open(values);
         for (const [i, { ok }] of (
           JSON.parse(checked.text) as { items: { ok: boolean }[] }
@@ -172,7 +172,7 @@ describe('fuzzing a running KMS', () => {
       fc.asyncProperty(mutant, async (text) => {
         const answer = await ask(rawMerger, kmsOpenForMerger.subject, text);
         assert.ok(codes.includes(answer.code), `${answer.code}: ${answer.text}`);
-        assertTellsNothing(answer.text, [SECRET, master]);
+        assertNoSecretIn(answer.text, [SECRET, master]);
       }),
       fuzzRuns(400),
     );

@@ -8,7 +8,7 @@ import { folderState, type Keyring, openKeyring, openValue, sealValue, toRootKey
 import { ignoreMissing } from '@colonnade/service-kit/ignore-missing';
 import type { Value } from '@colonnade/value';
 import { bundleFixture } from '../../../test/support/bundle-fixture.ts';
-import { type DeathOrder, killAtEachStep, runMortal } from '../../../test/support/die-at.ts';
+import { type DeathOrder, killAtEachStep, runKillable } from '../../../test/support/die-at.ts';
 import { type TempDir, tempDir } from '../../../test/support/temp.ts';
 import { ACTS, type ActName, act, type OPENINGS, UNDO_MS } from './keyring-acts.ts';
 
@@ -136,7 +136,7 @@ describe('killing one of two replicas with -9 at every change it makes to the ke
         : await openKeyring(optionsOf({ ...world, root: ROOT, oldRoot: '' }, stateDir));
     const order = JSON.stringify({ step, when, below: stateDir });
     const args = [order, one.name, stateDir, world.root, world.oldRoot, String(world.nowMs)];
-    const isDone = await runMortal(program, path.join(dir.path, 'order'), args);
+    const isDone = await runKillable(program, path.join(dir.path, 'order'), args);
 
     const copy = `${stateDir}-backup`;
     await cp(stateDir, copy, { recursive: true }).catch(ignoreMissing);

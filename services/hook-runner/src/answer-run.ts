@@ -1,6 +1,6 @@
 import type { HookRun, hooksRun } from '@colonnade/contracts';
 import type { z } from 'zod';
-import { type RunResult, saidBy } from './run/run-hooks.ts';
+import { outputTailOf, type RunResult } from './run/run-hooks.ts';
 import type { Runner } from './runner.ts';
 
 type Request = z.output<typeof hooksRun.request>;
@@ -46,7 +46,7 @@ export function answerOf({ status, results, notRun, fault }: RunResult): HookRun
       status: result.status,
       reason: result.reason,
       duration_ms: Math.round(result.durationMs),
-      message: saidBy(result, MESSAGE_CHARACTERS),
+      message: outputTailOf(result, MESSAGE_CHARACTERS),
     })),
     not_run: [...notRun],
     fault: fault?.message,

@@ -22,7 +22,7 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { readHookRunnerConfig } from './config.ts';
 import { type LeaderParts, leaderJobs } from './jobs.ts';
 import { planExternalRun } from './plan-run.ts';
-import { retryAsAsked } from './retry-events.ts';
+import { requeueEvent } from './retry-events.ts';
 import { createRunner } from './runner.ts';
 import { openRunStore } from './store/run-store.ts';
 import { createTelemetry } from './telemetry.ts';
@@ -94,7 +94,7 @@ async function startWorld() {
             BEGIN SELECT RAISE(FAIL, 'database or disk is full'); END`);
       }
     },
-    askAgain: () => retryAsAsked(store.retries, { seq: 7 }),
+    askAgain: () => requeueEvent(store.retries, { seq: 7 }),
     count: () => store.retries.count(),
     forget: () => store.retries.forgetBefore(nowMs),
     repair: () => writeFile(path.join(dir, 'up'), ''),

@@ -58,7 +58,7 @@ export async function retryEvents(
 /** Handles `colonnade events retry-hooks`. */
 export function retryRoute(retries: EventRetries): Route {
   return route(hooksRetry, async (asked) => {
-    retryAsAsked(retries, asked);
+    requeueEvent(retries, asked);
     return {};
   });
 }
@@ -67,7 +67,7 @@ export function retryRoute(retries: EventRetries): Route {
  * Puts an event back in the retry queue at an admin's request.
  * @throws ColonnadeError `not_found`
  */
-export function retryAsAsked(
+export function requeueEvent(
   retries: EventRetries,
   { subject: given = '', seq, event }: z.output<typeof hooksRetry.request>,
 ): void {

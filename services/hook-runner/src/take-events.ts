@@ -39,7 +39,7 @@ export type EventSource = {
 type Task = { index: number; planned: PlannedRun; delivery: Delivery };
 
 /** A message, parsed once. */
-type Taken = {
+type ParsedDelivery = {
   delivery: Delivery;
   /** Undefined if the message cannot be parsed. */
   event: CloudEvent | undefined;
@@ -105,7 +105,7 @@ export function takeEvents(
 }
 
 /** Parses and checks a message without throwing. */
-function readDelivery(delivery: Delivery, check: EventSource['check']): Taken {
+function readDelivery(delivery: Delivery, check: EventSource['check']): ParsedDelivery {
   let event: CloudEvent | undefined;
   try {
     event = decode(zServiceEvent, delivery.payload);
@@ -126,7 +126,7 @@ async function planBatch(
   from: EventSource,
   runner: Runner,
   telemetry: Telemetry,
-): Promise<{ taken: Map<number, Taken>; queues: Task[][] }> {
+): Promise<{ taken: Map<number, ParsedDelivery>; queues: Task[][] }> {
   const hasHooks = new Map<HookEventName, boolean>();
   const passesWithoutHooks = async (event: HookEventName): Promise<boolean> => {
     if (!hasHooks.has(event)) hasHooks.set(event, await runner.hasHooks(event));
@@ -135,7 +135,7 @@ async function planBatch(
     telemetry.taken('no hooks');
     return true;
   };
-  const taken = new Map<number, Taken>();
+  const taken = new Map<number, ParsedDelivery>();
   const bySubject = new Map<string, Task[]>();
   for (const [index, delivery] of batch.entries()) {
     const only = from.hooksOf?.(delivery.subject);
@@ -172,7 +172,7 @@ function noteGone(event: CloudEvent | undefined, { noteGone: note }: EventSource
 
 /** Retrying cannot fix an unreadable event, so it is skipped and an error is logged. */
 function plan(
-  { delivery, event, fault }: Taken,
+  { delivery, event, fault }: ParsedDelivery,
   from: EventSource,
   telemetry: Telemetry,
   answer: (verdict: Verdict) => void,
@@ -232,7 +232,7 @@ export function takeTouches(
   signal: AbortSignal,
   spacingMs = 0,
 ): Promise<void> {
-  const noteAll = async (batch: readonly Taken[]): Promise<Verdict> => {
+  const noteAll = async (batch: readonly ParsedDelivery[]): Promise<Verdict> => {
     try {
       const touched = batch.flatMap(touchedOf);
       if (touched.length === 0) return DONE;
@@ -266,7 +266,7 @@ export function takeTouches(
 }
 
 /** An event that its publisher is not allowed to send touches no minions. An unreadable event touches all of them. */
-function touchedOf({ event, fault }: Taken): readonly Touch[] {
+function touchedOf({ event, fault }: ParsedDelivery): readonly Touch[] {
   if (event === undefined) return EVERYBODY;
   return fault === undefined ? touchedBy(event).map((one) => ({ ...one, cause: causeOf(event) })) : [];
 }

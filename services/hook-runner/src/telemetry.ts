@@ -5,7 +5,7 @@ import type { Pause } from './generation/retry-delays.ts';
 import type { Stopwatch } from './generation/step-times.ts';
 import type { HookEventName } from './run/hook-events.ts';
 import type { HookResult, RunResult, RunWatch } from './run/run-hooks.ts';
-import type { Again, GenerationRecord } from './store/generation-store.ts';
+import type { GenerationRecord, MinionRetry } from './store/generation-store.ts';
 
 /** One function for each thing that an operator may want to see. Each writes its log line and updates its metric. */
 export type Telemetry = ReturnType<typeof createTelemetry>;
@@ -149,7 +149,7 @@ function generationEvents(logger: Logger, metrics: Metrics) {
         { generation, failures, ms: Math.round(atMostMs) },
         'Policy generation will be retried after a delay',
       ),
-    minionsWait: (generation: string, again: readonly Again[]) =>
+    minionsWait: (generation: string, again: readonly MinionRetry[]) =>
       general.info(
         { generation, minions: again.length, ms: Math.round(Math.min(...again.map(({ inMs }) => inMs))) },
         'failed minions will be retried after a delay',

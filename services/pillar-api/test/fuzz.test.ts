@@ -13,7 +13,7 @@ import {
 } from '@colonnade/contracts';
 import { createApiClient } from '@colonnade/embedded';
 import { parseValue, toPlain, type Value, valuesEqual } from '@colonnade/value';
-import { assertTellsNothing, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
+import { assertNoSecretIn, fuzzRuns, mutantsOf } from '../../../test/support/fuzz.ts';
 import { type EncFields, encMutants } from '../../../test/support/fuzz-enc.ts';
 import { fc } from '../../../test/support/property.ts';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -67,7 +67,7 @@ describe('pillar-api with mutated input', () => {
       const value = header === 'authorization' ? `Bearer ${token}` : token;
       const { status, text } = await statusOf({ [header]: value }, route);
       assert.ok(status === 401 || status === 400, `${status} ${text}`);
-      assertTellsNothing(text, genuine);
+      assertNoSecretIn(text, genuine);
     });
     await fc.assert(property, fuzzRuns(300));
   }
@@ -129,7 +129,7 @@ describe('pillar-api with mutated input', () => {
         if (value !== undefined && valuesEqual(value, sealed[0] as Value)) return;
         const answer = await create(text, route);
         assert.ok([400, 413, 422].includes(answer.status), `${answer.status} ${answer.text}`);
-        assertTellsNothing(answer.text, [SECRET, ...fields.map(({ ct_b64 }) => String(ct_b64))]);
+        assertNoSecretIn(answer.text, [SECRET, ...fields.map(({ ct_b64 }) => String(ct_b64))]);
       }),
       fuzzRuns(300),
     );

@@ -1,6 +1,6 @@
 import { FINALIZER, ingressTlsPath, MERGE_PATCH, undefinedIfNotFound } from './kube/client.ts';
 import type { RollResult } from './nodes/plan-node.ts';
-import { isLeftBegun, type PassDeps } from './pass.ts';
+import { hasLeftoverNodeWork, type PassDeps } from './pass.ts';
 import type { SecretChange } from './record/recorder.ts';
 import { deleteOurs } from './secrets/write-target.ts';
 import { type IngressTls, mayWorkOnNodes, parseSpec, type Spec } from './spec.ts';
@@ -56,7 +56,7 @@ async function finishNodes(
 ): Promise<RollResult | undefined> {
   const { apiServerOIDC: oidc } = spec;
   const status = (ingress.status ?? {}) as Status;
-  if (!oidc.enabled && !isLeftBegun(spec, status, allowed)) return undefined;
+  if (!oidc.enabled && !hasLeftoverNodeWork(spec, status, allowed)) return undefined;
   if (!mayWorkOnNodes(oidc, allowed)) return undefined;
   const nobody = { source: undefined, servedSinceMs: undefined, onProgress: async () => {} };
   const job = { ingress, oidc, status, ...nobody, finishOnly: true, isOutdated: () => false, stop };

@@ -2,7 +2,7 @@ import type { PassDeps } from './pass.ts';
 import { createPassJobs } from './pass-jobs.ts';
 import { reconcile } from './reconcile.ts';
 import { isListed } from './secrets/selection.ts';
-import { createProver } from './served/prover.ts';
+import { createHostChecker } from './served/prover.ts';
 import { judgeSpec, type Spec } from './spec.ts';
 import { startWatches, type Watches } from './watches.ts';
 
@@ -27,7 +27,7 @@ export function startController(deps: ControllerDeps): Controller {
     return await reconcile(name, { ...deps, watches, prover, stop });
   };
   const passes = createPassJobs({ runPass, exists, telemetry });
-  const prover = createProver(client, resyncMs, passes.wake);
+  const prover = createHostChecker(client, resyncMs, passes.wake);
   const all = () => [...watches.ingresses.entries()].map(([, ingress]) => ingress);
   const wakeAll = (): void => {
     for (const { metadata } of all()) passes.wake(metadata.name);

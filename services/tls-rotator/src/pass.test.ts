@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { isBegun } from './nodes/status-rows.ts';
-import { isLeftBegun, watchChanges } from './pass.ts';
+import { hasLeftoverNodeWork, watchChanges } from './pass.ts';
 import { type Allowed, type IngressTls, parseSpec } from './spec.ts';
 import type { NodeStatus } from './status.ts';
 
@@ -42,7 +42,7 @@ describe('work in progress', () => {
 
   test('is finished after apiServerOIDC is disabled, if the nodes are still accessible', () => {
     const left = (oidc: object, nodes = [row(ONE)]) =>
-      isLeftBegun(parseSpec(ingress(oidc)), { nodes }, ALLOWED);
+      hasLeftoverNodeWork(parseSpec(ingress(oidc)), { nodes }, ALLOWED);
     assert.equal(left({ ssh }), true);
     assert.equal(left({ ssh }, [row(ONE, TWO)]), false);
     assert.equal(left({ ssh, enabled: true }), false, 'then it is no leftover');

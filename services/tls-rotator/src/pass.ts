@@ -7,7 +7,7 @@ import { confirmCommand } from './remedies.ts';
 import { findLoss, isFingerprintOf, readLeaf } from './rules/replacement.ts';
 import { ownerOf, selectNamespaces } from './secrets/selection.ts';
 import type { SecretSync, SyncJob } from './secrets/sync.ts';
-import type { Prover } from './served/prover.ts';
+import type { HostChecker } from './served/prover.ts';
 import { servedVerdict } from './served/verdict.ts';
 import { GRANT, type Source } from './source.ts';
 import { type Allowed, type IngressTls, judgeSpec, mayWorkOnNodes, type Spec } from './spec.ts';
@@ -21,7 +21,7 @@ export type PassDeps = {
   watches: Watches;
   sync: SecretSync;
   roller: NodeRoller;
-  prover: Prover;
+  prover: HostChecker;
   allowed: Allowed;
   isLeader: () => boolean;
   telemetry: Telemetry;
@@ -37,7 +37,7 @@ export type PassDeps = {
  * Whether a node was in progress when `apiServerOIDC` was disabled, and is still accessible. That work is finished
  * anyway, so that no node is left half done.
  */
-export function isLeftBegun(
+export function hasLeftoverNodeWork(
   { apiServerOIDC: oidc }: Spec,
   { nodes = [] }: Pick<Status, 'nodes'>,
   allowed: Allowed,
@@ -67,7 +67,7 @@ export function watchChanges(
 
 /** Returns the time since which every Secret has held exactly this source, in epoch milliseconds. */
 export function servedSince({ trust }: Status, source: Source | undefined): number | undefined {
-  if (source === undefined || trust?.fingerprint !== trustSign(source)) return undefined;
+  if (source === undefined || trust?.fingerprint !== trustFingerprint(source)) return undefined;
   return Date.parse(trust.servedSince);
 }
 
@@ -87,7 +87,7 @@ export function dropCountsFrom(status: Status, source: Source | undefined): numb
 }
 
 /** Covers the whole served chain, because a leaf with a different issuer needs different CAs. */
-export function trustSign({ facts }: Source): string {
+export function trustFingerprint({ facts }: Source): string {
   return facts.chainFingerprint;
 }
 

@@ -4,12 +4,12 @@ import { FINALIZER, ingressTlsPath, MERGE_PATCH } from './kube/client.ts';
 import type { RollResult } from './nodes/plan-node.ts';
 import {
   dropCountsFrom,
-  isLeftBegun,
+  hasLeftoverNodeWork,
   keepsOldCa,
   type PassDeps,
   servedSince,
   syncJobFor,
-  trustSign,
+  trustFingerprint,
   watchChanges,
 } from './pass.ts';
 import { withRemedy } from './remedies.ts';
@@ -18,7 +18,7 @@ import type { SyncJob, SyncResult } from './secrets/sync.ts';
 import type { Source, SourceResult } from './source.ts';
 import { type IngressTls, judgeSpec, type Spec } from './spec.ts';
 import { nextConditions, nowInSeconds, type Status, sameStatus, statusPatch } from './status.ts';
-import { type Draft, judge } from './verdicts.ts';
+import { judge, type PassResult } from './verdicts.ts';
 
 /** The shortest delay between two passes. */
 const SOON_MS = 100;
@@ -44,7 +44,7 @@ export async function reconcile(name: string, deps: PassDeps): Promise<number> {
   return Math.min(draft.againMs ?? resyncMs, resyncMs);
 }
 
-async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
+async function pass(ingress: IngressTls, deps: PassDeps): Promise<PassResult> {
   const status = (ingress.status ?? {}) as Status;
   const { spec, refused } = judgeSpec(ingress, deps.allowed);
   if (refused !== undefined) return { refused };
@@ -53,7 +53,7 @@ async function pass(ingress: IngressTls, deps: PassDeps): Promise<Draft> {
   const served = servedSince(status, source);
   const isOutdated = watchChanges(ingress, spec, deps);
   const nodes = await rollNodes(ingress, deps, { spec, found, source, status, isOutdated });
-  const base: Draft = {
+  const base: PassResult = {
     paused: spec.paused,
     verify: spec.verify,
     source: found,
@@ -97,7 +97,7 @@ async function rollNodes(
   const { spec, found, source, status, isOutdated } = job;
   const { enabled } = spec.apiServerOIDC;
   const { roller, isLeader, watches, stop } = deps;
-  if (!enabled && !isLeftBegun(spec, status, deps.allowed)) return undefined;
+  if (!enabled && !hasLeftoverNodeWork(spec, status, deps.allowed)) return undefined;
   const finishOnly = !enabled || spec.paused || source === undefined || !isLeader();
   const onProgress = async (nodes: RollResult) => {
     const latest = watches.ingresses.get(ingress.metadata.name) ?? ingress;
@@ -161,13 +161,13 @@ function trustAfter(
   source: Source,
   secrets: SyncResult,
   servedSinceMs: number | undefined,
-): Draft['trust'] {
+): PassResult['trust'] {
   const { failed, contested } = secrets.counts;
   // Keep the old CA while any Secret may still hold the old certificate.
   if (failed + contested > 0 && servedSinceMs === undefined) return undefined;
   const since = servedSinceMs ?? Math.floor(Date.now() / 1000) * 1000;
   const { enabled, dropOldCAAfterSeconds } = spec.apiServerOIDC;
-  const base = { fingerprint: trustSign(source), servedSince: new Date(since).toISOString() };
+  const base = { fingerprint: trustFingerprint(source), servedSince: new Date(since).toISOString() };
   if (!enabled) return base;
   const nowMs = Date.now();
   const at = dropAt({ source: '', servedSinceMs: since, dropAfterMs: dropOldCAAfterSeconds * 1000, nowMs });
@@ -185,7 +185,7 @@ async function addFinalizer({ metadata }: IngressTls, { client, watches }: PassD
 }
 
 /** Writes the status if it has changed, and emits events for the changes. */
-async function writeStatus(ingress: IngressTls, draft: Draft, deps: PassDeps): Promise<Status> {
+async function writeStatus(ingress: IngressTls, draft: PassResult, deps: PassDeps): Promise<Status> {
   const before = (ingress.status ?? {}) as Status;
   const generation = ingress.metadata.generation ?? 0;
   const { fields, verdicts } = judge(before, draft);

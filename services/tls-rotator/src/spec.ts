@@ -1,6 +1,6 @@
 import { BlockList, isIP } from 'node:net';
 import { posix } from 'node:path';
-import { ColonnadeError, toColonnadeError, zTextsByName } from '@colonnade/contracts';
+import { ColonnadeError, toColonnadeError, zStringMap } from '@colonnade/contracts';
 import { listOf, networkAddress } from '@colonnade/service-kit';
 import { z } from 'zod';
 import type { KubeObject } from './kube/client.ts';
@@ -35,7 +35,7 @@ const zRequirement = z.strictObject({
 });
 
 const zSelector = z.strictObject({
-  matchLabels: zTextsByName.optional(),
+  matchLabels: zStringMap.optional(),
   matchExpressions: z.array(zRequirement).optional(),
 });
 
@@ -49,7 +49,7 @@ const zVerify = z.strictObject({
 
 const zNodes = z
   .strictObject({
-    matchLabels: zTextsByName.optional(),
+    matchLabels: zStringMap.optional(),
     list: z
       .array(z.strictObject({ name: zName, address: zHost }))
       .min(1)

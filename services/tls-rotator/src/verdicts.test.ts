@@ -4,12 +4,12 @@ import { judgeWait } from './confirmation.ts';
 import type { Fault } from './rules/certificates.ts';
 import type { SyncResult } from './secrets/sync.ts';
 import type { Source } from './source.ts';
-import { type Draft, judge } from './verdicts.ts';
+import { judge, type PassResult } from './verdicts.ts';
 
 const counts = { updated: 0, unchanged: 1, created: 0, missing: 0, failed: 0, contested: 0, conflict: 0 };
 
 /** Returns the result of a pass that synced every Secret. */
-function draftOf(warnings: readonly Fault[], otherType: SyncResult['otherType']): Draft {
+function draftOf(warnings: readonly Fault[], otherType: SyncResult['otherType']): PassResult {
   const facts = { notAfterMs: Date.now() + 90 * 86_400_000, leafFingerprint: 'a', warnings };
   const secrets = { counts, failures: [], written: [], retryAtMs: undefined, otherType };
   return { source: { ok: true, source: { facts } as unknown as Source }, secrets };

@@ -6,7 +6,7 @@ import type { Spec } from './spec.ts';
 import type { ConditionType, Served, Status, Verdict } from './status.ts';
 
 /** The results of one pass. Stages that the pass did not reach are absent. */
-export type Draft = {
+export type PassResult = {
   refused?: { reason: string; message: string };
   paused?: boolean;
   source?: SourceResult;
@@ -27,7 +27,7 @@ type Verdicts = Record<ConditionType, Verdict>;
 export const EXPIRY_WARNING_MS = 21 * 24 * 60 * 60_000;
 
 /** Computes the status and conditions after a pass. Fields that the pass did not reach keep their old values. */
-export function judge(before: Status, draft: Draft): { fields: Status; verdicts: Verdicts } {
+export function judge(before: Status, draft: PassResult): { fields: Status; verdicts: Verdicts } {
   const { refused, source, nodes, secrets, trust, verify, served = before.served } = draft;
   const facts = source?.ok ? source.source.facts : undefined;
   const isNew = facts !== undefined && facts.leafFingerprint !== before.source?.fingerprint;
@@ -86,7 +86,7 @@ function pick(status: Status, keys: readonly (keyof Status)[]): Status {
   return Object.fromEntries(keys.filter((key) => status[key] !== undefined).map((key) => [key, status[key]]));
 }
 
-function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: Draft): Verdict {
+function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: PassResult): Verdict {
   if (refused !== undefined) return { status: 'False', ...refused };
   if (source !== undefined && !source.ok)
     return { status: 'False', reason: source.reason, message: source.message };
@@ -109,7 +109,7 @@ function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: Dra
   return { status: 'True', reason: 'Synced' };
 }
 
-function nodesVerdict({ refused, source, nodes, paused }: Draft): Verdict {
+function nodesVerdict({ refused, source, nodes, paused }: PassResult): Verdict {
   if (refused !== undefined) return { status: 'Unknown', ...refused };
   if (nodes !== undefined) {
     const { state, reason, message } = nodes;
@@ -120,7 +120,7 @@ function nodesVerdict({ refused, source, nodes, paused }: Draft): Verdict {
   return { status: paused ? 'Unknown' : 'True', reason: paused ? 'Paused' : 'NotAskedFor' };
 }
 
-function readyVerdict({ paused }: Draft, synced: Verdict, rotated: Verdict): Verdict {
+function readyVerdict({ paused }: PassResult, synced: Verdict, rotated: Verdict): Verdict {
   if (paused) return { status: 'False', reason: 'Paused' };
   const wrong = [rotated, synced].find(({ status }) => status !== 'True');
   if (wrong === undefined) return { status: 'True', reason: 'Rotated' };
@@ -129,7 +129,7 @@ function readyVerdict({ paused }: Draft, synced: Verdict, rotated: Verdict): Ver
 
 /** `Degraded` marks problems that need an operator, as opposed to those that only need time. */
 function degradedVerdict(
-  { refused, source, nodes, secrets, denied }: Draft,
+  { refused, source, nodes, secrets, denied }: PassResult,
   unserved: Verdict | undefined,
 ): Verdict {
   if (refused !== undefined) return { status: 'True', ...refused };
@@ -156,7 +156,7 @@ function degradedVerdict(
 }
 
 /** Finds a problem that does not stop the rotation but breaks some clients. */
-function warningOf(source: Draft['source'], secrets: Draft['secrets']): Verdict | undefined {
+function warningOf(source: PassResult['source'], secrets: PassResult['secrets']): Verdict | undefined {
   const [warning] = source?.ok ? source.source.facts.warnings : [];
   if (warning !== undefined) {
     const reason = warning.check === 'chain' ? 'ChainIncomplete' : 'CABundleExpired';

@@ -41,12 +41,12 @@ export function generatePolicy(random: Random): string {
   const faults = random.chance(0.5) ? 0 : random.pick([0.005, 0.02, 0.1]);
   const tree = makePolicy({ random, yaml, faults });
   const text = yaml ? addAnchors(toYaml(tree, random), random) : toJson(tree, random);
-  return random.chance(0.04) ? spoil(text, yaml, random) : text;
+  return random.chance(0.04) ? corrupt(text, yaml, random) : text;
 }
 
-type Making = { random: Random; yaml: boolean; faults: number };
+type GeneratorContext = { random: Random; yaml: boolean; faults: number };
 
-function makePolicy(making: Making): Tree {
+function makePolicy(making: GeneratorContext): Tree {
   const { random } = making;
   const entries: [string, Tree][] = [
     [
@@ -64,7 +64,7 @@ function makePolicy(making: Making): Tree {
   return disturb(making, entries);
 }
 
-function makeRules(making: Making): Tree {
+function makeRules(making: GeneratorContext): Tree {
   const { random } = making;
   if (happens(making))
     return random.pick<Tree>([{ list: [] }, { literal: 'null' }, { text: 'all' }, { map: [] }]);
@@ -74,7 +74,7 @@ function makeRules(making: Making): Tree {
   };
 }
 
-function makeRule(making: Making): Tree {
+function makeRule(making: GeneratorContext): Tree {
   const { random } = making;
   const entries: [string, Tree][] = [
     ['level', { text: faulty(making, random.pick(patterns.levels), patterns.badLevels) }],
@@ -100,7 +100,7 @@ function makeRule(making: Making): Tree {
   return disturb(making, shuffle(entries, random));
 }
 
-function makeResources(making: Making): Tree {
+function makeResources(making: GeneratorContext): Tree {
   const { random } = making;
   const entry = (): Tree => {
     const entries: [string, Tree][] = [];
@@ -116,21 +116,21 @@ function makeResources(making: Making): Tree {
   return { list: Array.from({ length: random.below(4) }, entry) };
 }
 
-function makeTexts(making: Making, list: readonly string[]): Tree {
+function makeTexts(making: GeneratorContext, list: readonly string[]): Tree {
   if (happens(making)) return wrong(making);
   const texts = making.random.some(list, 3).map((text): Tree => (happens(making) ? wrong(making) : { text }));
   return { list: texts };
 }
 
-function makeStages(making: Making): Tree {
+function makeStages(making: GeneratorContext): Tree {
   return makeTexts(making, happens(making) ? patterns.badStages : patterns.stages);
 }
 
-function makeFlag(making: Making): Tree {
+function makeFlag(making: GeneratorContext): Tree {
   return happens(making) ? wrong(making) : { literal: making.random.pick(['true', 'false']) };
 }
 
-function makeMetadata(making: Making): Tree {
+function makeMetadata(making: GeneratorContext): Tree {
   const texts: [string, Tree][] = ['a', 'b', 'yes'].map((key) => [
     key,
     happens(making, 2) ? wrong(making) : { text: key },
@@ -168,7 +168,7 @@ function makeMetadata(making: Making): Tree {
 }
 
 /** Occasionally adds an unknown, duplicate or misplaced key. */
-function disturb(making: Making, entries: [string, Tree][]): Tree {
+function disturb(making: GeneratorContext, entries: [string, Tree][]): Tree {
   const { random } = making;
   const result = [...entries];
   const insert = (entry: [string, Tree]) => result.splice(random.below(result.length + 1), 0, entry);
@@ -179,7 +179,7 @@ function disturb(making: Making, entries: [string, Tree][]): Tree {
   return { map: result };
 }
 
-function wrong({ random, yaml }: Making): Tree {
+function wrong({ random, yaml }: GeneratorContext): Tree {
   const literals = yaml ? [...LITERALS, ...YAML_LITERALS, ...YAML_LITERALS, ...YAML_BAD] : LITERALS;
   const inner = { map: [['level', { text: 'None' }]] } as Tree;
   return random.pick<Tree>([
@@ -191,11 +191,11 @@ function wrong({ random, yaml }: Making): Tree {
   ]);
 }
 
-function faulty({ random, faults }: Making, right: string, bad: readonly string[]): string {
+function faulty({ random, faults }: GeneratorContext, right: string, bad: readonly string[]): string {
   return random.chance(faults) ? random.pick(bad) : right;
 }
 
-function happens({ random, faults }: Making, factor = 1): boolean {
+function happens({ random, faults }: GeneratorContext, factor = 1): boolean {
   return random.chance(Math.min(0.5, faults * factor));
 }
 
@@ -242,7 +242,7 @@ function addAnchors(text: string, random: Random): string {
  * Corrupts a document by truncating it, removing a line or adding a character. Only JSON gets the extra character,
  * because parsers disagree about badly broken YAML.
  */
-function spoil(text: string, yaml: boolean, random: Random): string {
+function corrupt(text: string, yaml: boolean, random: Random): string {
   const at = random.below(text.length);
   const kind = random.below(yaml ? 2 : 3);
   if (kind === 0) return text.slice(0, at);

@@ -169,7 +169,7 @@ function inAuditSpan({ auditID, stage }: AuditEvent, store: () => Promise<void>)
   return inSpan('audit record', { kind: 'producer', attributes }, store);
 }
 
-type Ways = {
+type SpanDeps = {
   beginnings: Batcher;
   answers: Batcher;
   /** Maps each record sent by `beginnings` or `answers` to the message that carried it. */
@@ -179,7 +179,7 @@ type Ways = {
   watch: AuditWatch;
 };
 
-function createSpan(request: AuditRequest, decision: AuditDecision, ways: Ways): RequestSpan {
+function createSpan(request: AuditRequest, decision: AuditDecision, ways: SpanDeps): RequestSpan {
   const { beginnings, answers, sentIn, batcher, untilStored, watch } = ways;
   const auditID = request.auditID ?? randomUUID();
   const receivedAt = microTime(request.receivedAtMs);

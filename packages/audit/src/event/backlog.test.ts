@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { tellingWatch } from '../../test/support.ts';
+import { recordingWatch } from '../../test/support.ts';
 import { createBacklog } from './backlog.ts';
 import type { Batch } from './batcher.ts';
 
 const event = (n: number) => Buffer.from(`{"n":${n}}`);
 
-function countOf(told: ReturnType<typeof tellingWatch>['told']): number {
+function countOf(told: ReturnType<typeof recordingWatch>['told']): number {
   return told
     .filter(({ what }) => what === 'dropped')
     .reduce((sum, { fields }) => sum + (fields as { count: number }).count, 0);
@@ -20,7 +20,7 @@ test('retries records with the same message ID until they are stored', async () 
     tries.push({ msgId, ...options });
     if (tries.length < 3) throw new Error('not stored');
   };
-  const { watch, told } = tellingWatch();
+  const { watch, told } = recordingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch });
   backlog.add(event(1));
   await waitFor('the third try', () => tries.length === 3);
@@ -38,7 +38,7 @@ test('resends a previously sent message unchanged, once for all its records', as
   const publishBatch = async ({ msgId, count }: Batch, options = { isRetry: false }) => {
     sent.push({ msgId, count, ...options });
   };
-  const { watch } = tellingWatch();
+  const { watch } = recordingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch });
   const shared: Batch = { msgId: 'a', payload: Buffer.from('both'), count: 2 };
   backlog.add(event(1), shared);
@@ -55,7 +55,7 @@ test('drops and counts records that do not fit or are still waiting at shutdown'
   const publishBatch = async () => {
     throw new Error('not stored');
   };
-  const { watch, told } = tellingWatch();
+  const { watch, told } = recordingWatch();
   const backlog = createBacklog({ auditor: { publishBatch }, watch, maxRecords: 5, flushMs: 50 });
   for (let n = 0; n < 8; n += 1) backlog.add(event(n));
   assert.equal(countOf(told), 3);
@@ -68,7 +68,7 @@ test('shutdown finishes as soon as the last record is stored, and no sooner', as
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const acknowledge: (() => void)[] = [];
   const publishBatch = () => new Promise<void>((resolve) => acknowledge.push(resolve));
-  const backlog = createBacklog({ auditor: { publishBatch }, watch: tellingWatch().watch });
+  const backlog = createBacklog({ auditor: { publishBatch }, watch: recordingWatch().watch });
   for (const n of [1, 2]) backlog.add(event(n), { msgId: `${n}`, payload: event(n), count: 1 });
   const onStopped = t.mock.fn();
   void backlog[Symbol.asyncDispose]().then(onStopped);

@@ -69,13 +69,13 @@ export function createBatcher(options: BatcherOptions): Batcher {
       for (const { reject } of batch) reject(thrown);
     } finally {
       inFlight -= 1;
-      leave();
+      dispatchIfReady();
     }
   };
   const dispatchAll = (): void => {
     while (queue.length > 0) void dispatch();
   };
-  const leave = (): void => {
+  const dispatchIfReady = (): void => {
     if (queue.length === 0) return;
     if (inFlight >= maxInFlight) {
       if (maxWaitMs !== undefined) overdue ??= setTimeout(dispatchAll, maxWaitMs);
@@ -97,8 +97,8 @@ export function createBatcher(options: BatcherOptions): Batcher {
     add(event) {
       const { promise, resolve, reject } = Promise.withResolvers<void>();
       queue.push({ event, resolve, reject });
-      if (options.gathers) queueMicrotask(leave);
-      else leave();
+      if (options.gathers) queueMicrotask(dispatchIfReady);
+      else dispatchIfReady();
       return promise;
     },
   };

@@ -4,7 +4,7 @@ import {
   secretField,
   zDefaultsPut,
   zExplained,
-  zHookTried,
+  zManualRunResult,
   zMasterCreated,
   zPillarCreate,
   zPillarPage,
@@ -171,7 +171,7 @@ test('masks hook output, search terms and previewed values', () => {
     folder: '/f',
     not_run: [],
   };
-  assert.deepEqual(shown(zHookTried, { ...tried, results: [result] }), {
+  assert.deepEqual(shown(zManualRunResult, { ...tried, results: [result] }), {
     ...tried,
     results: [{ ...result, message: MASK }],
   });

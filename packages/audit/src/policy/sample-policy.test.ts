@@ -53,9 +53,9 @@ rules:
       - "ResponseStarted"
 `;
 
-type Asked = Partial<Omit<AuditAttributes, 'user'>> & { user?: string; groups?: string[] };
+type SampleRequest = Partial<Omit<AuditAttributes, 'user'>> & { user?: string; groups?: string[] };
 
-function ask({ user = 'alice', groups = ['system:authenticated'], ...rest }: Asked): AuditAttributes {
+function ask({ user = 'alice', groups = ['system:authenticated'], ...rest }: SampleRequest): AuditAttributes {
   const isResource = rest.resource !== undefined;
   const nothing = {
     verb: 'get',
@@ -69,7 +69,7 @@ function ask({ user = 'alice', groups = ['system:authenticated'], ...rest }: Ask
   return { ...nothing, isResource, ...rest, user: { name: user, groups } };
 }
 
-const TABLE: readonly (readonly [what: string, asked: Asked, level: string])[] = [
+const TABLE: readonly (readonly [what: string, asked: SampleRequest, level: string])[] = [
   ['a pod', { resource: 'pods', namespace: 'x' }, 'RequestResponse'],
   ['the log of a pod', { resource: 'pods', subresource: 'log' }, 'Metadata'],
   ['the status of a pod', { resource: 'pods', subresource: 'status' }, 'Metadata'],

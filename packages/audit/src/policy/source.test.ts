@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { tempDir } from '../../../../test/support/temp.ts';
 import { waitFor } from '../../../../test/support/wait-for.ts';
-import { tellingWatch } from '../../test/support.ts';
+import { recordingWatch } from '../../test/support.ts';
 import { openPolicySource, type PolicySource } from './source.ts';
 
 const policy = (level: string) => `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`;
@@ -26,7 +26,7 @@ async function prepare(level = 'Request') {
   const dir = await tempDir('policy');
   const file = path.join(dir.path, 'policy.yaml');
   await writeFile(file, policy(level));
-  const { watch, told } = tellingWatch();
+  const { watch, told } = recordingWatch();
   const open = (pollMs = 10) => openPolicySource({ file, strict: false, watch, pollMs });
   return { file, open, watch, told, dir: dir.path, [Symbol.asyncDispose]: () => dir[Symbol.asyncDispose]() };
 }

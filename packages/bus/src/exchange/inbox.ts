@@ -2,7 +2,7 @@ import { LIMITS } from '@colonnade/contracts';
 import { AckPolicy, type JetStreamManager, RetentionPolicy } from '@nats-io/jetstream';
 import { headers, type NatsConnection, nanos } from '@nats-io/transport-node';
 import { undefinedIfNotFound } from '../not-found.ts';
-import { takesBatches } from '../publish-batch.ts';
+import { supportsBatches } from '../publish-batch.ts';
 import { INBOX_PREFIX, subjectsOfService } from './config.ts';
 import { type Identified, publishAll } from './publish-all.ts';
 
@@ -45,7 +45,7 @@ export async function prepareInbox(
   const growing = {
     subjects: Object.values(subjects),
     num_replicas: Math.max(replicas, found?.config.num_replicas ?? 1),
-    ...(takesBatches(connection) ? { allow_atomic: true } : {}),
+    ...(supportsBatches(connection) ? { allow_atomic: true } : {}),
   };
   if (found?.config.description !== subscription) {
     if (found !== undefined) await manager.streams.delete(stream);

@@ -87,7 +87,7 @@ function findDeepest(tree: Tree, minionId: string): string[] {
  * because each request names its collections, but `auto` merges them all.
  * @param names the names of the adopted pillars, by collection
  */
-export function warnOfRivals(
+export function warnOfOrderConflicts(
   ledger: Ledger,
   tree: Tree,
   members: Iterable<Member>,

@@ -12,7 +12,7 @@ import { confirm } from '../terminal/prompt.ts';
 import type { Entry } from './ledger.ts';
 import type { AdoptChoices } from './options.ts';
 import { placeOf } from './pillars.ts';
-import { type Circumstances, checkSize, findObstacle, IN_PARTS, type Plan, planSaltBox } from './plan.ts';
+import { checkSize, findObstacle, IN_PARTS, type Plan, type PlanInputs, planSaltBox } from './plan.ts';
 import { showAdoption, sourceOf } from './show.ts';
 
 type Report = Answer<'POST /import'>;
@@ -72,7 +72,7 @@ async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> 
 }
 
 /** Reads the tree's owner and the secrets that are already in the estate, from an earlier run or from later edits. */
-async function readEstate(api: Api, { collections }: SaltBox): Promise<Circumstances> {
+async function readEstate(api: Api, { collections }: SaltBox): Promise<PlanInputs> {
   const id = collections.find(({ parentId }) => parentId === '')?.id;
   const root = id ? await api.tryCall('GET /collections/:id', { params: { id } }) : undefined;
   const secretTimes = new Map<string, number>();
@@ -90,7 +90,7 @@ async function readEstate(api: Api, { collections }: SaltBox): Promise<Circumsta
 async function compare(
   session: Session,
   source: SaltBox,
-  circumstances: Circumstances,
+  circumstances: PlanInputs,
 ): Promise<{ plan: Plan; report: Report }> {
   const plan = planSaltBox(source, circumstances);
   checkKey(plan, circumstances.key);

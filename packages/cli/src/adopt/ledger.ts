@@ -38,7 +38,7 @@ export function createLedger(refused: readonly (Origin & { why: string })[]): Le
     admit(origin, fields) {
       const record = { kind: origin.kind, ...fields };
       const line = orderedText(record);
-      const why = reasons.get(keyOf(origin)) ?? findFault(record, line);
+      const why = reasons.get(keyOf(origin)) ?? findRecordError(record, line);
       if (why === undefined) ledger.entries.push({ ...origin, line });
       else ledger.omit(origin, 'misfit', why);
       return why === undefined;
@@ -49,7 +49,7 @@ export function createLedger(refused: readonly (Origin & { why: string })[]): Le
 }
 
 /** pillar-api runs the same checks, but it reports only 100 errors and stops at the first oversized record. */
-function findFault(record: Value, line: string): string | undefined {
+function findRecordError(record: Value, line: string): string | undefined {
   if (Buffer.byteLength(line) > LIMITS.importRecordBytes)
     return `it is larger than ${LIMITS.importRecordBytes} bytes`;
   try {

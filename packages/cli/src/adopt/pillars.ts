@@ -62,7 +62,7 @@ export function planPillars(
     if ('why' in opened) return opened;
     const { value, wasEncrypted } = opened;
     if (wasEncrypted) decrypted += 1;
-    const meaning = findMeaning(name, value);
+    const meaning = findReservedUse(name, value);
     if (meaning !== undefined) return misfit(meaning);
     names.get(target.fields.collection_id ?? '')?.push(name);
     const isSecret = pillar.isSecret || wasEncrypted;
@@ -91,7 +91,7 @@ const unused = (why: string): Omission => ({ verdict: 'unused', why });
 const misfit = (why: string): Omission => ({ verdict: 'misfit', why });
 
 /** Returns a reason if Colonnade would treat this plain Salt.Box data as an instruction. */
-function findMeaning(name: string, value: Value): string | undefined {
+function findReservedUse(name: string, value: Value): string | undefined {
   if (hasEncMarker(value) || hasNestedEncMarker(value))
     return 'its value has a key "$enc", which Colonnade reserves for encrypted values';
   if (name === MERGE_OPTIONS) return 'Colonnade would read it as merge options';

@@ -1,7 +1,7 @@
 import type { KeyObject } from 'node:crypto';
 import { ColonnadeError, LIMITS, quantity } from '@colonnade/contracts';
 import type { SaltBox } from '@colonnade/estate-store/salt-box';
-import { planMinions, planTree, warnOfRivals } from './fleet.ts';
+import { planMinions, planTree, warnOfOrderConflicts } from './fleet.ts';
 import { createLedger, type Entry, type Finding, type Origin, type Verdict } from './ledger.ts';
 import { findMainAuthor, planPillars, type SecretTimes } from './pillars.ts';
 import { planTasks, planTemplates } from './tasks.ts';
@@ -17,7 +17,7 @@ export type Plan = {
   decrypted: number;
 };
 
-export type Circumstances = {
+export type PlanInputs = {
   /** Salt.Box's encryption key. */
   key?: KeyObject | undefined;
   /** The owner of the tree, if an earlier run created it. */
@@ -31,7 +31,7 @@ export const IN_PARTS =
   'adopt a copy of the database that has only some of the pillars, then a copy with the others';
 
 /** Converts a Salt.Box database into import records, and reports what is left out. */
-export function planSaltBox(source: SaltBox, circumstances: Circumstances = {}): Plan {
+export function planSaltBox(source: SaltBox, circumstances: PlanInputs = {}): Plan {
   const { key, owner = findMainAuthor(source), secretTimes = new Map(), refused = [] } = circumstances;
   const ledger = createLedger(refused);
   const tree = planTree(ledger, source, owner);
@@ -40,7 +40,7 @@ export function planSaltBox(source: SaltBox, circumstances: Circumstances = {}):
   const tasks = planTasks(ledger, source, templates, members);
   const targets = { tree, owner, members, templates, tasks };
   const { decrypted, names } = planPillars(ledger, source, targets, { key, secretTimes });
-  warnOfRivals(ledger, tree, members.values(), names);
+  warnOfOrderConflicts(ledger, tree, members.values(), names);
   const { entries, findings, warnings } = ledger;
   return { entries, findings, warnings: [...warnings], owner, decrypted };
 }

@@ -1,4 +1,4 @@
-import { ProposalWaits } from '@colonnade/api-client';
+import { ProposalCreated } from '@colonnade/api-client';
 import { clipText, LIMITS, type Plan, quantity } from '@colonnade/contracts';
 import { placeOfFile, SETTINGS_FILE } from '@colonnade/estate-files';
 import { fromPlain } from '@colonnade/value';
@@ -11,7 +11,7 @@ import { readCommit, readWorkingTree } from './folder.ts';
 import { findChanged, isAncestor, readHead } from './git.ts';
 import { planMarkdown } from './plan-markdown.ts';
 import { type PlacedPlan, planJson, planText, viewPlan } from './plan-view.ts';
-import { checkFiles, planOfWrong, readApplied, requireDescent, sendFiles } from './send-files.ts';
+import { checkFiles, planForInvalidFiles, readApplied, requireDescent, sendFiles } from './send-files.ts';
 
 const args = { folder: { help: 'the folder that "colonnade pull" wrote' } } as const;
 const SHARED_OPTIONS = {
@@ -27,7 +27,7 @@ const SHARED_OPTIONS = {
   },
 } as const;
 
-type Looks = { format: 'text' | 'markdown' | undefined; 'no-values': boolean };
+type DisplayOptions = { format: 'text' | 'markdown' | undefined; 'no-values': boolean };
 
 /** In order of precedence: the first match decides the exit code. */
 const EXIT_OF_PROBLEM: Readonly<Record<Plan['problems'][number]['code'], number>> = {
@@ -58,7 +58,7 @@ const planCommand = defineCommand({
   ],
   async run(session, { args: { folder }, options }) {
     const files = checkFiles(folder, readWorkingTree(folder));
-    if (files.problems.length > 0) return await showPlan(session, planOfWrong(files), options);
+    if (files.problems.length > 0) return await showPlan(session, planForInvalidFiles(files), options);
     const after = await readApplied(session, files);
     await requireDescent(folder, after, options.after);
     const plan = await sendFiles(session, files, { after, check: options.check });
@@ -89,7 +89,7 @@ const applyCommand = defineCommand({
       await readCommit(folder, commit),
       `the commit ${commit.slice(0, 12)} of ${folder}`,
     );
-    if (files.problems.length > 0) return await showPlan(session, planOfWrong(files), options);
+    if (files.problems.length > 0) return await showPlan(session, planForInvalidFiles(files), options);
     if (files.settings?.repository === undefined)
       throw refusal(
         `${SETTINGS_FILE} names no repository; create one with "colonnade repository create", and pull with --repository`,
@@ -119,7 +119,7 @@ const applyCommand = defineCommand({
       { commit, after },
       { confirm: asks ? plan.digest : options.confirm },
     ).catch(async (thrown: unknown) => {
-      if (thrown instanceof ProposalWaits && !asks && !session.json) await showPlan(session, plan, options);
+      if (thrown instanceof ProposalCreated && !asks && !session.json) await showPlan(session, plan, options);
       throw thrown;
     });
     if (!asks) await showPlan(session, done, options);
@@ -135,7 +135,7 @@ function countChanges({ counts }: Plan): number {
 }
 
 /** @returns the exit code */
-async function showPlan({ out, json }: Session, plan: PlacedPlan, looks: Looks): Promise<number> {
+async function showPlan({ out, json }: Session, plan: PlacedPlan, looks: DisplayOptions): Promise<number> {
   const view = viewPlan(plan, { values: !looks['no-values'] });
   if (json) await out.json(planJson(plan, { values: !looks['no-values'] }));
   else await out.line(looks.format === 'markdown' ? planMarkdown(view) : planText(view));

@@ -74,7 +74,7 @@ function doubtsOf({ records, settings }: EstateFolder): Problem[] {
 }
 
 /** Presents the errors in invalid files as a plan, without contacting the server. */
-export function planOfWrong({ folder, problems }: CheckedFiles): PlacedPlan {
+export function planForInvalidFiles({ folder, problems }: CheckedFiles): PlacedPlan {
   return {
     problems: problems.slice(0, PROBLEMS_SHOWN).map(({ file, line, reason }) => ({
       code: 'invalid',

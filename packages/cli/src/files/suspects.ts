@@ -1,5 +1,5 @@
 import { type FileRecord, MERGE_OPTIONS } from '@colonnade/contracts';
-import { fitsGlob, type Settings } from '@colonnade/estate-files';
+import { matchesGlob, type Settings } from '@colonnade/estate-files';
 import { writeReference } from '@colonnade/value/outline';
 import { suspectedPaths } from '../host/likely-secrets.ts';
 
@@ -17,7 +17,7 @@ export function findSuspects(
   // The keys of the merge options are the names of other pillars, such as `app_secrets`.
   if (record.kind !== 'pillar' || record.name === MERGE_OPTIONS) return { refused: [], doubted: [] };
   const listed = settings?.not_secret ?? [];
-  const isListed = (path: string) => listed.some((glob) => glob === path || fitsGlob(glob, path));
+  const isListed = (path: string) => listed.some((glob) => glob === path || matchesGlob(glob, path));
   const refused = new Set<string>();
   const doubted = new Set<string>();
   for (const steps of suspectedPaths(record.name, record.form)) {

@@ -19,18 +19,18 @@ export const adoptCommand = defineCommand({
   // Both modules are imported lazily, because they load the MongoDB driver.
   async run(session, { options }) {
     if (options.from !== undefined) {
-      refuseBeside('from', options, ['store', 'by', 'source-database', 'source-collection', 'fields']);
+      refuseCombination('from', options, ['store', 'by', 'source-database', 'source-collection', 'fields']);
       const { adoptSaltBox } = await import('../adopt/from-salt-box.ts');
       return await adoptSaltBox(session, options.from, options);
     }
     if (options.store === undefined) throw usageError('specify the Salt.Box database with --from URL');
-    refuseBeside('store', options, ['key-file', 'reason']);
+    refuseCombination('store', options, ['key-file', 'reason']);
     const { adoptIntoStore } = await import('../adopt/into-store.ts');
     return await adoptIntoStore(session, options.store, options);
   },
 });
 
-function refuseBeside(chosen: string, options: Given['options'], others: readonly string[]): void {
+function refuseCombination(chosen: string, options: Given['options'], others: readonly string[]): void {
   const given = others.find((name) => options[name] !== undefined);
   if (given !== undefined) throw usageError(`--${given} cannot be used with --${chosen}`);
 }

@@ -92,7 +92,7 @@ export const auditImport = defineCommand({
     await requireComparable(job);
     const unreadable = await collectKeys(job, (event) => isInTime(event) && filter?.(event) !== 'None');
     const compared = job.missing.size;
-    await strikeOutLogged(job, { onSkipped: (what) => out.note(skippedNote(what)) });
+    await removeLoggedEvents(job, { onSkipped: (what) => out.note(skippedNote(what)) });
     const missing = job.missing.size;
     const { rows, ...span } = await addMissing(job, poster, options.all ? missing : SHOWN);
     if (poster !== undefined) await waitForLog(job, startMs, waitMs);
@@ -142,7 +142,7 @@ async function collectKeys(job: Import, isWanted: (event: ParsedEvent) => boolea
   return unreadable;
 }
 
-async function strikeOutLogged(job: Import, options: FindOptions): Promise<void> {
+async function removeLoggedEvents(job: Import, options: FindOptions): Promise<void> {
   for await (const { event, file } of findEvents(job.log, {}, options)) {
     job.signal.throwIfAborted();
     job.missing.delete(keyOf(event));
@@ -219,7 +219,7 @@ async function waitForLog(job: Import, startMs: number, waitMs: number): Promise
     await sleep(500);
     job.signal.throwIfAborted();
     // A file can be rotated or compressed while we read it. The next pass finds it under its new name.
-    await strikeOutLogged(job, { writtenSinceMs: startMs - 60_000 }).catch((thrown: { code?: string }) => {
+    await removeLoggedEvents(job, { writtenSinceMs: startMs - 60_000 }).catch((thrown: { code?: string }) => {
       if (thrown.code !== 'not_found' && thrown.code !== 'ENOENT') throw thrown;
     });
   }

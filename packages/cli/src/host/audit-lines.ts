@@ -6,7 +6,7 @@ import type { Column } from '../terminal/table.ts';
 
 const WRITES: readonly unknown[] = ['create', 'update', 'patch', 'delete', 'deletecollection'];
 /** Subresources that accept a POST but change nothing. */
-const QUESTIONS: readonly unknown[] = ['reveal', 'explain'];
+const READ_ONLY_SUBRESOURCES: readonly unknown[] = ['reveal', 'explain'];
 /** The maximum number of unfinished requests to track. Beyond that, the oldest is shown without its result. */
 const MAX_OPEN = 10_000;
 
@@ -42,7 +42,7 @@ export function isWrite(event: ParsedEvent): boolean {
   const isRefused = code >= 400 && code < 500;
   return (
     WRITES.includes(event.verb) &&
-    !QUESTIONS.includes(fieldsOf(event.objectRef).subresource) &&
+    !READ_ONLY_SUBRESOURCES.includes(fieldsOf(event.objectRef).subresource) &&
     !isRefused &&
     !isDryRun(event)
   );

@@ -57,11 +57,11 @@ function usersOf(names: readonly string[]): BusUser[] {
   return [...new Set(names)] as BusUser[];
 }
 
-async function credsOf(user: BusUser, dir: string, anew: boolean): Promise<Creds> {
+async function credsOf(user: BusUser, dir: string, regenerate: boolean): Promise<Creds> {
   const { createUserNkey, readUserNkey } = await import('@colonnade/bus');
   const file = path.join(dir, `${user}.nk`);
   const kept = readPrivate(file, 'the nkey file')?.trim();
-  if (kept !== undefined && !anew)
+  if (kept !== undefined && !regenerate)
     return { user, file, publicKey: readUserNkey(kept).publicKey, made: false };
   const { seed, publicKey } = createUserNkey();
   await replaceFile(file, `${seed}\n`, { mode: 0o600 });

@@ -178,7 +178,7 @@ function targetOf(text: string): ValueObject {
 }
 
 /** Patterns for cells that look like a typo, or like a number or boolean that a spreadsheet has reformatted. */
-const DOUBTS: readonly (readonly [RegExp, string])[] = [
+const AMBIGUOUS_CELLS: readonly (readonly [RegExp, string])[] = [
   [/^(?:TRUE|FALSE|True|False)$/u, 'is a boolean only in lowercase'],
   [
     /^-?\d[\d.]*(?:[,'’\s]\d+)+(?:\.\d+)?$/u,
@@ -200,7 +200,7 @@ function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): V
   if (cell === '') throw doubt('is empty');
   if (type === '' && (isSecret || isPlainText(cell))) {
     if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a space');
-    const [, why] = DOUBTS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
+    const [, why] = AMBIGUOUS_CELLS.find(([pattern]) => !isSecret && pattern.test(cell)) ?? [];
     if (why !== undefined) throw doubt(why);
     return cell;
   }

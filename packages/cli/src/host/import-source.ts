@@ -117,15 +117,18 @@ async function rootNotes(
   return [{ file: 'top.sls', reason }];
 }
 
-type Told = { problems: readonly { file: string; line?: number; reason: string }[]; notes: Told['problems'] };
+type Diagnostics = {
+  problems: readonly { file: string; line?: number; reason: string }[];
+  notes: Diagnostics['problems'];
+};
 
-async function tell({ out, json }: Session, { problems, notes }: Told): Promise<void> {
+async function tell({ out, json }: Session, { problems, notes }: Diagnostics): Promise<void> {
   if (json) return await out.json(fromPlain({ acceptable: false, problems, notes }));
   for (const one of [...notes, ...problems]) out.note(placed(one));
   if (problems.length > 0) out.note(`${problems.length} refused; nothing was sent`);
 }
 
-function placed({ file, line, reason }: Told['notes'][number]): string {
+function placed({ file, line, reason }: Diagnostics['notes'][number]): string {
   return `${file}${line === undefined ? '' : `:${line}`}: ${reason}`;
 }
 
@@ -141,7 +144,7 @@ const MAX_FILE_BYTES = 4 * 1024 * 1024;
 const MAX_BYTES = 256 * 1024 * 1024;
 const MAX_DEPTH = 32;
 
-type FilesAsk = {
+type ConversionOptions = {
   master: string;
   /** Each entry has the form `TARGET=ID`. */
   collections: readonly string[];
@@ -156,7 +159,7 @@ type FilesAsk = {
 async function readSaltTree(
   session: Session,
   folder: string,
-  { master, collections, secrets }: FilesAsk,
+  { master, collections, secrets }: ConversionOptions,
 ): Promise<Converted> {
   // Salt itself accepts only a lowercase .sls extension.
   const { files, skipped } = await readFolder(folder, /\.sls$/u);
@@ -188,7 +191,7 @@ async function readCollections(session: Session, ids: Iterable<string>): Promise
  * Reads one minion's file, or a folder of such files.
  * @throws ColonnadeError `misconfigured`
  */
-async function readMinionFiles(place: string, { master, secrets }: FilesAsk): Promise<Converted> {
+async function readMinionFiles(place: string, { master, secrets }: ConversionOptions): Promise<Converted> {
   const isFolder = await isDirectory(place);
   const { files, skipped } = isFolder
     ? await readFolder(place, /\.(?:yaml|yml|sls)$/iu)

@@ -194,10 +194,13 @@ function apiAt({ env, chosen, signal }: Session, url: string, token: string): Ap
   return createApi(url, token, { signal, timeoutMs: TIMEOUT_MS, otherUrls });
 }
 
-type Way = { device: boolean; token: boolean } & Record<'port' | 'ci' | 'token-file', string | undefined>;
+type SignInOptions = { device: boolean; token: boolean } & Record<
+  'port' | 'ci' | 'token-file',
+  string | undefined
+>;
 
 /** @returns undefined if the user supplies an API token instead */
-async function signIn(session: Session, api: Api, way: Way): Promise<SignedIn | undefined> {
+async function signIn(session: Session, api: Api, way: SignInOptions): Promise<SignedIn | undefined> {
   const { device, port, ci, 'token-file': file } = way;
   const bringsToken = way.token || file !== undefined;
   if ([device, port !== undefined, ci !== undefined || bringsToken].filter(Boolean).length > 1)

@@ -2,7 +2,7 @@
 const OWN_HOST = 'localhost,127.0.0.1,[::1]';
 
 /** Routes `fetch` requests through the proxy in HTTPS_PROXY or HTTP_PROXY, except for hosts in NO_PROXY. */
-export async function obeyProxy(env: NodeJS.ProcessEnv): Promise<void> {
+export async function configureProxy(env: NodeJS.ProcessEnv): Promise<void> {
   const given = (name: string) => env[name.toLowerCase()] || env[name] || '';
   if (given('HTTPS_PROXY') === '' && given('HTTP_PROXY') === '') return;
   // Added in Node.js 24.14.

@@ -10,7 +10,7 @@ import {
   ValueError,
 } from '@colonnade/value';
 import { refuseFile, usageError } from '../errors.ts';
-import { pointOut } from '../terminal/input.ts';
+import { warnOfRespellings } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 
 /** The input to an import. A file can be opened repeatedly, but standard input only once. */
@@ -126,7 +126,7 @@ async function listSource(
   if (list === undefined) return { format: 'json', open: async () => each([bytes]) };
   const records = list.value as readonly Value[];
   checkCount(file, records.length);
-  pointOut(out, file, list, 'perhaps');
+  warnOfRespellings(out, file, list, 'perhaps');
   if (records.length === 0) throw usageError(`${file} contains no records`);
   const lines = records.map((one) => Buffer.from(`${orderedText(one)}\n`));
   return { format: 'json', open: async () => each(lines), describe: String };

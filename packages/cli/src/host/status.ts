@@ -8,7 +8,7 @@ import { type Session, trustAuthority } from '../session.ts';
 import { secondsIfGiven } from '../terminal/option-values.ts';
 import type { Output } from '../terminal/output.ts';
 import { apiSettings, variable } from './profiles.ts';
-import { findWhoWorks, PROMPT_MS } from './who-works.ts';
+import { PROMPT_MS, probeServices } from './service-probe.ts';
 
 const TIMEOUT_S = 5n;
 const MIB = 1024 * 1024;
@@ -40,7 +40,7 @@ export const status = defineCommand({
     await using inspector = await session.inspector(timeoutMs);
     const needed = [...SERVICES].filter((name) => !OPTIONAL_SERVICES.has(name) || expected.has(name)).sort();
     const [{ services, consumers, missing, unread }, { streams, unstored }, apiFaults] = await Promise.all([
-      findWhoWorks(inspector, needed, timeoutMs),
+      probeServices(inspector, needed, timeoutMs),
       inspector.storage(),
       findApiFaults(session, timeoutMs),
     ]);

@@ -39,7 +39,7 @@ export const TECHNIQUES = [
     async run(session, { options: { repository = '.' } }) {
       const entries = requireLibrary(repository, readWorkTree(repository));
       await showRows(session, entries);
-      return entries.every(isSound) ? EXIT.ok : EXIT.refused;
+      return entries.every(isValid) ? EXIT.ok : EXIT.refused;
     },
   }),
   defineCommand({
@@ -56,7 +56,7 @@ export const TECHNIQUES = [
         session.out.note(`skipped because it is not committed: ${file}`);
       const loaded = await readLoaded(api);
       const entries = loaded.length > 0 ? readLibrary(files) : requireLibrary(repository, files);
-      await addFaultsOfApi(api, entries.filter(isSound));
+      await addApiErrors(api, entries.filter(isValid));
       const rows = entries.map((entry) => ({ ...entry, change: changeOf(entry, loaded) }));
       const gone = loaded.filter(({ id }) => !entries.some((entry) => entry.id === id));
       await showRows(session, [...rows, ...gone.map((one) => ({ ...one, change: 'gone' }))], {
@@ -64,17 +64,17 @@ export const TECHNIQUES = [
       });
       for (const { id } of gone)
         session.out.note(`${id} stays loaded; to remove it: colonnade pillar delete ${PREFIX}${id} --base`);
-      const changed = rows.filter((row) => isSound(row) && row.change !== 'none');
+      const changed = rows.filter((row) => isValid(row) && row.change !== 'none');
       if (changed.length > 0 && !dryRun) {
         await confirm('load these changes', yes);
         session.out.note(`loaded, clock ${(await send(api, changed)).clock}`);
       }
-      return entries.every(isSound) ? EXIT.ok : EXIT.refused;
+      return entries.every(isValid) ? EXIT.ok : EXIT.refused;
     },
   }),
 ];
 
-function isSound({ faults }: LibraryEntry): boolean {
+function isValid({ faults }: LibraryEntry): boolean {
   return faults.length === 0;
 }
 
@@ -107,7 +107,7 @@ export async function readLoaded(api: Api): Promise<LibraryEntry[]> {
 }
 
 /** Adds the errors from a dry run, because only pillar-api checks JSON Schemas and permissions. */
-async function addFaultsOfApi(api: Api, entries: readonly LibraryEntry[]): Promise<void> {
+async function addApiErrors(api: Api, entries: readonly LibraryEntry[]): Promise<void> {
   if (entries.length === 0) return;
   const { problems } = await send(api, entries, 'true');
   for (const { line, detail } of problems) {
@@ -134,7 +134,7 @@ async function send(
 
 /** Returns `refused`, `new`, `none`, or a list of the fields and files that differ. */
 function changeOf(entry: LibraryEntry, loaded: readonly LibraryEntry[]): string {
-  if (!isSound(entry)) return 'refused';
+  if (!isValid(entry)) return 'refused';
   const known = loaded.find(({ id }) => id === entry.id);
   if (known === undefined) return 'new';
   const differing = (a: ValueObject, b: ValueObject) =>

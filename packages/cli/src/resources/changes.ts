@@ -28,7 +28,7 @@ export const changes = defineCommand({
     for (;;) {
       try {
         for await (const event of listen(session, last, options.once)) {
-          if (event.name === 'end') throw endOf(event);
+          if (event.name === 'end') throw streamEndError(event);
           failures = 0;
           last = event.id;
           await print(event);
@@ -36,18 +36,18 @@ export const changes = defineCommand({
         if (options.once) return;
       } catch (thrown) {
         session.signal.throwIfAborted();
-        if (failures === undefined || !isPassing(thrown)) throw thrown;
-        if (failures === WAITS_MS.length) throw goOnLater(thrown, last);
+        if (failures === undefined || !isTransient(thrown)) throw thrown;
+        if (failures === RETRY_DELAYS_MS.length) throw resumeLaterError(thrown, last);
       }
       session.out.note(`the stream was interrupted; resuming after ${last}`);
-      await delay(WAITS_MS[failures ?? 0], undefined, { signal: session.signal });
+      await delay(RETRY_DELAYS_MS[failures ?? 0], undefined, { signal: session.signal });
       failures = (failures ?? 0) + 1;
     }
   },
 });
 
 /** Delays between reconnection attempts. The command gives up after the last one. */
-const WAITS_MS = [1000, 1000, 2000, 5000, 10_000, 10_000];
+const RETRY_DELAYS_MS = [1000, 1000, 2000, 5000, 10_000, 10_000];
 
 async function* listen({ api }: Session, last: string | undefined, once: boolean) {
   const headers: Record<string, string> = last === undefined ? {} : { 'last-event-id': last };
@@ -89,17 +89,17 @@ function createPrinter({ out, json }: Session, once: boolean) {
   };
 }
 
-function endOf({ data }: ServerEvent): ColonnadeError {
+function streamEndError({ data }: ServerEvent): ColonnadeError {
   const code = isErrorCode(data.code) ? data.code : 'internal';
   return new ColonnadeError(code, `the stream of changes ended (${code})`);
 }
 
 /** Whether a retry could succeed. `fetch` throws a TypeError if the connection drops while the body is being read. */
-function isPassing(thrown: unknown): boolean {
+function isTransient(thrown: unknown): boolean {
   return thrown instanceof ColonnadeError ? thrown.retryable : thrown instanceof TypeError;
 }
 
-function goOnLater(thrown: unknown, last: string | undefined): ColonnadeError {
+function resumeLaterError(thrown: unknown, last: string | undefined): ColonnadeError {
   const code = thrown instanceof ColonnadeError ? thrown.code : 'unavailable';
   const why = `the change stream was interrupted and could not reconnect; resume later with --since ${last}`;
   return new ColonnadeError(code, why, { cause: thrown });

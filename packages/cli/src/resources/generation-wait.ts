@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { ColonnadeError, quantity } from '@colonnade/contracts';
 import type { Session } from '../session.ts';
 
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /**
  * Waits for the generation that covers the latest request, and reports its progress.
@@ -10,22 +10,22 @@ const LOOK_EVERY_MS = 500;
  * @throws ColonnadeError `expired` after `limitS` seconds
  */
 export async function waitForGeneration(session: Session, limitS: number): Promise<string> {
-  const look = () => session.api().call('GET /generations/current');
+  const poll = () => session.api().call('GET /generations/current');
   const deadlineMs = performance.now() + limitS * 1000;
-  const first = await look();
+  const first = await poll();
   // If the request is still pending, this generation started too early to cover it.
   const known = first.running?.id ?? first.last ?? '';
-  let told = '';
-  for (let now = first; performance.now() < deadlineMs; now = await look()) {
+  let lastProgress = '';
+  for (let now = first; performance.now() < deadlineMs; now = await poll()) {
     const { last, running } = now;
     if (last !== null && (first.is_due ? last > known : last >= known)) return last;
     const text =
       running === null
         ? 'waiting for the generation to start'
         : `${running.done} of ${quantity(Number(running.minions), 'minion')}: ${running.step}`;
-    if (text !== told) session.out.note(text);
-    told = text;
-    await sleep(LOOK_EVERY_MS);
+    if (text !== lastProgress) session.out.note(text);
+    lastProgress = text;
+    await sleep(POLL_INTERVAL_MS);
   }
   throw new ColonnadeError(
     'expired',

@@ -79,7 +79,7 @@ export const HOOKS = [
       ],
     ],
     async run(session, given) {
-      const run = await askToRun(session, given, {});
+      const run = await requestRun(session, given, {});
       await show(session, run, runFields);
       return run.status === 'error' ? EXIT.differs : EXIT.ok;
     },
@@ -99,17 +99,17 @@ export const HOOKS = [
       ],
     ],
     async run(session, given) {
-      await show(session, await askToRun(session, given, { dry_run: true }), trialFields);
+      await show(session, await requestRun(session, given, { dry_run: true }), dryRunFields);
     },
   }),
 ];
 
-type Asked = {
+type HookArguments = {
   args: { event: string };
   options: { set: readonly string[]; master: string | undefined; minion: string | undefined };
 };
 
-async function askToRun(session: Session, asked: Asked, more: { dry_run?: true }): Promise<Run> {
+async function requestRun(session: Session, asked: HookArguments, more: { dry_run?: true }): Promise<Run> {
   const given = givenParameters(asked);
   const folder = await hookFolder(session.api(), asked.args.event);
   for (const { name, faults } of folder.hooks) {
@@ -130,8 +130,8 @@ function resultsText({ results, not_run = [], fault }: Item<'GET /hooks/runs'>):
   const all = results.map(({ hook, status, reason, message = '', slow, duration_ms }) => {
     const late = slow ? `, slow: ${duration_ms} ms` : '';
     if (status === 'ok') return `${hook}${late}`;
-    const said = message.slice(message.lastIndexOf('\n') + 1);
-    const why = [status, textOf(reason), ...(said === '' ? [] : [said])].join(': ');
+    const lastLine = message.slice(message.lastIndexOf('\n') + 1);
+    const why = [status, textOf(reason), ...(lastLine === '' ? [] : [lastLine])].join(': ');
     return `${hook}${late} (${why})`;
   });
   const skipped = not_run.map((hook) => `${hook} (not run)`);
@@ -157,9 +157,9 @@ function runFields({ run, status, results, not_run, fault }: Run): Field[] {
   return [
     ['run', textOf(run)],
     ['status', textOf(status)],
-    ...results.map(({ hook, status: became, reason, duration_ms, message }): Field => {
-      const said = message === '' ? '' : `: ${message}`;
-      return [`hook ${hook}`, `${became}, ${textOf(reason)}, ${duration_ms} ms${said}`];
+    ...results.map(({ hook, status: hookStatus, reason, duration_ms, message }): Field => {
+      const detail = message === '' ? '' : `: ${message}`;
+      return [`hook ${hook}`, `${hookStatus}, ${textOf(reason)}, ${duration_ms} ms${detail}`];
     }),
     ['not run', textOf(not_run)],
     ...faultFields(fault),
@@ -170,7 +170,7 @@ function faultFields(fault: string | undefined): Field[] {
   return fault === undefined ? [] : [['fault', fault]];
 }
 
-function trialFields({ folder, not_run, environment }: Run): Field[] {
+function dryRunFields({ folder, not_run, environment }: Run): Field[] {
   return [['folder', textOf(folder)], ['would run', textOf(not_run)], ...allFields(environment)];
 }
 
@@ -178,7 +178,7 @@ function trialFields({ folder, not_run, environment }: Run): Field[] {
  * Parses the variables passed with `--set`.
  * @throws ColonnadeError `misconfigured`
  */
-function givenParameters({ options: { set, master, minion } }: Asked): Record<string, string> {
+function givenParameters({ options: { set, master, minion } }: HookArguments): Record<string, string> {
   if ((master === undefined) !== (minion === undefined))
     throw usageError('--minion and --master must be used together');
   return Object.fromEntries(set.map(parseSetting));
@@ -188,7 +188,7 @@ function givenParameters({ options: { set, master, minion } }: Asked): Record<st
  * Fills in the event's variables that can be derived from the minion and the current time.
  * @throws ColonnadeError `not_found`
  */
-async function knownParameters(api: Api, { parameters }: Folder, asked: Asked) {
+async function knownParameters(api: Api, { parameters }: Folder, asked: HookArguments) {
   const { master, minion } = asked.options;
   const names = new Set(namesIn(parameters));
   const now = new Date().toISOString();

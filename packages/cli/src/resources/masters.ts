@@ -1,4 +1,4 @@
-import { apiCommand, changeAsRead, IF_MATCH_OPTION } from '../api-command.ts';
+import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { checkFolder, ENROL_OPTIONS, enrolBody, saveCredentials } from '../host/token-files.ts';
 import { allFields, show } from '../terminal/answers.ts';
@@ -129,7 +129,7 @@ export const MASTERS = [
     },
     examples: [['master set salt-east --env prod --env stage', 'two environments']],
     run: (session, { args: { id }, options: { env, yes, ...more } }) =>
-      changeAsRead(
+      readModifyWrite(
         session,
         'PUT /masters/:id',
         { params: { id }, etag: more['if-match'] },

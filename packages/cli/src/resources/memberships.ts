@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Item } from '@colonnade/api-client';
 import { ColonnadeError, plural, quantity } from '@colonnade/contracts';
-import { fitsGlob } from '@colonnade/estate-files';
-import { changeAsRead } from '../api-command.ts';
+import { matchesGlob } from '@colonnade/estate-files';
+import { readModifyWrite } from '../api-command.ts';
 import { type Arguments, defineCommand, type Options } from '../command.ts';
 import { NotFoundWithHint, usageError } from '../errors.ts';
 import type { Session } from '../session.ts';
@@ -70,7 +70,7 @@ function change(session: Session, given: Given, action: Action): Promise<void> {
   if (more.length > 0 || id === '-' || isGlob(args.master + id) || options['dry-run'])
     return changeMany(session, given, action);
   const params = { master: args.master, id };
-  return changeAsRead(
+  return readModifyWrite(
     session,
     'PUT /masters/:master/minions/:id',
     { params },
@@ -129,12 +129,12 @@ async function selectMinions(
   if (patterns.length === 0) throw usageError('standard input lists no minions');
   const all = await session.api().readAll('GET /minions', { master: isGlob(master) ? undefined : master });
   const byId = Map.groupBy(
-    all.filter((one) => fitsGlob(master, one.master)),
+    all.filter((one) => matchesGlob(master, one.master)),
     (one) => one.id,
   );
   const known = [...byId.keys()];
   const chosen = patterns.flatMap((pattern) => {
-    const found = byId.has(pattern) ? [pattern] : known.filter((id) => fitsGlob(pattern, id));
+    const found = byId.has(pattern) ? [pattern] : known.filter((id) => matchesGlob(pattern, id));
     if (found.length > 0) return found;
     const near = closest(pattern, known);
     const why = `no minion of ${master} matches ${pattern}, so nothing was changed`;

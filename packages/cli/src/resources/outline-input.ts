@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { objectOf, type Value, ValueError, type ValueObject, valueFromSaltYaml } from '@colonnade/value';
 import {
   contentOf,
-  type Found,
+  type FoundMarker,
   mapMarkers,
   markerOf,
   markersIn,
@@ -124,7 +124,7 @@ export async function askForSecrets(outline: Value, stored: Value): Promise<Valu
   return mapMarkers(outline, ({ path, marker }) => typed.get(writePath(path)) ?? marker);
 }
 
-async function askForSecret(found: Found): Promise<string> {
+async function askForSecret(found: FoundMarker): Promise<string> {
   const path = showPath(found.path);
   if (!canAsk()) {
     const how = isInList(found)
@@ -139,6 +139,6 @@ async function askForSecret(found: Found): Promise<string> {
   throw new ColonnadeError('value_invalid', `the secret for ${path} is empty, so nothing was stored`);
 }
 
-function isInList({ path }: Found): boolean {
+function isInList({ path }: FoundMarker): boolean {
   return path.some((step) => typeof step === 'number');
 }

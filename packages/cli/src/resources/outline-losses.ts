@@ -1,7 +1,7 @@
 import { canonicalText, type Value } from '@colonnade/value';
 import {
   contentOf,
-  type Found,
+  type FoundMarker,
   markersIn,
   recipeOf,
   sealedIn,
@@ -13,12 +13,12 @@ import {
 const MOST_NAMED = 10;
 
 /** Formats marker paths for a message, abbreviating a long list. */
-export function pathsText(found: readonly Pick<Found, 'path'>[]): string {
+export function pathsText(found: readonly Pick<FoundMarker, 'path'>[]): string {
   const named = found.slice(0, MOST_NAMED).map(({ path }) => showPath(path));
   return `${named.join(', ')}${found.length > MOST_NAMED ? ` and ${found.length - MOST_NAMED} more` : ''}`;
 }
 
-function tagged(outline: Value, tag: Found['tag']): Found[] {
+function tagged(outline: Value, tag: FoundMarker['tag']): FoundMarker[] {
   return markersIn(outline).filter((found) => found.tag === tag);
 }
 
@@ -40,8 +40,8 @@ export function lossesOf(before: Value, after: Value): string[] {
 /**
  * Finds the recipes that `other` lacks. A generated value survives as long as its path, `type` and `per` are unchanged.
  */
-export function recipesOnlyIn(outline: Value, other: Value): Found[] {
-  const keyOf = ({ path, marker }: Found) => {
+export function recipesOnlyIn(outline: Value, other: Value): FoundMarker[] {
+  const keyOf = ({ path, marker }: FoundMarker) => {
     const { type = null, per = null } = recipeOf(marker);
     return canonicalText([writePath(path), type, per]);
   };
@@ -61,7 +61,7 @@ export function sealsPlainValue(before: Value, after: Value): boolean {
 }
 
 /** Finds the secret fields and generated values of an earlier outline that have since been replaced or removed. */
-export function revivedBy(earlier: Value, present: Value): Found[] {
+export function revivedBy(earlier: Value, present: Value): FoundMarker[] {
   const ids = new Set(sealedIn(present).map(({ id }) => id));
   const recipes = new Set(recipesOnlyIn(earlier, present).map(({ marker }) => marker));
   return markersIn(earlier).filter(

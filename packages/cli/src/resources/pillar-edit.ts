@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { ProposalWaits } from '@colonnade/api-client';
+import { ProposalCreated } from '@colonnade/api-client';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import {
   asOutlineYaml,
@@ -27,7 +27,7 @@ import { refusal } from '../errors.ts';
 import type { Session } from '../session.ts';
 import { isWholeSecret } from '../terminal/answers.ts';
 import { escapeText } from '../terminal/escape.ts';
-import { pointOutOutline } from '../terminal/input.ts';
+import { warnOfOutlineRespellings } from '../terminal/input.ts';
 import { ask, canAsk, YES_OPTION } from '../terminal/prompt.ts';
 import { pathsText } from './outline-losses.ts';
 import { outlineIn, readPillar, writeOutline } from './outline-write.ts';
@@ -60,10 +60,10 @@ export const pillarEdit = defineCommand({
         'value_invalid',
         'the file is empty, so nothing was stored; for no value, write null',
       );
-    pointOutOutline(session.out, pillar.name, edited);
+    warnOfOutlineRespellings(session.out, pillar.name, edited);
     if (valuesIdentical(before, edited.value)) return session.out.note('nothing was changed');
     await writeOutline(session, pillar, edited.value, given.options).catch(async (thrown) => {
-      if (thrown instanceof ProposalWaits) throw thrown;
+      if (thrown instanceof ProposalCreated) throw thrown;
       const file = draft.keep();
       session.out.note(`your edits are saved in ${file}`);
       if (thrown instanceof ColonnadeError && thrown.code === 'precondition_failed') {

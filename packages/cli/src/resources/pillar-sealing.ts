@@ -90,8 +90,8 @@ export const PILLAR_SEALING = [
         return await show(session, answer, pillarFields);
       }
       const outline = await (field === undefined && isWholeSecret(pillar)
-        ? openWhole(session, pillar, except, yes)
-        : openFields(session, pillar, readPath(field ?? ''), except, yes));
+        ? decryptWhole(session, pillar, except, yes)
+        : decryptFields(session, pillar, readPath(field ?? ''), except, yes));
       await writeOutline(session, pillar, outline, { yes: true });
     },
   }),
@@ -115,7 +115,7 @@ function sealField(outline: Value, keys: Keys): Value {
 }
 
 /** Reveals a whole secret and returns an outline in which only the excepted fields stay secret. */
-async function openWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
+async function decryptWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
   const kept = pathsText(except.map((path) => ({ path })));
   await confirm(`show all of the secret ${pillar.name} but ${kept} ${READERS}`, yes);
   const { value } = await session.api().call('POST /pillars/:pid/reveal', { params: { pid: pillar.pid } });
@@ -127,7 +127,7 @@ async function openWhole(session: Session, pillar: Pillar, except: Keys[], yes: 
 }
 
 /** Returns the outline with the secret fields at and below a path decrypted. No other fields are revealed. */
-async function openFields(
+async function decryptFields(
   session: Session,
   pillar: Pillar,
   keys: Keys,

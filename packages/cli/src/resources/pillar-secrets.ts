@@ -32,7 +32,7 @@ import { confirm } from '../terminal/prompt.ts';
 import { asSecretFields, FIELD_OPTION, readPath } from './outline-input.ts';
 import { outlineIn, readPillar, requestFor, requireField, writeOutline } from './outline-write.ts';
 import { adviseOnOwnValue } from './own-values.ts';
-import { inOldType, pointOutTextField, refuseJsonAsText, typeWarning } from './secret-type.ts';
+import { coerceToOldType, refuseJsonAsText, typeWarning, warnOfStringField } from './secret-type.ts';
 import { PILLAR_ARGUMENT, resolvePid, TARGET_OPTIONS } from './target.ts';
 
 type ReplaceOptions = ValueOptions & { yes: boolean };
@@ -127,7 +127,7 @@ async function replaceWhole(session: Session, pillar: Pillar, options: ReplaceOp
     ? undefined
     : await api.tryCall('GET /pillars/:pid/type', { params: request.params });
   const old = found?.type ?? undefined;
-  const value = inOldType(session.out, typed, old, options);
+  const value = coerceToOldType(session.out, typed, old, options);
   refuseJsonAsText(value, old, options);
   const text = isSealed ? undefined : typeWarning(value, old, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
@@ -149,7 +149,7 @@ async function replaceField(
   const read = await readValue(session.out, options, { isSecret: true });
   const asked = { params: { pid: pillar.pid }, query: { field: writePath(keys) || undefined } };
   const type = (await session.api().tryCall('GET /pillars/:pid/type', asked))?.type ?? undefined;
-  const value = inOldType(session.out, read, type, options);
+  const value = coerceToOldType(session.out, read, type, options);
   const secret = sealScalars(value);
   if (tagOf(secret) !== '!secret')
     throw new ColonnadeError(
@@ -159,7 +159,7 @@ async function replaceField(
   const text = type && typeWarning(value, type, options);
   if (text !== undefined) await confirmLoss(session.out, { text, isLoss: true }, options.yes);
   await writeOutline(session, pillar, setField(before, keys, secret), options);
-  if (type === undefined) pointOutTextField(session.out, read, options);
+  if (type === undefined) warnOfStringField(session.out, read, options);
 }
 
 function whyNotReplaced({ name }: Pillar, keys: readonly string[], field: Value): string {

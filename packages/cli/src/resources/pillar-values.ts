@@ -2,7 +2,7 @@ import { ColonnadeError, hasEncMarker } from '@colonnade/contracts';
 import { describeValue, orderedText, type Value } from '@colonnade/value';
 import {
   findField,
-  madeBy,
+  generatedValueOf,
   mapMarkers,
   markersIn,
   plainOf,
@@ -16,7 +16,7 @@ import { defineCommand } from '../command.ts';
 import { usageError } from '../errors.ts';
 import { isWholeSecret, type Pillar, pillarFields, show } from '../terminal/answers.ts';
 import { escapeLine } from '../terminal/escape.ts';
-import { PLAIN_VALUE_OPTION, pointOutName, VALUE_DETAILS, VALUE_OPTIONS } from '../terminal/input.ts';
+import { PLAIN_VALUE_OPTION, VALUE_DETAILS, VALUE_OPTIONS, warnOfName } from '../terminal/input.ts';
 import { outlineText } from '../terminal/outline-text.ts';
 import { YES_OPTION } from '../terminal/prompt.ts';
 import { warnOfSurprises } from './merge-surprises.ts';
@@ -38,7 +38,7 @@ import {
   requireField,
   writeOutline,
 } from './outline-write.ts';
-import { pointOutTextField } from './secret-type.ts';
+import { warnOfStringField } from './secret-type.ts';
 import { PILLAR, PILLAR_ARGUMENT, requireTarget, TARGET_OPTIONS } from './target.ts';
 
 const TAG_DETAILS =
@@ -75,7 +75,7 @@ export const PILLAR_VALUES = [
     calls: 'POST /pillars',
     async body({ args: { name }, options }, out) {
       const target = requireTarget(options);
-      pointOutName(out, name);
+      warnOfName(out, name);
       const content = await readContent(out, options, !options.secret);
       return { ...target, name, ...(await newContent(out, content, options)) };
     },
@@ -155,7 +155,7 @@ export const PILLAR_VALUES = [
         const value = secret ? asSecretFields(session.out, content) : content;
         refusePlainOverSecret(before, keys, value);
         await write(asUsage('--field', () => setField(before, keys, value)));
-        if (secret) pointOutTextField(session.out, content, options);
+        if (secret) warnOfStringField(session.out, content, options);
         return;
       }
       if (hidden !== undefined && contentOptionsIn(options).length === 0)
@@ -188,7 +188,7 @@ export const PILLAR_VALUES = [
 function fieldText(pillar: Pillar, field: string, isJson: boolean): string {
   const delivered = mapMarkers(
     outlineIn(pillar),
-    ({ tag, marker }) => (tag === '!generate' && madeBy(marker)) || marker,
+    ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
   );
   const { value } = requireField(delivered, readPath(field));
   const plain = plainOf(value);

@@ -14,7 +14,7 @@ import {
   showTable,
   TARGET_COLUMN,
 } from '../terminal/answers.ts';
-import { pointOutName } from '../terminal/input.ts';
+import { warnOfName } from '../terminal/input.ts';
 import { listIfGiven, TIME_OPTIONS, timeOf } from '../terminal/option-values.ts';
 import {
   DESTINATION_NAMES,
@@ -133,7 +133,7 @@ export const PILLARS = [
     examples: [['pillar rename motd banner --base', 'by name and target']],
     calls: 'POST /pillars/:pid/rename',
     body({ args: { name } }, out) {
-      pointOutName(out, name);
+      warnOfName(out, name);
       return { name };
     },
     fields: pillarFields,

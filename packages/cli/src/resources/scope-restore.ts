@@ -52,7 +52,7 @@ export const scopeRestore = defineCommand({
   },
 });
 
-function askPart({ api }: Session, body: Restore, headers?: Record<string, string>): Promise<Part> {
+function requestPart({ api }: Session, body: Restore, headers?: Record<string, string>): Promise<Part> {
   return api().call('POST /scopes/restore', { body, headers });
 }
 
@@ -60,10 +60,10 @@ function askPart({ api }: Session, body: Restore, headers?: Record<string, strin
 async function readPreview(session: Session, body: Restore): Promise<Part> {
   using progress = createProgress();
   const ask = { ...body, dry_run: true };
-  let all = await askPart(session, ask);
+  let all = await requestPart(session, ask);
   while (typeof all.next_cursor === 'string') {
     progress.say(`${quantity(countOf(all), 'change')} found`);
-    all = join(all, await askPart(session, { ...ask, at: all.at, cursor: all.next_cursor }));
+    all = join(all, await requestPart(session, { ...ask, at: all.at, cursor: all.next_cursor }));
   }
   return all;
 }
@@ -74,7 +74,8 @@ async function readPreview(session: Session, body: Restore): Promise<Part> {
 async function restoreParts(session: Session, body: Restore, preview: Part): Promise<Part> {
   using progress = createProgress();
   const total = countOf(preview);
-  const one = (etag: string, cursor?: string) => askPart(session, { ...body, cursor }, { 'if-match': etag });
+  const one = (etag: string, cursor?: string) =>
+    requestPart(session, { ...body, cursor }, { 'if-match': etag });
   let all = await one(preview.etag);
   try {
     while (typeof all.next_cursor === 'string') {

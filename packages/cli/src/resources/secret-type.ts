@@ -8,7 +8,7 @@ import {
   ValueError,
   type ValueType,
 } from '@colonnade/value';
-import { formatNamedBy, pointOut, type ValueOptions } from '../terminal/input.ts';
+import { formatNamedBy, type ValueOptions, warnOfRespellings } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 
 const BEGINS_AS_JSON = /^\s*[[{]/u;
@@ -17,7 +17,7 @@ const BEGINS_AS_JSON = /^\s*[[{]/u;
  * Parses input of unspecified format as JSON if the result has the same type as the secret it replaces. A bare number
  * that parsing would respell, such as `1.10`, stays a string.
  */
-export function inOldType(
+export function coerceToOldType(
   out: Output,
   value: Value,
   old: ValueType | undefined,
@@ -27,7 +27,7 @@ export function inOldType(
   const read = tryJson(value);
   if (read === undefined || typeOfValue(read.value) !== old) return value;
   if (old === 'number' && read.respellings.length > 0) return value;
-  pointOut(out, 'the new value', read, true);
+  warnOfRespellings(out, 'the new value', read, true);
   return read.value;
 }
 
@@ -38,7 +38,7 @@ function unparsedText(value: Value, options: ValueOptions): string | undefined {
 }
 
 /** Warns when a secret field is stored as a string but looks like another type. Used when no previous type is known. */
-export function pointOutTextField(out: Output, value: Value, options: ValueOptions): void {
+export function warnOfStringField(out: Output, value: Value, options: ValueOptions): void {
   const read = tryJson(unparsedText(value, options) ?? '');
   const type = read && typeOfValue(read.value);
   if (type === 'number' || type === 'boolean')

@@ -100,7 +100,7 @@ export async function resolvePid(
 ): Promise<string> {
   const target = readTarget(options);
   if (target === undefined) {
-    if (!PID.test(pillar)) await refuseName(api, pillar);
+    if (!PID.test(pillar)) await rejectBareName(api, pillar);
     return pillar;
   }
   const found =
@@ -143,13 +143,17 @@ const MOST_NAMED = 10;
  * Rejects a name without a target, because it may be ambiguous.
  * @throws ColonnadeError `not_found`, listing the options that select each match
  */
-async function refuseName(api: Api, name: string): Promise<void> {
+async function rejectBareName(api: Api, name: string): Promise<void> {
   const body = { name, limit: BigInt(MOST_NAMED) };
   const page = await api.tryCall('POST /pillars/search', { body });
-  const found = page?.items.map(wayTo) ?? [];
+  const found = page?.items.map(targetOptionsText) ?? [];
   if (found.length === 0)
     found.push(
-      ...new Set((await findDeleted(api, name)).slice(0, MOST_NAMED).map((one) => `${wayTo(one)} (deleted)`)),
+      ...new Set(
+        (await findDeleted(api, name))
+          .slice(0, MOST_NAMED)
+          .map((one) => `${targetOptionsText(one)} (deleted)`),
+      ),
     );
   if (found.length === 0) return;
   const more = typeof page?.next_cursor === 'string' ? ['…'] : [];
@@ -159,7 +163,7 @@ async function refuseName(api: Api, name: string): Promise<void> {
 }
 
 /** Returns the options that, together with its name, identify a pillar. */
-function wayTo(pillar: Place & { pid: string }): string {
+function targetOptionsText(pillar: Place & { pid: string }): string {
   const target = targetOf(pillar);
   if (target === undefined) return `${pillar.pid} instead of the name`;
   if (target.tgt_type === 'minion') return `--minion ${target.minion_id} --master ${target.master}`;

@@ -1,4 +1,4 @@
-import { apiCommand, changeAsRead, IF_MATCH_OPTION } from '../api-command.ts';
+import { apiCommand, IF_MATCH_OPTION, readModifyWrite } from '../api-command.ts';
 import { defineCommand } from '../command.ts';
 import { allFields, PILLAR_COLUMNS, show, showTable } from '../terminal/answers.ts';
 import { describeSecrets, NAMED_VALUES_OPTIONS, readDocument, readNamedValues } from '../terminal/input.ts';
@@ -97,7 +97,7 @@ export const TEMPLATES = [
     examples: [['template set deploy --schema deploy.json', 'replace the schema']],
     run(session, { args: { id }, options }) {
       const record = { params: { tpl_id: id }, etag: options['if-match'] };
-      return changeAsRead(session, 'PUT /tasks/templates/:tpl_id', record, async (before) => ({
+      return readModifyWrite(session, 'PUT /tasks/templates/:tpl_id', record, async (before) => ({
         name: options.name ?? before.name,
         schema: options.schema === undefined ? before.schema : await readDocument(options.schema),
       }));

@@ -11,7 +11,6 @@ import {
   describeOmission,
   describeRespelling,
   describeValue,
-  doubtName,
   isMapping,
   type Respelling,
   readTyped,
@@ -19,6 +18,7 @@ import {
   tagsIn,
   type Value,
   ValueError,
+  warnAboutName,
 } from '@colonnade/value';
 import { isInSecret, markerOf, markersIn, outlineOf, plainOf } from '@colonnade/value/outline';
 import type { OptionSpec } from '../command.ts';
@@ -93,8 +93,8 @@ export async function readValue(
   const isText = format === 'text' || (format === undefined && !/^\s*"/u.test(String(input)));
   if (isText && typeof value === 'string' && !isSecret && options.as === undefined)
     checkTagsInText(out, where, value);
-  if (isSecret) pointOut(out, where, typed, true);
-  else pointOutOutline(out, where, typed);
+  if (isSecret) warnOfRespellings(out, where, typed, true);
+  else warnOfOutlineRespellings(out, where, typed);
   const isCut = format === 'text' && !isEmpty && Buffer.byteLength(value as string) < input.length;
   if (isCut && where === options['value-file'])
     out.note(`${where} has only one line, so its trailing newline is removed`);
@@ -162,7 +162,7 @@ function tooLarge(where: string): ColonnadeError {
 }
 
 /** Warns about each scalar that will not be stored as written, and about anything that YAML dropped from a secret. */
-export function pointOut(
+export function warnOfRespellings(
   out: Notes,
   where: string,
   { respellings, omissions = [] }: Pick<Typed, 'respellings' | 'omissions'>,
@@ -179,15 +179,15 @@ export function pointOut(
     out.note(`warning: ${where}: ${found.length - MOST_POINTED_OUT} more like this`);
 }
 
-/** Like `pointOut`, but for an outline, in which only the `!secret` fields are secret. */
-export function pointOutOutline(
+/** Like `warnOfRespellings`, but for an outline, in which only the `!secret` fields are secret. */
+export function warnOfOutlineRespellings(
   out: Notes,
   where: string,
   { value, respellings, omissions = [] }: Typed,
 ): void {
   const isSecret = ({ path }: Pick<Respelling, 'path'>) => isInSecret(value, path);
-  pointOut(out, where, { respellings: respellings.filter((one) => !isSecret(one)) }, false);
-  pointOut(
+  warnOfRespellings(out, where, { respellings: respellings.filter((one) => !isSecret(one)) }, false);
+  warnOfRespellings(
     out,
     where,
     { respellings: respellings.filter(isSecret), omissions: omissions.filter(isSecret) },
@@ -201,8 +201,8 @@ export function pointOutOutline(
 }
 
 /** Warns about a name that could be mistaken for another. */
-export function pointOutName(out: Notes, name: string): void {
-  const doubt = doubtName(name);
+export function warnOfName(out: Notes, name: string): void {
+  const doubt = warnAboutName(name);
   if (doubt !== undefined) out.note(`warning: ${doubt}`);
 }
 
@@ -228,8 +228,8 @@ export async function readNamedValues(
     const { value: found, ...findings } = parseDocument(file, text);
     if (!isMapping(found))
       throw new ColonnadeError('value_invalid', `${file} must hold a mapping of names to values`);
-    pointOut(out, nameOf(file), findings, is_secret);
-    for (const name of Object.keys(found)) pointOutName(out, name);
+    warnOfRespellings(out, nameOf(file), findings, is_secret);
+    for (const name of Object.keys(found)) warnOfName(out, name);
     return Object.entries(found).map(([name, value]) => ({ name, value, is_secret }));
   };
   const plain = values === undefined ? [] : rows(values, await readInput(values), false);
@@ -253,7 +253,7 @@ export function describeSecrets(out: Notes, saved: readonly NamedValue[]): void 
  */
 export async function readDocument(file: string, out?: Notes): Promise<Value> {
   const { value, ...findings } = parseDocument(file, await readInput(file));
-  if (out !== undefined) pointOut(out, nameOf(file), findings, false);
+  if (out !== undefined) warnOfRespellings(out, nameOf(file), findings, false);
   return value;
 }
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFile, stat, writeFile } from 'node:fs/promises';
 import path from 'node:path';
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
-const file = (m: Memory) => path.join(m.dir, 'estate.yaml');
+const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
+const file = (m: StepContext) => path.join(m.dir, 'estate.yaml');
 
 /** Steps that export the estate to a file, import it, and find its contents again. */
 export const BULK_STEPS: readonly Step[] = [

@@ -1,9 +1,9 @@
 import path from 'node:path';
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
-const service = (m: Memory) => [m.own('billing')];
-const keyDir = (m: Memory) => path.join(m.dir, m.own('billing'));
-const asService = (m: Memory) => ['--key-file', path.join(keyDir(m), 'key')];
+const service = (m: StepContext) => [m.own('billing')];
+const keyDir = (m: StepContext) => path.join(m.dir, m.own('billing'));
+const asService = (m: StepContext) => ['--key-file', path.join(keyDir(m), 'key')];
 
 /** These steps run in order, on a stack with an exchange and one pillar. */
 export const EVENT_STEPS: readonly Step[] = [

@@ -1,7 +1,7 @@
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 const SECRET = 'correct horse battery staple';
 const NEXT = 'another horse';
 

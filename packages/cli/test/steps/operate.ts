@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 /** Gives each mode its own profiles, and clears the variables that would override them. */
-const OWN_HOME = ({ dir }: Memory) => ({
+const OWN_HOME = ({ dir }: StepContext) => ({
   XDG_CONFIG_HOME: path.join(dir, 'config'),
   COLONNADE_URL: '',
   COLONNADE_TOKEN_FILE: '',
@@ -132,7 +132,7 @@ export const OPERATE_STEPS: readonly Step[] = [
   },
 ];
 
-function mongoUser({ kept }: Memory): string[] {
+function mongoUser({ kept }: StepContext): string[] {
   return kept.mongoUser === undefined
     ? []
     : ['--user', kept.mongoUser, '--password-file', kept.mongoPassword ?? ''];

@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 const SECRET = 'correct horse battery staple';
 const TWICE = [
   { expect: 'Secret: ', send: `${SECRET}\r` },
@@ -13,7 +13,7 @@ const TWICE = [
 ];
 
 /** Builds the changes to preview, with one list item per line. */
-function changesFile(m: Memory): string {
+function changesFile(m: StepContext): string {
   const target = '{op: set, tgt_type: collection, collection_id: shop, name';
   const file = path.join(m.dir, 'changes.yaml');
   const pin = `- ${target}: ${m.own('pin')}, is_secret: true, value: ${SECRET}}`;

@@ -1,7 +1,7 @@
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
-const repository = ({ dir }: Memory) => ['--repository', dir];
-const technique = ({ own }: Memory) => `${own('motd')}/1.0`;
+const repository = ({ dir }: StepContext) => ['--repository', dir];
+const technique = ({ own }: StepContext) => `${own('motd')}/1.0`;
 
 /**
  * Steps for techniques, directives and rules. They need `motd/`, `returns.json`, and the minions `web-1` and `db-1` on

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { readFile, stat } from 'node:fs/promises';
 import path from 'node:path';
-import type { Memory, Step } from '../support.ts';
+import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
-const yesIn = ({ mode }: Memory) => (mode === 'pipe' ? ['--yes'] : []);
+const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
 /** Locates a file that all modes share. `prepareTaskFiles` creates them. */
-const at = (m: Memory, name: string) => path.join(m.dir, '..', name);
+const at = (m: StepContext, name: string) => path.join(m.dir, '..', name);
 
 export const TASK_FILES: Readonly<Record<string, string>> = {
   'schema.json': '{"type":"object","properties":{"version":{"type":"string"},"key":{"type":"string"}}}',

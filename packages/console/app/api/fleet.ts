@@ -26,7 +26,7 @@ export function changeCollection(
   reason = '',
 ): Promise<Collection> {
   const subject = subjectOf(seen);
-  return write('PATCH /collections/:id', { ...exactly(seen), body }, subject, reason).catch(
+  return write('PATCH /collections/:id', { ...conditionalRequest(seen), body }, subject, reason).catch(
     ifChanged(subject),
   );
 }
@@ -34,7 +34,7 @@ export function changeCollection(
 /** @throws the errors of `write`; 412 if there is a newer version */
 export async function deleteCollection(seen: Collection, reason = ''): Promise<void> {
   const subject = subjectOf(seen);
-  await write('DELETE /collections/:id', exactly(seen), subject, reason).catch(ifChanged(subject));
+  await write('DELETE /collections/:id', conditionalRequest(seen), subject, reason).catch(ifChanged(subject));
 }
 
 /**
@@ -49,8 +49,8 @@ export function saveRule(
   const subject = subjectOf(seen);
   const saving =
     rule === undefined
-      ? write('DELETE /collections/:id/rule', exactly(seen), subject, reason)
-      : write('PUT /collections/:id/rule', { ...exactly(seen), body: rule }, subject, reason);
+      ? write('DELETE /collections/:id/rule', conditionalRequest(seen), subject, reason)
+      : write('PUT /collections/:id/rule', { ...conditionalRequest(seen), body: rule }, subject, reason);
   return saving.catch(ifChanged(subject));
 }
 
@@ -87,7 +87,7 @@ function subjectOf({ id }: { id: string }): Subject {
   return { pillarenv: collectionEnv(id), what: `the collection ${showName(id)}` };
 }
 
-function exactly({ id, etag }: Collection) {
+function conditionalRequest({ id, etag }: Collection) {
   return { params: { id }, headers: { 'if-match': etag } };
 }
 

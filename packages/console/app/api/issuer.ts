@@ -2,8 +2,8 @@
 import { call } from './client.ts';
 
 /** The state that the tab keeps in sessionStorage during the redirect. */
-type Begun = { state: string; verifier: string; screen: string };
-const BEGUN = 'colonnade-sign-in';
+type PendingSignIn = { state: string; verifier: string; screen: string };
+const PENDING_SIGN_IN_KEY = 'colonnade-sign-in';
 
 const base64url = (bytes: Uint8Array) =>
   btoa(String.fromCharCode(...bytes))
@@ -18,7 +18,7 @@ const randomText = () => base64url(crypto.getRandomValues(new Uint8Array(32)));
  */
 export async function goToIssuer(): Promise<void> {
   if (!isSecureContext) throw new Error('open the console over https');
-  const begun: Begun = { state: randomText(), verifier: randomText(), screen: location.hash };
+  const begun: PendingSignIn = { state: randomText(), verifier: randomText(), screen: location.hash };
   const digest = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(begun.verifier));
   const query = {
     redirect_uri: location.origin + location.pathname,
@@ -26,7 +26,7 @@ export async function goToIssuer(): Promise<void> {
     code_challenge: base64url(new Uint8Array(digest)),
   };
   const { authorization_url } = await call('GET /sign-in', { query });
-  sessionStorage.setItem(BEGUN, JSON.stringify(begun));
+  sessionStorage.setItem(PENDING_SIGN_IN_KEY, JSON.stringify(begun));
   location.assign(String(authorization_url));
 }
 
@@ -38,8 +38,8 @@ export async function goToIssuer(): Promise<void> {
 export async function returnFromIssuer(): Promise<string | undefined> {
   const { href, pathname, searchParams } = new URL(location.href);
   if (!searchParams.has('state')) return undefined;
-  const begun: Begun | null = JSON.parse(sessionStorage.getItem(BEGUN) ?? 'null');
-  sessionStorage.removeItem(BEGUN);
+  const begun: PendingSignIn | null = JSON.parse(sessionStorage.getItem(PENDING_SIGN_IN_KEY) ?? 'null');
+  sessionStorage.removeItem(PENDING_SIGN_IN_KEY);
   history.replaceState(null, '', pathname + (begun?.screen ?? ''));
   dispatchEvent(new HashChangeEvent('hashchange'));
   // Without this check, a crafted link could sign the user in to an attacker's account.

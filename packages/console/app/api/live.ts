@@ -7,7 +7,7 @@ const SILENCE_MS = 45_000;
 const EVERYTHING = '*';
 
 /** The time at which the stream was disconnected, in epoch milliseconds. */
-export const cutSince = signal<number | undefined>(undefined);
+export const disconnectedSince = signal<number | undefined>(undefined);
 /** The clock of the last change that the stream reported. */
 export const latestClock = signal(0);
 export const isVisible = signal(!document.hidden);
@@ -39,7 +39,7 @@ async function keepReading(stopped: AbortSignal): Promise<void> {
       () => false,
       () => true,
     );
-    if (hasFailed && !stopped.aborted) cutSince.value ??= Date.now();
+    if (hasFailed && !stopped.aborted) disconnectedSince.value ??= Date.now();
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }
@@ -69,7 +69,7 @@ function take(event: string): void {
   const [, id, name, data = ''] = /^id: (\S+)\nevent: (\w+)\ndata: (.*)$/su.exec(event) ?? [];
   if (id === undefined) return;
   lastEventId = id;
-  cutSince.value = undefined;
+  disconnectedSince.value = undefined;
   if (name === 'ready') return;
   const { clock, changed = [EVERYTHING] }: { clock: number; changed?: string[] } = JSON.parse(data);
   if (name === 'reset') changedAt.clear();

@@ -18,7 +18,7 @@ export function refresh(): void {
 }
 
 /** Whether the same request may succeed later. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   return error instanceof ApiError && (error.status === 0 || error.status === 429 || error.status >= 500);
 }
 
@@ -47,7 +47,7 @@ export function useLoad<T>(
     return () => stop.abort();
   }, [...asked, attempt]);
   const isStale = asked.some((one, index) => one !== state.answers[index]);
-  const pauseMs = isPassing(state.error) ? RETRY_S * 1000 : state.error ? undefined : everyMs;
+  const pauseMs = isTransient(state.error) ? RETRY_S * 1000 : state.error ? undefined : everyMs;
   useEffect(() => {
     if (pauseMs === undefined || isStale || !isVisible.value) return;
     const timer = setTimeout(retry, pauseMs);
@@ -73,7 +73,7 @@ export function usePages<T>(
       (next) => setGrown({ ...next, items: [...page.items, ...next.items], from: first.data }),
       (error) => {
         setGrown({ ...page, error, from: first.data });
-        if (isPassing(error)) setTimeout(first.retry, RETRY_S * 1000);
+        if (isTransient(error)) setTimeout(first.retry, RETRY_S * 1000);
       },
     );
   };

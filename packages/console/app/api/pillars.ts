@@ -7,9 +7,9 @@ import { type Subject, write } from './write.ts';
 
 export type Version = Item<'GET /pillars/:pid/versions'>;
 /** The state of a pillar: the clock of its version, or deleted. */
-export type Standing = number | 'deleted';
+export type PillarState = number | 'deleted';
 
-export function standingOf(version: Version | undefined): Standing {
+export function stateOfVersion(version: Version | undefined): PillarState {
   return version === undefined || version.op === 'delete' ? 'deleted' : version.clock;
 }
 
@@ -73,10 +73,10 @@ export function saveOutline(
  */
 export async function restore(
   pillar: Subject & { pid: string; name: string },
-  seen: Standing,
-  wanted: Standing,
+  seen: PillarState,
+  wanted: PillarState,
   reason = '',
-): Promise<Standing> {
+): Promise<PillarState> {
   const params = { pid: pillar.pid };
   const headers = seen === 'deleted' ? { 'if-none-match': '*' } : await conditionOf(pillar.pid, seen);
   if (wanted === 'deleted') {

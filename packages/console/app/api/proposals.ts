@@ -18,7 +18,9 @@ export async function readWaiting(signal: AbortSignal): Promise<ProposalView[]> 
  * Reads the waiting proposals that the user can act on, each with the available action. No plans are computed.
  * @throws ApiError
  */
-export async function readOwnTurns(signal: AbortSignal): Promise<{ proposal: ProposalView; turn: string }[]> {
+export async function readActionableProposals(
+  signal: AbortSignal,
+): Promise<{ proposal: ProposalView; turn: string }[]> {
   const waiting = await readWaiting(signal);
   const protections =
     waiting.length > 0 && seesEstate()

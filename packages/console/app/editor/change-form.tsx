@@ -15,6 +15,7 @@ import { announce } from '../parts/toast.tsx';
 import { type Combined, keepBoth } from './by-field.ts';
 import { Check } from './choices.tsx';
 import { describeClashes } from './clashes.ts';
+import { describeMove, Reach, useGone } from './concurrent-changes.tsx';
 import {
   DraftForm,
   endDraft,
@@ -26,7 +27,6 @@ import {
 } from './draft-form.tsx';
 import { type Draft, findDraft, keepInMemory } from './drafts.ts';
 import { readEntry, toEntry } from './entry.ts';
-import { describeMove, Reach, useGone } from './meanwhile.tsx';
 import { hasNewSecret, hasSecretFields, remarkOnChange, remarkOnText } from './remarks.ts';
 import { type Change, saveChange } from './save.ts';
 import { useSecretType } from './secret-type.tsx';

@@ -36,7 +36,7 @@ export function Check({ isOn, onChange, children }: CheckProps) {
 }
 
 /** Shows a warning with a checkbox to acknowledge it. The checkbox is cleared when the warning changes. */
-export function useDoubt(doubt: string | undefined, answer: string) {
+export function useAcknowledgedWarning(doubt: string | undefined, answer: string) {
   const [agreed, setAgreed] = useState<string>();
   const notice = doubt && (
     <>

@@ -1,7 +1,7 @@
 // Creates a pillar. For a partial override, it first turns on merging for that name in the scope.
 import type { PillarView } from '@colonnade/contracts';
 import { entriesOf, isMapping, objectOf, showName, type Value } from '@colonnade/value/json';
-import { isPassing } from '../api/load.ts';
+import { isTransient } from '../api/load.ts';
 import { ifTaken, restore, saveValue } from '../api/pillars.ts';
 import { Proposed, write } from '../api/write.ts';
 import { describeScope, targetOf } from '../lib/scopes.ts';
@@ -45,7 +45,7 @@ export async function create({ pillarenv, name, body, merges }: Creation, reason
     if (thrown instanceof Proposed) throw new Proposed(thrown.id, `${saved}.`);
     // If there was no response, the pillar may have been created, in which case it needs the merge.
     const isTakenBack =
-      !isPassing(thrown) &&
+      !isTransient(thrown) &&
       (await unmerge().then(
         () => true,
         () => false,

@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import type { Holder } from '../lib/values.ts';
 import { Confirm } from '../parts/confirm.tsx';
 import { Button } from '../parts/controls.tsx';
-import { Check, useDoubt } from './choices.tsx';
+import { Check, useAcknowledgedWarning } from './choices.tsx';
 import { type Draft, dropDraft, findDraft, mayHoldSecret, putDraft } from './drafts.ts';
 import type { Entry } from './entry.ts';
 import { hasSecretTag } from './secrecy.ts';
@@ -115,7 +115,7 @@ export function useReadableSecret({ text, syntax }: Entry, isPlain: boolean, sto
   const count = (typed: Value | undefined) => (typeof typed === 'string' ? typed.split('!secret').length : 1);
   const isNew =
     isPlain && syntax === 'text' && count(text) > count(stored) && tagsIn(text).includes('!secret');
-  return useDoubt(
+  return useAcknowledgedWarning(
     isNew
       ? 'In Text mode, the secret after !secret stays readable. To encrypt it, choose “YAML”.'
       : undefined,

@@ -9,7 +9,7 @@ import {
 } from '@colonnade/value/json';
 import { call } from '../api/client.ts';
 import { useLoad } from '../api/load.ts';
-import { useDoubt } from './choices.tsx';
+import { useAcknowledgedWarning } from './choices.tsx';
 import { readEntry } from './entry.ts';
 
 /**
@@ -33,7 +33,7 @@ export function useSecretType(
   );
   const isLoading = is_secret && pid !== undefined && loaded.data === undefined;
   const isJudged = is_secret && value !== undefined && !isLoading;
-  const doubt = useDoubt(
+  const doubt = useAcknowledgedWarning(
     isJudged ? doubtOf(value, loaded.data?.type ?? null) : undefined,
     `Save it as ${nameType(typeOfValue(value ?? null))}`,
   );

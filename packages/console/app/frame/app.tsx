@@ -7,7 +7,7 @@ import { EditorHost } from '../editor/host.tsx';
 import { address, go, linkTo } from '../lib/address.ts';
 import { focusOn, useShortcuts } from '../lib/keyboard.ts';
 import { Button } from '../parts/controls.tsx';
-import { Instead, NotCovered } from '../parts/states.tsx';
+import { EmptyState, NotCovered } from '../parts/states.tsx';
 import { Toast } from '../parts/toast.tsx';
 import { Activity } from '../screens/activity/activity.tsx';
 import { Collections } from '../screens/collections/collections.tsx';
@@ -63,10 +63,10 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   const [fault, reset] = useErrorBoundary(reportError);
   if (fault) {
     return (
-      <Instead kind="error" title="The console could not display this screen">
+      <EmptyState kind="error" title="The console could not display this screen">
         <p>{String(fault)}</p>
         <Button onClick={reset}>Try again</Button>
-      </Instead>
+      </EmptyState>
     );
   }
   if (screen === 'health' && !seesEstate()) return <NotCovered what="the health of the installation" />;
@@ -81,9 +81,9 @@ function Screen({ path, health }: { path: string[]; health: Loaded<HealthReport>
   if (screen === 'activity') return <Activity />;
   if (screen === 'health') return <Health report={health} />;
   return (
-    <Instead title="There is no such screen">
+    <EmptyState title="There is no such screen">
       <a href={linkTo(['overview'])}>Go to the overview</a>
-    </Instead>
+    </EmptyState>
   );
 }
 

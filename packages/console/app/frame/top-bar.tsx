@@ -1,5 +1,5 @@
 import { user } from '../api/client.ts';
-import { cutSince } from '../api/live.ts';
+import { disconnectedSince } from '../api/live.ts';
 import { signOut } from '../api/session.ts';
 import { WaitingDrafts } from '../editor/waiting.tsx';
 import { linkTo } from '../lib/address.ts';
@@ -19,7 +19,7 @@ const SHORTCUTS = {
 };
 
 export function TopBar({ screen, problems }: { screen: string; problems: number }) {
-  const since = cutSince.value;
+  const since = disconnectedSince.value;
   return (
     <header class="top">
       <Button class="skip" onClick={() => focusOn('main')}>

@@ -31,14 +31,14 @@ export function isReordering({ before, after }: Difference): boolean {
 export function contrast(shown: Holder, verb: 'was' | 'is now', other: Holder): string {
   if (other.purged) return `${verb} a purged value`;
   if (isWholeSecret(other)) return `${verb} a different secret`;
-  const told = tell(other, shown, (one) => `${one.path} ${verb} ${one.before}`);
+  const told = summarizeChanges(other, shown, (one) => `${one.path} ${verb} ${one.before}`);
   return told ?? `${verb} ${showBriefly(other)}`;
 }
 
 /** Formats a change as `16 → 32`, or as `workers: 16 → 32` if one field differs. */
 export function showChange(before: Holder, after: Holder): string {
   if (isWholeSecret(before) && isWholeSecret(after)) return 'a different secret';
-  const told = tell(before, after, (one) => `${one.path}: ${one.before} → ${one.after}`);
+  const told = summarizeChanges(before, after, (one) => `${one.path}: ${one.before} → ${one.after}`);
   return told ?? `${showBriefly(before)} → ${showBriefly(after)}`;
 }
 
@@ -49,11 +49,11 @@ export function showChange(before: Holder, after: Holder): string {
 export function showVersion(versions: readonly Holder[], index: number): string {
   const version = versions[index] ?? {};
   const neighbour = versions[index + 1] ?? versions[index - 1] ?? {};
-  const told = tell(neighbour, version, (one) => `${one.path}: ${one.after}`);
+  const told = summarizeChanges(neighbour, version, (one) => `${one.path}: ${one.after}`);
   return told ?? showBriefly(version);
 }
 
-function tell(before: Holder, after: Holder, say: (change: Shown) => string): string | undefined {
+function summarizeChanges(before: Holder, after: Holder, say: (change: Shown) => string): string | undefined {
   const written = (changesOf(before, after, CHANGES_IN_LINE + 1) ?? []).map((one) =>
     isReordering(one)
       ? 'reordered'

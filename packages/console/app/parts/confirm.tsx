@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import { isPassing, useAction } from '../api/load.ts';
+import { isTransient, useAction } from '../api/load.ts';
 import { useImpact } from '../api/pillars.ts';
 import { ifProposed } from '../api/write.ts';
 import { formatCount } from '../lib/format.ts';
@@ -76,7 +76,7 @@ export function Confirm({
       {children}
       {asksReason && field}
       <ActionError error={error} />
-      {hasDraft && isPassing(error) && <p>Your text is kept. Save again when the server is back.</p>}
+      {hasDraft && isTransient(error) && <p>Your text is kept. Save again when the server is back.</p>}
       <div class="row">
         <button type="submit" class="main" disabled={!isReady}>
           {action}

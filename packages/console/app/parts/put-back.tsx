@@ -1,7 +1,7 @@
 import { showName } from '@colonnade/value/json';
 import { sealedIn } from '@colonnade/value/outline';
 import { useState } from 'preact/hooks';
-import { restore, standingOf, type Version } from '../api/pillars.ts';
+import { restore, stateOfVersion, type Version } from '../api/pillars.ts';
 import { describeScope } from '../lib/scopes.ts';
 import { type Holder, isWholeSecret } from '../lib/values.ts';
 import { Confirm, useSaveLabel } from './confirm.tsx';
@@ -34,7 +34,7 @@ export function canRestore(seen: Version, wanted: Version): boolean {
 /** Previews and saves the restore of a version. */
 export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (isSaved?: boolean) => void }) {
   const [{ pid, seen, wanted, inherited }] = useState(reversal);
-  const [from, to] = [standingOf(seen), standingOf(wanted)];
+  const [from, to] = [stateOfVersion(seen), stateOfVersion(wanted)];
   const name = showName(seen.name);
   const scope = describeScope(seen.pillarenv).name;
   const action = useSaveLabel(from === 'deleted' ? undefined : pid);

@@ -2,7 +2,7 @@ import { escapeInvisible } from '@colonnade/value/json';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { ApiError, detailsOf, hasStatus, user } from '../api/client.ts';
-import { isPassing, type Loaded, RETRY_S } from '../api/load.ts';
+import { isTransient, type Loaded, RETRY_S } from '../api/load.ts';
 import { listRoles } from '../lib/roles.ts';
 import { Button } from './controls.tsx';
 
@@ -30,7 +30,7 @@ export function Await<T>({
 }
 
 /** An empty state that explains why there is nothing to show. */
-export function Instead({
+export function EmptyState({
   kind = 'empty',
   title,
   children,
@@ -57,10 +57,10 @@ export function Instead({
 /** Shown instead of a screen that the user's roles do not cover. */
 export function NotCovered({ what, children }: { what: string; children?: ComponentChildren }) {
   return (
-    <Instead kind="denied" title={`Your role does not cover ${what}`}>
+    <EmptyState kind="denied" title={`Your role does not cover ${what}`}>
       <p>{describeRoles()}. Ask an admin for a role that covers this.</p>
       {children}
-    </Instead>
+    </EmptyState>
   );
 }
 
@@ -74,14 +74,14 @@ function Failure({ error, what, retry }: { error: Error; what: string; retry: ()
     );
   }
   return (
-    <Instead kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
+    <EmptyState kind="error" title={`Could not ${hasStatus(error, 404) ? 'find' : 'load'} ${what}`}>
       <p>Cause: {causeOf(error)}.</p>
       <p class="faint">
-        Nothing was changed. {isPassing(error) && `The console retries every ${RETRY_S} seconds.`}
+        Nothing was changed. {isTransient(error) && `The console retries every ${RETRY_S} seconds.`}
       </p>
       <RequestId error={error} />
       <Button onClick={retry}>Try again now</Button>
-    </Instead>
+    </EmptyState>
   );
 }
 
@@ -94,7 +94,7 @@ export function ActionError({ error }: { error: Error | undefined }) {
   return (
     <div ref={box} class="alarm" role="alert">
       <p>
-        <b>{isPassing(error) ? 'Not confirmed' : 'Not done'}:</b> {causeOf(error)}.
+        <b>{isTransient(error) ? 'Not confirmed' : 'Not done'}:</b> {causeOf(error)}.
       </p>
       <RequestId error={error} />
     </div>

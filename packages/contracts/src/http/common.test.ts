@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { zTimeAsked } from './common.ts';
+import { zTimeInput } from './common.ts';
 
 test('accepts RFC 3339 times with or without fractions, in any offset', () => {
   const at = '2026-11-30T03:45:00.000Z';
@@ -11,8 +11,8 @@ test('accepts RFC 3339 times with or without fractions, in any offset', () => {
     '2026-11-30T05:15:00+01:30',
     '2026-11-29T23:45:00-04:00',
   ])
-    assert.equal(new Date(Date.parse(zTimeAsked.parse(text))).toISOString(), at, text);
-  assert.ok(zTimeAsked.safeParse('2028-02-29T00:00:00Z').success);
+    assert.equal(new Date(Date.parse(zTimeInput.parse(text))).toISOString(), at, text);
+  assert.ok(zTimeInput.safeParse('2028-02-29T00:00:00Z').success);
 });
 
 test('rejects times that are not RFC 3339 and dates that do not exist', () => {
@@ -21,5 +21,5 @@ test('rejects times that are not RFC 3339 and dates that do not exist', () => {
     ...['2026-01-01T24:00:00Z', '2026-01-01T00:60:00Z', '2026-01-01T00:00:60Z', '2026-01-01T00:00:00+24:00'],
     ...['2026-01-01', '2026-01-01T00:00:00', '2026-01-01 00:00:00Z', '2026-01-01T00:00Z', 'yesterday', '', 7],
   ])
-    assert.ok(!zTimeAsked.safeParse(text).success, String(text));
+    assert.ok(!zTimeInput.safeParse(text).success, String(text));
 });

@@ -85,7 +85,7 @@ const NO_TIME = 'must be an RFC 3339 time such as 2026-01-31T12:00:00Z';
  * A time supplied by a client: RFC 3339 in any offset, with optional fractions. `Date.parse` reads it to the
  * millisecond.
  */
-export const zTimeAsked = z
+export const zTimeInput = z
   .string(NO_TIME)
   .regex(RFC_3339, { error: NO_TIME, abort: true })
   .refine((text) => isTime(`${text.slice(0, 10)}T00:00:00.000Z`), 'there is no such time');

@@ -10,7 +10,7 @@ export const zForceQuery = z.strictObject({
 });
 
 /** The minions that a row is about. */
-const WHO = {
+const AFFECTED_MINIONS = {
   /** If set, the row applies only to minions that request this environment in addition to `auto`. */
   env: z.string().optional(),
   count: int(),
@@ -26,7 +26,7 @@ export const zMisfit = z.strictObject({
   path: z.string(),
   reason: z.string(),
   scope: z.string(),
-  ...WHO,
+  ...AFFECTED_MINIONS,
 });
 export type Misfit = z.output<typeof zMisfit>;
 
@@ -41,11 +41,11 @@ export const zEffects = z.strictObject({
       before: secretField(zValue).optional(),
       after: secretField(zValue).optional(),
       secret: z.enum(['gained', 'lost', 'changed']).optional(),
-      ...WHO,
+      ...AFFECTED_MINIONS,
     }),
   ),
   /** The references that the change breaks. Affected minions get an error instead of their pillar. */
-  broken: z.array(z.strictObject({ path: z.string(), reason: z.string(), ...WHO })),
+  broken: z.array(z.strictObject({ path: z.string(), reason: z.string(), ...AFFECTED_MINIONS })),
   /** The schema violations that the change introduces. Omitted if there are none. */
   misfits: z.array(zMisfit).optional(),
   /** Whether some rows were omitted. The counts are still complete. */

@@ -7,7 +7,7 @@ import { zEffects, zMisfit } from './effects.ts';
 import { BULK_MEDIA_TYPES } from './import.ts';
 import { operation } from './operation.ts';
 import { zRepositoryId } from './repositories.ts';
-import { zSchemaDemands } from './schemas.ts';
+import { zSchemaRequirements } from './schemas.ts';
 
 /** The scope of one file. `base` is represented as an environment with that name. */
 export const zFileScope = z.discriminatedUnion('kind', [
@@ -78,7 +78,7 @@ export const zFileRecord = z.discriminatedUnion(
       form: zValue,
       hidden: z.boolean(),
     }),
-    zSchemaDemands.extend({ kind: z.literal('schema'), scope: zFileScope, name: zPillarName }),
+    zSchemaRequirements.extend({ kind: z.literal('schema'), scope: zFileScope, name: zPillarName }),
   ],
   'must be head, collection, minion, pillar or schema',
 );

@@ -3,15 +3,15 @@ import { zMinionGeneration } from '../accepted.ts';
 import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { MERGE_STRATEGIES } from '../merge-options.ts';
-import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zSupposedCollections } from '../merger.ts';
+import { zExplainedKey, zExplanation, zOrigin, zPillarenvRequest, zPreviewCollections } from '../merger.ts';
 import { zCollectionId, zMasterId, zMinionId } from '../names.ts';
 import { zExplainedPolicies } from '../policies.ts';
-import { secretField, secretIfMarked, zTime, zTimeAsked } from './common.ts';
+import { secretField, secretIfMarked, zTime, zTimeInput } from './common.ts';
 import { zPast, zTickText } from './history.ts';
 import { operation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate } from './pillars.ts';
 
-const zAsked = z.strictObject({
+const zExplainRequest = z.strictObject({
   master: zMasterId,
   minion_id: zMinionId,
   pillarenv: zPillarenvRequest.optional(),
@@ -21,12 +21,12 @@ const zAsked = z.strictObject({
 });
 
 /** `GET /explain` */
-export const zExplainQuery = zAsked.extend({
+export const zExplainQuery = zExplainRequest.extend({
   /** Uses pillars, memberships and collections as they were at this clock or time. Tasks are always current. */
-  at: z.union([zTickText, zTimeAsked], 'must be a clock or an RFC 3339 time').optional(),
+  at: z.union([zTickText, zTimeInput], 'must be a clock or an RFC 3339 time').optional(),
 });
 
-const zOriginThen = zOrigin.extend({
+const zVersionedOrigin = zOrigin.extend({
   /** With `at` or `layers`: the clock of the version that was in effect. */
   version: int().optional(),
   /** With `layers`: who wrote that version and when, and its value unless that is omitted or purged. */
@@ -79,8 +79,8 @@ export const zExplained = zExplanation.extend({
     zExplainedKey.extend({
       /** With `at`: the value was purged from the history. */
       purged: z.boolean().optional(),
-      winner: zOriginThen,
-      overrode: z.array(zOriginThen),
+      winner: zVersionedOrigin,
+      overrode: z.array(zVersionedOrigin),
       /** How `winner` is merged with `overrode`. If absent, the winner replaces them. */
       merge: z.enum(MERGE_STRATEGIES).optional(),
       /**
@@ -125,13 +125,13 @@ export type PreviewChange = z.infer<typeof zPreviewChange>;
 
 /** `POST /explain/preview`; the answer is that of `GET /explain`. */
 export const zExplainPreview = z.strictObject({
-  ...zAsked.shape,
+  ...zExplainRequest.shape,
   at: zPast.optional(),
   changes: z
     .array(zPreviewChange)
     .max(LIMITS.previewChanges, `more than ${LIMITS.previewChanges} changes`)
     .optional(),
-  collections: zSupposedCollections.optional(),
+  collections: zPreviewCollections.optional(),
   with_rules: z.boolean('must be true or false').optional(),
   moved: z.strictObject({ collection_id: zCollectionId, parent_id: zCollectionId.nullable() }).optional(),
 });

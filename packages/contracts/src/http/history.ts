@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { LIMITS } from '../limits.ts';
 import { zPillarName, zTgtType } from '../names.ts';
-import { pageOf, secretField, secretIfMarked, zCursor, zPageQuery, zTime, zTimeAsked } from './common.ts';
+import { pageOf, secretField, secretIfMarked, zCursor, zPageQuery, zTime, zTimeInput } from './common.ts';
 import { zForceQuery } from './effects.ts';
 import { operation } from './operation.ts';
 import { OUTLINE_FIELDS, zPillarCreate, zPillarView } from './pillars.ts';
@@ -13,7 +13,7 @@ const zTick = int({ min: 1, max: MAX_TICK });
 export const zTickText = z.string().regex(/^[1-9][0-9]{0,14}$/u, 'must be a clock (a positive integer)');
 /** A point in the past, given as a clock or a time. */
 export const zPast = z.union(
-  [int({ min: 0, max: MAX_TICK }), zTimeAsked],
+  [int({ min: 0, max: MAX_TICK }), zTimeInput],
   'must be a clock or an RFC 3339 time',
 );
 const zPid = z.string().min(1, 'pid is empty').max(128, 'pid is too long');

@@ -7,8 +7,8 @@ import {
   zHookEventName,
   zHookFolderPage,
   zHookRunPage,
-  zHookTried,
-  zHookTry,
+  zManualRunRequest,
+  zManualRunResult,
   zPolicyDiff,
 } from '../hook-views.ts';
 import { zMasterId, zMinionId } from '../names.ts';
@@ -103,8 +103,8 @@ export const HOOK_OPERATIONS = [
     permission: 'hook:run',
     scope: 'estate',
     params: zHookPath,
-    body: zHookTry,
-    answer: zHookTried,
+    body: zManualRunRequest,
+    answer: zManualRunResult,
     fields: { parameters: "The event's variables." },
     example: {
       params: { event: 'policy-generation-started' },

@@ -13,14 +13,14 @@ import {
 import { KEY_ORDER } from '../secret-order.ts';
 import { zTaskDelivery } from '../workload.ts';
 import { zCollectionName, zCollectionRule } from './collections.ts';
-import { secretField, secretIfMarked, zTimeAsked } from './common.ts';
+import { secretField, secretIfMarked, zTimeInput } from './common.ts';
 import { zEffects } from './effects.ts';
 import { zInventoryFacts } from './inventories.ts';
 import { zMasterUpdate } from './masters.ts';
 import { zMinionPut } from './minions.ts';
 import { operation } from './operation.ts';
 import { zPillarCreate } from './pillars.ts';
-import { zSchemaDemands } from './schemas.ts';
+import { zSchemaRequirements } from './schemas.ts';
 import { zServiceCreate } from './services.ts';
 import { taskTargets, zTaskState } from './tasks.ts';
 import { zTemplateUpdate } from './templates.ts';
@@ -86,8 +86,8 @@ export const zTaskRecord = z.strictObject({
   tpl_id: zTemplateId,
   state: zTaskState,
   ...taskTargets,
-  expires_at: zTimeAsked.nullable().optional(),
-  ended_at: zTimeAsked.nullable().optional(),
+  expires_at: zTimeInput.nullable().optional(),
+  ended_at: zTimeInput.nullable().optional(),
   delivery: zTaskDelivery.optional(),
 });
 
@@ -107,7 +107,7 @@ export const zPillarRecord = zPillarCreate.omit({ created_by: true }).extend({
 });
 
 /** A pillar's schema. Without a collection, it belongs to `base`. */
-export const zSchemaRecord = zSchemaDemands.extend({
+export const zSchemaRecord = zSchemaRequirements.extend({
   kind: z.literal('schema'),
   collection_id: zCollectionId.optional(),
   name: zPillarName,

@@ -29,7 +29,7 @@ export const zKeyVersionView = z.strictObject({
 export const zKeyVersionPage = pageOf(zKeyVersionView);
 
 /** A request body that selects one version of a key. */
-export const zKeyVersionAsk = z.strictObject({
+export const zKeyVersionBody = z.strictObject({
   version: int({ min: 1, max: 999_999 }),
 });
 
@@ -91,7 +91,7 @@ export const KEY_OPERATIONS = [
     summary: 'Bars older versions of a key, or allows them again',
     permission: 'key:write',
     scope: 'estate',
-    body: zKeyVersionAsk,
+    body: zKeyVersionBody,
     answer: zKeyVersionPage,
     example: { params: { name: 'pillars' }, body: { version: 1 } },
   }),
@@ -99,7 +99,7 @@ export const KEY_OPERATIONS = [
     summary: 'Destroys a barred version of a key. It is erased a week later',
     permission: 'key:write',
     scope: 'estate',
-    body: zKeyVersionAsk,
+    body: zKeyVersionBody,
     answer: zKeyVersionView,
     example: { params: { name: 'pillars' }, body: { version: 1 }, refused: 409 },
   }),
@@ -107,7 +107,7 @@ export const KEY_OPERATIONS = [
     summary: 'Restores a destroyed version of a key, unless it has already been erased',
     permission: 'key:write',
     scope: 'estate',
-    body: zKeyVersionAsk,
+    body: zKeyVersionBody,
     answer: zKeyVersionView,
     example: { params: { name: 'pillars' }, body: { version: 1 }, refused: 409 },
   }),

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { zAuditEntry, zAuditFilter } from '../audit-search.ts';
 import { int } from '../codec.ts';
 import { zMasterId, zMinionId } from '../names.ts';
-import { pageOf, secretField, zPageQuery, zTime, zTimeAsked } from './common.ts';
+import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
 import { zReferrer } from './effects.ts';
 import { zPillarVersion } from './history.ts';
 import { operation } from './operation.ts';
@@ -103,7 +103,7 @@ export const OVERVIEW_OPERATIONS = [
     permission: 'estate:read',
     scope: 'estate',
     params: z.strictObject({ master: zMasterId, id: zMinionId }),
-    query: zPageQuery.extend({ since: zTimeAsked.optional(), until: zTimeAsked.optional() }),
+    query: zPageQuery.extend({ since: zTimeInput.optional(), until: zTimeInput.optional() }),
     answer: pageOf(zPillarVersion.extend({ pid: z.string(), previous: zPillarVersion.optional() })),
     example: { params: { master: 'salt-west', id: 'web-1.example' }, query: { limit: '10' } },
   }),

@@ -61,7 +61,12 @@ export const zProposalPlan = z.strictObject({
 export type ProposalPlan = z.output<typeof zProposalPlan>;
 
 const MISSING = { params: { id: 'mjn4k2x81f3a' }, refused: 404 };
-const OF_ONE = { permission: 'self:read', scope: 'none', answer: zProposalView, example: MISSING } as const;
+const SINGLE_PROPOSAL = {
+  permission: 'self:read',
+  scope: 'none',
+  answer: zProposalView,
+  example: MISSING,
+} as const;
 
 export const PROPOSAL_OPERATIONS = [
   operation('GET /proposals', {
@@ -75,16 +80,16 @@ export const PROPOSAL_OPERATIONS = [
     example: { query: { state: 'open' } },
   }),
   operation('GET /proposals/:id', {
-    ...OF_ONE,
+    ...SINGLE_PROPOSAL,
     summary: 'Shows a proposal to its author, or to anyone who can read the whole estate',
   }),
   operation('GET /proposals/:id/effects', {
-    ...OF_ONE,
+    ...SINGLE_PROPOSAL,
     summary: 'Shows what an open proposal would do now, and which approvals it needs',
     answer: zProposalPlan,
   }),
   operation('POST /proposals/:id/approve', {
-    ...OF_ONE,
+    ...SINGLE_PROPOSAL,
     summary: "Approves a proposal's current plan. The caller must be an approver other than the author",
     body: z.strictObject({ digest: zDigest }),
     fields: {
@@ -94,15 +99,15 @@ export const PROPOSAL_OPERATIONS = [
     example: { ...MISSING, body: { digest: '5d41402a'.repeat(8) } },
   }),
   operation('POST /proposals/:id/apply', {
-    ...OF_ONE,
+    ...SINGLE_PROPOSAL,
     summary: 'Applies an approved proposal. The caller must be its author or an approver',
   }),
   operation('POST /proposals/:id/close', {
-    ...OF_ONE,
+    ...SINGLE_PROPOSAL,
     summary: 'Withdraws a proposal as its author, or rejects it as an approver or an admin',
   }),
   operation('POST /proposals/:id/acknowledge', {
-    ...OF_ONE,
+    ...SINGLE_PROPOSAL,
     summary: 'Clears the alert for an emergency write. The caller must be an approver other than the author',
   }),
 ] as const;

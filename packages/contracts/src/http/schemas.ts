@@ -24,11 +24,11 @@ const zSchemaId = z.string().refine((id) => {
 }, 'must be root:NAME or collection:ID:NAME, where NAME is a pillar name');
 
 /** A schema's requirements for the merged pillar. */
-export const zSchemaDemands = z.strictObject({
+export const zSchemaRequirements = z.strictObject({
   required: z.boolean('must be true or false').optional(),
   schema: zValue.optional(),
 });
-export type SchemaDemands = z.output<typeof zSchemaDemands>;
+export type SchemaRequirements = z.output<typeof zSchemaRequirements>;
 
 const zSchemaView = z.strictObject({
   id: z.string(),
@@ -53,7 +53,7 @@ export const SCHEMA_OPERATIONS = [
     scope: 'estate',
     reviewable: true,
     params,
-    body: zSchemaDemands,
+    body: zSchemaRequirements,
     answer: zSchemaView,
     status: 201,
     otherStatus: 200,

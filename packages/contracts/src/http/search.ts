@@ -7,7 +7,7 @@ import {
   zPageLimit,
   zPageLimitText,
   zPageQuery,
-  zTimeAsked,
+  zTimeInput,
 } from './common.ts';
 import { operation } from './operation.ts';
 import { zPillarPage } from './pillars.ts';
@@ -29,8 +29,8 @@ export const zPillarSearch = z.strictObject({
   created_by: zUserSub.optional(),
   updated_by: zUserSub.optional(),
   /** Filters by the time of the last change. `since` is inclusive, and `until` is exclusive. */
-  since: zTimeAsked.optional(),
-  until: zTimeAsked.optional(),
+  since: zTimeInput.optional(),
+  until: zTimeInput.optional(),
   limit: zPageLimit.optional(),
   cursor: zCursor.optional(),
 });

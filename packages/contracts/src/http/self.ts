@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { int } from '../codec.ts';
 import { operation } from './operation.ts';
-import { BEHIND_TOKEN, zRole, zScopedRole } from './tokens.ts';
+import { TOKEN_IDENTITY_FIELDS, zRole, zScopedRole } from './tokens.ts';
 
 /** `GET /changes`. With `once`, the stream sends the changes since Last-Event-ID and then closes. */
 export const zChangesQuery = z.strictObject({ once: z.enum(['true', 'false']).optional() });
@@ -32,7 +32,7 @@ export const zWhoami = z.strictObject({
   scoped_roles: z.array(zScopedRole),
   /** The combined permissions of all roles. Those from a scoped role apply only within its scope. */
   permissions: z.array(z.string()),
-  ...BEHIND_TOKEN,
+  ...TOKEN_IDENTITY_FIELDS,
 });
 
 export const SELF_OPERATIONS = [

@@ -4,7 +4,7 @@ import { zPlatformTrust } from '../host-keys.ts';
 import { LIMITS } from '../limits.ts';
 import { UNSET_ATTRIBUTE, zServiceEventType } from '../service-events.ts';
 import { zServiceName } from '../workload.ts';
-import { pageOf, secretField, zPageQuery, zTimeAsked } from './common.ts';
+import { pageOf, secretField, zPageQuery, zTimeInput } from './common.ts';
 import { zEnrolment, zEnrolmentCreate } from './identity.ts';
 import { operation } from './operation.ts';
 import { zSubscription, zWarnings } from './subscriptions.ts';
@@ -55,7 +55,7 @@ export const zEventPublish = z.strictObject({
     .refine((text) => !/\p{Cc}/u.test(text), 'subject contains a control character')
     .optional(),
   /** Defaults to now. */
-  time: zTimeAsked.optional(),
+  time: zTimeInput.optional(),
   /** The data could contain anything, so it is kept out of audit records. */
   data: secretField(zValue).optional(),
 });

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { int, zValue } from '../codec.ts';
 import { zEventPattern } from '../event-patterns.ts';
 import { LIMITS } from '../limits.ts';
-import { pageOf, secretField, zPageQuery, zTime, zTimeAsked } from './common.ts';
+import { pageOf, secretField, zPageQuery, zTime, zTimeInput } from './common.ts';
 import { operation } from './operation.ts';
 import { zScope } from './tokens.ts';
 
@@ -109,7 +109,7 @@ export const SUBSCRIPTION_OPERATIONS = [
   operation('GET /events', {
     summary: 'Lists stored events, oldest first. An empty page can still have a `next_cursor`',
     ...ofAdmin,
-    query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeAsked.optional() }),
+    query: zPageQuery.extend({ match: zEventPattern.optional(), since: zTimeInput.optional() }),
     answer: pageOf(zStoredEvent),
     fields: {
       match: 'A pattern such as `pillar.*` or `shop:*`. Default: `*:*`, the events of all services.',

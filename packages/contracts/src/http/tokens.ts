@@ -61,7 +61,7 @@ export const zSignInIdentity = z.strictObject({
 export type SignInIdentity = z.infer<typeof zSignInIdentity>;
 
 /** The fields that identify the person or job behind a token. Responses omit those that do not apply. */
-export const BEHIND_TOKEN = {
+export const TOKEN_IDENTITY_FIELDS = {
   /** Present only for a sign-in. */
   identity: zSignInIdentity.optional(),
   /** The signed-in person who created this API token, or the first token in the chain that led to it. */
@@ -117,7 +117,7 @@ export const zTokenView = z.strictObject({
   expires_at: zTime.nullable(),
   /** Accurate to a minute. Null if the token was never used. */
   last_used_at: zTime.nullable(),
-  ...BEHIND_TOKEN,
+  ...TOKEN_IDENTITY_FIELDS,
 });
 
 /** Includes the token itself, which is shown once. Only its hash is stored. */

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts';
 import type { Installation } from '../installation.ts';
 import { messageOf } from '../text.ts';
-import { remember, requireOwnCluster } from './kubernetes.ts';
+import { recordTimestamp, requireOwnCluster } from './kubernetes.ts';
 import { LAST_PROVEN, type Manifest, readManifest, verifyFiles } from './manifest.ts';
 import { type Proof, proveBackup } from './prove.ts';
 import { requireRootKey } from './root-keys.ts';
@@ -51,5 +51,5 @@ async function tellDoctor(site: Installation, moment: string): Promise<void> {
   if (!site.description.kubernetes) return;
   site.say('recording the result for the doctor CronJob');
   await requireOwnCluster(site);
-  await remember(site, LAST_PROVEN, moment);
+  await recordTimestamp(site, LAST_PROVEN, moment);
 }

@@ -60,7 +60,7 @@ export async function reachCluster(site: Installation): Promise<Source> {
       // `kubectl exec` can lose the end of a long output, and still succeed.
       await readOutput(startProgram('gzip', ['-t', path.resolve(file)], { signal: site.signal }));
     },
-    remember: (moment) => remember(site, LAST_BACKUP, moment),
+    remember: (moment) => recordTimestamp(site, LAST_BACKUP, moment),
     noteBackup: (moment) => readOutput(pod.start(`node ${IN_POD} note ${moment}`)),
     untilReady: (parts) => untilReady(site, parts),
     [Symbol.asyncDispose]: async () => (paused.size > 0 ? pod.leave() : await pod[Symbol.asyncDispose]()),
@@ -101,7 +101,7 @@ export async function restoreInCluster(
     await using volume = await reachVolume(site, folder);
     await readOutput(volume.start(folder.unpack), createReadStream(path.join(dir, folder.file)));
   }
-  await remember(site, LAST_BACKUP, manifest.created_at);
+  await recordTimestamp(site, LAST_BACKUP, manifest.created_at);
   site.say('starting the services');
   await apply(groups.flatMap(([group, all]) => (isEarly(group) ? [] : all)));
   await untilReady(site, SERVICES);
@@ -156,7 +156,7 @@ async function pipe(from: Program, to: Program): Promise<void> {
 /**
  * Writes a timestamp into the Secret of the `doctor` CronJob. A later `kubectl apply` keeps keys that it did not write.
  */
-export const remember = (site: Installation, key: string, moment: string): Promise<string> =>
+export const recordTimestamp = (site: Installation, key: string, moment: string): Promise<string> =>
   kubectl(site, [
     'patch',
     'secret',

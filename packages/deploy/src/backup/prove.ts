@@ -70,7 +70,7 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
   const decrypt = await check('the keys', async () => {
     if (!manifest.streams.includes(KMS_STATE_STREAM))
       throw damage(`the stream ${KMS_STATE_STREAM} is missing`);
-    return await openRestoredKeys(server.bus, work.dir, key, oldKey).catch(blameKeys);
+    return await openRestoredKeys(server.bus, work.dir, key, oldKey).catch(rethrowAsDamage);
   });
   const decrypted = await check('the secrets', () => decryptAll(path.join(work.dir, ESTATE), decrypt));
   let lines = 0;
@@ -85,7 +85,7 @@ export async function proveBackup(site: Installation, dir: string, manifest: Man
 }
 
 /** The root key is known to be correct, so any keys that it cannot decrypt must be missing or damaged. */
-function blameKeys(thrown: unknown): never {
+function rethrowAsDamage(thrown: unknown): never {
   const isRefused = thrown instanceof ColonnadeError && thrown.code === 'misconfigured';
   throw isRefused && !isSystemError(thrown) ? damage(thrown.message) : thrown;
 }

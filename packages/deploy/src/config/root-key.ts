@@ -1,7 +1,7 @@
 // How crypto-kms gets its root keys.
 import type { Installation } from '../installation.ts';
 import { CONFIG_ROOT, configDir } from '../parts.ts';
-import { endingsOf, findKeyId, type RootKeyName, rootKeysInUse } from '../root-key/keys.ts';
+import { extensionsOf, findKeyId, type RootKeyName, rootKeysInUse } from '../root-key/keys.ts';
 import { RECIPES } from '../root-key/programs.ts';
 import { type Files, quote } from '../text.ts';
 
@@ -50,7 +50,7 @@ export function protectedKeyFiles(site: Installation): Files {
   const { root_key, kubernetes } = site.description;
   if (root_key === undefined) return {};
   const files = rootKeysInUse(site)
-    .flatMap((name) => endingsOf(site, name).map((ending) => `${name}.${ending}`))
+    .flatMap((name) => extensionsOf(site, name).map((ending) => `${name}.${ending}`))
     // Hosts hold the age file for `deploy recover`.
     .filter((file) => !(kubernetes && file.endsWith('.age')));
   return Object.fromEntries(files.map((file) => [file, site.secrets.get(file)]));

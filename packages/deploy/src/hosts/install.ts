@@ -89,7 +89,7 @@ echo changed`;
  * @returns the script's standard output
  * @throws ColonnadeError `unavailable` with the tail of its standard error
  */
-export function tryOut(
+export function runTrial(
   site: Installation,
   { part, host }: Instance,
   release: Release,

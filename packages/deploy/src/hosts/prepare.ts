@@ -4,7 +4,7 @@ import { seedBridgeKey } from '../bridge-keys.ts';
 import { filesOf } from '../config/files.ts';
 import { hostsOf, type Installation, imageOf, instancesOf, partsOn, reachable } from '../installation.ts';
 import { CONFIG_ROOT, DEFAULT_PORTS, isService, LEAST_CLUSTER_NATS, PROGRAMS, STATE_ROOT } from '../parts.ts';
-import { hasRootKey, isNewKeyAsked, keyIdsOf, rootKeyIdOf } from '../root-key/keys.ts';
+import { hasRootKey, isRotationRequested, keyIdsOf, rootKeyIdOf } from '../root-key/keys.ts';
 import { checkRootKeys, protectRootKeys } from '../root-key/protect.ts';
 import { messageOf, quote } from '../text.ts';
 import { type Release, readRelease, uploadRelease } from './release.ts';
@@ -158,7 +158,7 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
   if (layout === undefined)
     return [`${host} has a ${CONFIG_ROOT} that "colonnade deploy apply" did not write`];
   const { secrets } = site;
-  if (!hasRootKey(site, 'root-key') && !isNewKeyAsked(site))
+  if (!hasRootKey(site, 'root-key') && !isRotationRequested(site))
     return [
       `${host} is installed, and ${secrets.path('root-key')} is missing: bring the file, or run "colonnade deploy recover"`,
     ];

@@ -3,7 +3,7 @@ import { ColonnadeError, quantity } from '@colonnade/contracts';
 import { KEY_COMMAND_LIMIT_S, withoutKeys } from '@colonnade/keyring';
 import { commandSettingOf, TPM_DIR, tpmFileOf, tpmFilesOf } from '../config/root-key.ts';
 import { serviceFiles } from '../config/services.ts';
-import { tryOut } from '../hosts/install.ts';
+import { runTrial } from '../hosts/install.ts';
 import { markNewHosts } from '../hosts/prepare.ts';
 import { type Release, uploadRelease } from '../hosts/release.ts';
 import { runOn } from '../hosts/shell.ts';
@@ -61,7 +61,7 @@ async function proveOn(site: Installation, host: string, release: Release): Prom
 printf '"%s"' "$key" | sha256sum | cut -c 1-12\n`,
   );
   const files = serviceFiles(site, 'crypto-kms', host, lines.join(''));
-  const printed = await tryOut(site, { part: 'crypto-kms', host }, release, files);
+  const printed = await runTrial(site, { part: 'crypto-kms', host }, release, files);
   if (printed !== keyIdsOf(site).join('\n'))
     throw new Error(
       `${host}: it gets another key. root_key.unwrap must print exactly what root_key.wrap has read`,

@@ -10,17 +10,17 @@ export const ROOT_KEYS = ['root-key', 'old-root-key'] as const;
 export type RootKeyName = (typeof ROOT_KEYS)[number];
 
 /** The extensions of the protected files that hosts can hold. `pub` verifies sign-ins made with the key. */
-export const ENDINGS = ['age', 'wrapped', 'id', 'pub'] as const;
+export const EXTENSIONS = ['age', 'wrapped', 'id', 'pub'] as const;
 
 /** The extensions of the protected files that this installation needs for a key. */
-export function endingsOf(site: Installation, name: RootKeyName): string[] {
+export function extensionsOf(site: Installation, name: RootKeyName): string[] {
   const isNeeded = {
     age: true,
     id: true,
     wrapped: !site.description.root_key?.tpm,
     pub: name === 'root-key' && isRetiring(site),
   };
-  return ENDINGS.filter((ending) => isNeeded[ending]);
+  return EXTENSIONS.filter((ending) => isNeeded[ending]);
 }
 
 /** Whether a file of `secrets` belongs to a root key, in either form. */
@@ -35,7 +35,7 @@ export const rootKeysInUse = (site: Installation): RootKeyName[] =>
   ROOT_KEYS.filter((name) => name === 'root-key' || hasRootKey(site, name));
 
 /** Whether the operator has renamed the protected root key, which asks this run to create a new one. */
-export const isNewKeyAsked = (site: Installation): boolean =>
+export const isRotationRequested = (site: Installation): boolean =>
   site.recoveryKey !== undefined && !hasRootKey(site, 'root-key') && hasRootKey(site, 'old-root-key');
 
 /**

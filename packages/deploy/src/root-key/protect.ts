@@ -5,7 +5,7 @@ import type { Installation } from '../installation.ts';
 import { makeRootKey } from '../secrets.ts';
 import { digest } from '../text.ts';
 import {
-  endingsOf,
+  extensionsOf,
   findKeyId,
   hasRootKey,
   keyIdsOf,
@@ -49,7 +49,7 @@ function requirePlain(site: Installation, name: RootKeyName): void {
 
 function requireProtected(site: Installation, name: RootKeyName): void {
   const { secrets } = site;
-  const missing = endingsOf(site, name)
+  const missing = extensionsOf(site, name)
     .map((ending) => `${name}.${ending}`)
     .find((file) => !secrets.find(file));
   if (missing?.endsWith('.pub'))
@@ -109,7 +109,7 @@ function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: stri
   if (!opens(encrypted, 'what is encrypted for the keys in root_key.recovery'))
     throw refuse('age did not return the original root key');
   const files: [string, string][] = [[age, encrypted]];
-  const endings = endingsOf(site, name);
+  const endings = extensionsOf(site, name);
   if (endings.includes('wrapped')) files.push([`${name}.wrapped`, wrap(site, key)]);
   if (endings.includes('pub')) files.push([`${name}.pub`, publicKeyOf(Buffer.from(key, 'base64'))]);
   const proved = provedOf(site, name, (file) => new Map(files).get(file));

@@ -1,11 +1,11 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import path from 'node:path';
 import { ColonnadeError } from '@colonnade/contracts';
-import type { InstallWay } from './find-server.ts';
+import type { InstallMethod } from './find-server.ts';
 import { findOnPath, runCommand } from './tools.ts';
 
 /** Homebrew installs system-wide, so the cache holds only a link to the program. */
-export function brewWay(program: string, env: NodeJS.ProcessEnv, formula = program): InstallWay {
+export function brewWay(program: string, env: NodeJS.ProcessEnv, formula = program): InstallMethod {
   return {
     label: 'Homebrew',
     folder: `${program}-brew`,

@@ -8,7 +8,7 @@ export type FoundServer = { path: string; version: string };
 export type FindOptions = { report: Report; env?: NodeJS.ProcessEnv };
 
 /** One way to install a server. `install` creates `bin/<name>` in the given folder, or throws. */
-export type InstallWay = {
+export type InstallMethod = {
   /** The name shown in messages, such as `PyPI`. */
   label: string;
   /** The folder's name in the tools cache, which includes the version. */
@@ -22,7 +22,7 @@ export type ServerKind = {
   atLeast: readonly [number, number];
   /** The environment variable that points to a binary and skips the search. */
   variable: string;
-  ways: readonly InstallWay[];
+  ways: readonly InstallMethod[];
   /** The command to suggest if every install method fails. */
   byHand: string;
 };
@@ -71,7 +71,7 @@ async function useNamed(kind: ServerKind, file: string): Promise<FoundServer> {
 
 async function tryWay(
   kind: ServerKind,
-  way: InstallWay,
+  way: InstallMethod,
   cache: string,
   report: Report,
 ): Promise<FoundServer> {

@@ -53,7 +53,7 @@ export function pullInto(
       folder.scopes.get(stem) ?? (wanted.get(stem) as Wanted & Partial<ScopeFiles>);
     // Remove the files of a deleted collection. Other scopes always exist, even when empty.
     const want = wanted.get(stem) ?? (scope.kind === 'collection' ? undefined : nothingIn(scope));
-    const contents = want && shareOut(stem, files, want);
+    const contents = want && distribute(stem, files, want);
     for (const file of new Set([...files.map((one) => one.file), ...(contents?.keys() ?? [])])) {
       const before = files.find((one) => one.file === file)?.content;
       const after = contents?.get(file);
@@ -114,7 +114,7 @@ function groupByScope(records: readonly FileRecord[]): Map<string, Wanted> {
 /**
  * Distributes a scope's contents among its files. A file that the pull empties is dropped, unless the scope needs it.
  */
-function shareOut(stem: string, files: ScopeFiles['files'], want: Wanted): Map<string, ValueObject> {
+function distribute(stem: string, files: ScopeFiles['files'], want: Wanted): Map<string, ValueObject> {
   const left = { pillars: new Map(want.pillars), hidden: new Map(want.hidden) };
   const main = files.find((one) => isMainFile(stem, one));
   const contents = new Map<string, ValueObject>();

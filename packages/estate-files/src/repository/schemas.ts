@@ -3,9 +3,9 @@ import {
   decodeTree,
   type FileRecord,
   type FileScope,
-  type SchemaDemands,
+  type SchemaRequirements,
   zPillarName,
-  zSchemaDemands,
+  zSchemaRequirements,
 } from '@colonnade/contracts';
 import { entriesOf, objectOf, type Value, type ValueObject, valuesEqual } from '@colonnade/value';
 import { outlineOf, plainOf, readKey, showPath } from '@colonnade/value/outline';
@@ -36,11 +36,16 @@ export function readSchema(scope: FileScope, key: string, written: Value): FileR
   if (plain === undefined) throw wrong('it has a tag or a numeric key; put it in quotes');
   if (!hasKeys(plain) || Object.keys(plain).some((field) => !Object.hasOwn(DEFAULTS, field)))
     throw wrong('it may have only "required" and "schema"; put the JSON Schema under "schema"');
-  return { kind: 'schema', scope, name: decodeTree(zPillarName, name), ...decodeTree(zSchemaDemands, plain) };
+  return {
+    kind: 'schema',
+    scope,
+    name: decodeTree(zPillarName, name),
+    ...decodeTree(zSchemaRequirements, plain),
+  };
 }
 
 /** Builds one entry of `schemas`, omitting default values. */
-export function writeSchema({ required = false, schema = true }: SchemaDemands): Value {
+export function writeSchema({ required = false, schema = true }: SchemaRequirements): Value {
   return withoutDefaults(objectOf(Object.entries({ required, schema: outlineOf(schema) })));
 }
 

@@ -9,7 +9,7 @@ import {
   MongoServerError,
   MongoServerSelectionError,
 } from 'mongodb';
-import { brokenKey, isConflict, isWorthRetrying, outdated, toMongoStoreError } from './errors.ts';
+import { duplicateKeyFields, isConflict, isWorthRetrying, outdated, toMongoStoreError } from './errors.ts';
 
 /** The error that the driver throws when it loses the primary during `insertMany`. */
 const brokenBulk = new MongoBulkWriteError(new MongoNetworkError('connection closed') as never, {} as never);
@@ -62,7 +62,7 @@ test('distinguishes retryable errors from permanent ones', () => {
 
 test('a duplicate key error identifies its index', () => {
   const keyPattern = { pid: 1 };
-  assert.deepEqual(brokenKey(server(11000, { keyPattern })), ['pid']);
-  assert.deepEqual(brokenKey(new MongoServerError({ code: new Int32(11000), keyPattern })), ['pid']);
-  assert.equal(brokenKey(server(112)), undefined);
+  assert.deepEqual(duplicateKeyFields(server(11000, { keyPattern })), ['pid']);
+  assert.deepEqual(duplicateKeyFields(new MongoServerError({ code: new Int32(11000), keyPattern })), ['pid']);
+  assert.equal(duplicateKeyFields(server(112)), undefined);
 });

@@ -44,7 +44,7 @@ const FAULT_OF_FILES = /^(?:ENOENT|EACCES|EPERM|EISDIR|ENOTDIR|ERR_OSSL_\w+)$/u;
 const FAULT_OF_NETWORK = /^(?:E[A-Z]+|ERR_STREAM_\w+|ERR_SOCKET_\w+)$/u;
 
 /** Driver errors that indicate a bug in our code. All other driver errors are connection problems. */
-const FAULTS_OF_OURS: ReadonlySet<string> = new Set([
+const PROGRAMMING_ERRORS: ReadonlySet<string> = new Set([
   ...['MongoInvalidArgumentError', 'MongoParseError', 'MongoMissingDependencyError', 'MongoTransactionError'],
   ...['MongoCompatibilityError', 'MongoBatchReExecutionError', 'MongoTailableCursorError'],
 ]);
@@ -55,13 +55,13 @@ const FAULTS_OF_OURS: ReadonlySet<string> = new Set([
  */
 export function toMongoStoreError(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
-  const fault = beneath(thrown);
+  const fault = unwrapBulkError(thrown);
   const { code, message } = classify(fault);
   return new ColonnadeError(code, message, { cause: describe(fault) });
 }
 
 /** Unwraps the network error of a bulk write, which the driver misreports as a server error. */
-function beneath(thrown: unknown): unknown {
+function unwrapBulkError(thrown: unknown): unknown {
   if (!(thrown instanceof MongoServerError) || thrown.code !== undefined) return thrown;
   return thrown.errorResponse instanceof MongoError ? thrown.errorResponse : thrown;
 }
@@ -75,7 +75,7 @@ function classify(thrown: unknown): { code: ErrorCode; message: string } {
     }
     return { code: 'internal', message: `the database failed (${String(thrown.code)})` };
   }
-  if (thrown instanceof MongoError && !FAULTS_OF_OURS.has(thrown.name)) {
+  if (thrown instanceof MongoError && !PROGRAMMING_ERRORS.has(thrown.name)) {
     return { code: 'unavailable', message: 'the database cannot be reached' };
   }
   const { code } = (thrown ?? {}) as { code?: unknown };
@@ -102,7 +102,7 @@ function describe(thrown: unknown): Error {
  * was already dropped, and the server omits it if the session was killed.
  */
 function isTransient(thrown: unknown): boolean {
-  if (beneath(thrown) instanceof MongoNetworkError || codeOf(thrown) === INTERRUPTED) return true;
+  if (unwrapBulkError(thrown) instanceof MongoNetworkError || codeOf(thrown) === INTERRUPTED) return true;
   return thrown instanceof MongoError && thrown.hasErrorLabel('TransientTransactionError');
 }
 
@@ -128,7 +128,7 @@ export function isAborted(thrown: unknown): boolean {
 }
 
 /** Returns the fields of the unique index that an insert violated, or undefined for any other error. */
-export function brokenKey(thrown: unknown): readonly string[] | undefined {
+export function duplicateKeyFields(thrown: unknown): readonly string[] | undefined {
   if (codeOf(thrown) !== DUPLICATE_KEY) return undefined;
   return Object.keys((thrown as { keyPattern?: object }).keyPattern ?? {});
 }

@@ -8,10 +8,10 @@ import { minionCursor } from '../rules/page.ts';
 import { checkMinionTarget, checkPidUnused, neededTarget } from '../rules/pillar-target.ts';
 import type { Connection } from './connection.ts';
 import { fromPillar, type ImportDocument, toNumber } from './documents.ts';
-import { brokenKey } from './errors.ts';
+import { duplicateKeyFields } from './errors.ts';
 import { putMinions } from './put-minions.ts';
 import { INDEX } from './schema.ts';
-import { packStoredValue, readStoredValue, type StoredValue, unsetBeside } from './stored-value.ts';
+import { fieldsToUnset, packStoredValue, readStoredValue, type StoredValue } from './stored-value.ts';
 import { flush, type Group } from './transaction.ts';
 
 /** The number of staged documents applied per step. Only one step is held in memory at a time. */
@@ -121,7 +121,7 @@ async function createPillars(
   try {
     await tables.pillars.insertMany(documents, within);
   } catch (thrown) {
-    throw brokenKey(thrown) === undefined ? thrown : estateChanged();
+    throw duplicateKeyFields(thrown) === undefined ? thrown : estateChanged();
   }
   for (const { _id, ...rest } of documents) {
     appended.versions.push({ ...rest, op: 'create', purged: false } as never);
@@ -159,7 +159,7 @@ async function updatePillars(
   const operations = updates.map(({ pid, expectTick, isSecret }) => {
     const value = values.get(pid) as StoredValue;
     const expected = expectTick === undefined ? {} : { tick: Long.fromNumber(toNumber(expectTick)) };
-    const change = { $set: { ...value, is_secret: isSecret, ...now }, $unset: unsetBeside(value) };
+    const change = { $set: { ...value, is_secret: isSecret, ...now }, $unset: fieldsToUnset(value) };
     return { updateOne: { filter: { pid, ...expected }, update: change as object, hint: INDEX.pillarPid } };
   });
   const { matchedCount } = await tables.pillars.bulkWrite(operations, within);
@@ -169,7 +169,7 @@ async function updatePillars(
   for (const { _id, ...document } of found) {
     const stored = values.get(document.pid) as StoredValue;
     const rest = Object.entries(document).filter(
-      ([field]) => !Object.hasOwn(unsetBeside({} as never), field),
+      ([field]) => !Object.hasOwn(fieldsToUnset({} as never), field),
     );
     appended.versions.push({ ...Object.fromEntries(rest), ...stored, op: 'update', purged: false } as never);
     tx.change(`scope:${document.pillarenv}`);

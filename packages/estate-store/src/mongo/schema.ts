@@ -207,10 +207,10 @@ async function fillInMasters(db: Db): Promise<void> {
 async function ensureCollection(db: Db, table: keyof Tables): Promise<void> {
   const name = TABLE_NAMES[table];
   const isThere = await db.listCollections({ name }, { nameOnly: true }).hasNext();
-  if (!isThere) await db.createCollection(name).catch(unlessThere);
+  if (!isThere) await db.createCollection(name).catch(ignoreNamespaceExists);
 }
 
-function unlessThere(thrown: { code?: unknown }): void {
+function ignoreNamespaceExists(thrown: { code?: unknown }): void {
   const NAMESPACE_EXISTS = 48;
   if (thrown.code !== NAMESPACE_EXISTS) throw thrown;
 }

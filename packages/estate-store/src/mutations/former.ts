@@ -1,4 +1,4 @@
-import { formerPrefix, type Remembered, tickKey } from '../records/former.ts';
+import { formerPrefix, type RecordsWithHistory, tickKey } from '../records/former.ts';
 import { keyOf, type Records } from '../records/records.ts';
 import type { Tx } from './tx.ts';
 
@@ -7,7 +7,7 @@ import type { Tx } from './tx.ts';
  * because readers treat a missing one as a gap.
  * @param found undefined for a new record, which needs no row
  */
-export async function keepFormer<T extends keyof Remembered>(
+export async function keepFormer<T extends keyof RecordsWithHistory>(
   { rows, tick, by: endedBy, atMs: endedAtMs }: Tx,
   table: T,
   found: Records[T] | undefined,

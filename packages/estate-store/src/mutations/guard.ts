@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { formerPrefix, type Remembered, tickKey } from '../records/former.ts';
+import { formerPrefix, type RecordsWithHistory, tickKey } from '../records/former.ts';
 import type { CollectionRecord, ProtectionRecord, TaskRecord } from '../records/records.ts';
 import type { ChangeKey, Clock } from '../records/traces.ts';
 import { minionCursor } from '../rules/page.ts';
@@ -127,8 +127,12 @@ async function readTouched(tx: Tx, seen: Seen): Promise<Touched> {
 }
 
 /** Reads the before and after states of records that this tick changed. */
-async function readSides<T extends keyof Remembered>({ rows, tick }: Tx, table: T, keys: readonly string[]) {
-  type Side = Remembered[T] | undefined;
+async function readSides<T extends keyof RecordsWithHistory>(
+  { rows, tick }: Tx,
+  table: T,
+  keys: readonly string[],
+) {
+  type Side = RecordsWithHistory[T] | undefined;
   const sides = new Map<string, readonly [Side, Side]>();
   const formerKey = (key: string) => formerPrefix(table, key) + tickKey(tick);
   for (let at = 0; at < keys.length; at += KEYS_AT_ONCE) {

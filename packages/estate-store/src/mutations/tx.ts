@@ -34,10 +34,13 @@ export type Packed<M> = {
 };
 
 /** Facts about a value that cannot be seen once it is packed. */
-type OfValue = { isOutline?: true };
+type ValueFlags = { isOutline?: true };
 
 export type Handlers<M extends { kind: string }> = {
-  readonly [K in M['kind']]: (tx: Tx, mutation: Packed<Extract<M, { kind: K }>> & OfValue) => Promise<void>;
+  readonly [K in M['kind']]: (
+    tx: Tx,
+    mutation: Packed<Extract<M, { kind: K }>> & ValueFlags,
+  ) => Promise<void>;
 };
 
 /** A pillar without the fields that the write fills in. */

@@ -1,6 +1,6 @@
 import type { PillarVersion } from '../records/pillars.ts';
 import type { Rows } from '../records/rows.ts';
-import { checkLimit, type Page, type PageAsk } from '../rules/page.ts';
+import { checkLimit, type Page, type PageRequest } from '../rules/page.ts';
 
 /** The number of versions scanned per page. Deletions have no index, so this bounds the time of a read. */
 const SLICE = 2000;
@@ -12,7 +12,7 @@ const SLICE = 2000;
 export async function listDeleted(
   rows: Rows,
   { name }: { name?: string },
-  { after = '', limit }: PageAsk,
+  { after = '', limit }: PageRequest,
 ): Promise<Page<PillarVersion>> {
   checkLimit(limit);
   const [end] = await rows.find('marks', { where: { pid: { above: after } }, skip: SLICE, limit: 1 });

@@ -5,7 +5,7 @@ import { type BulkReads, type PickReads, type PillarSearch, SEARCH_SLICE } from 
 import type { CollectionRecord } from '../records/records.ts';
 import type { Await, Rows, Where } from '../records/rows.ts';
 import type { ReadClock } from '../rules/clock.ts';
-import { checkLimit, type PageAsk } from '../rules/page.ts';
+import { checkLimit, type PageRequest } from '../rules/page.ts';
 import { listDeleted } from './deleted.ts';
 import { readReasons, readStates } from './former.ts';
 import { createPickReads } from './picks.ts';
@@ -81,7 +81,7 @@ export function createReads(
 }
 
 /** Another program's pillars have no pid until they are adopted, and are not listed. */
-function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageAsk) {
+function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageRequest) {
   // Nearly all pillars belong to minions. A condition on the target makes MongoDB use the index that skips them.
   const tgtId = rest.tgtId ?? (tgtTypes.includes('minion') ? undefined : { from: '' });
   const where = { ...rest, tgtId, ofMaster: master, tgtType: tgtTypes };
@@ -91,7 +91,7 @@ function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, pa
 /**
  * Rechecks each value, because on MongoDB an earlier release leaves the indexed flag set when it replaces an outline.
  */
-async function listOutlines(rows: Rows, page: PageAsk) {
+async function listOutlines(rows: Rows, page: PageRequest) {
   const found = await readPage(rows, 'pillars', { hasOutline: true }, { ...page, after: page.after ?? '' });
   return { ...found, rows: found.rows.filter(({ value }) => hasOutline(value)) };
 }
@@ -100,7 +100,7 @@ async function listOutlines(rows: Rows, page: PageAsk) {
 async function searchPillars(
   rows: Rows,
   search: PillarSearch,
-  { after = '', limit }: PageAsk,
+  { after = '', limit }: PageRequest,
 ): ReturnType<BulkReads['searchPillars']> {
   checkLimit(limit);
   const { tgtTypes, pillarenvs, name, namePrefix, value, createdBy, updatedBy, sinceMs, untilMs } = search;

@@ -1,7 +1,7 @@
 import type { ProposalState } from '@colonnade/contracts';
 import { keyOf, type RowOf, type Table, type TaskState } from '../records/records.ts';
 import type { Await, MinionAsk, Rows, Where } from '../records/rows.ts';
-import { checkLimit, cutPage, minionCursor, type Page, type PageAsk } from '../rules/page.ts';
+import { checkLimit, cutPage, minionCursor, type Page, type PageRequest } from '../rules/page.ts';
 
 export type Read = <T>(run: (rows: Rows) => Await<T>) => Promise<T>;
 
@@ -21,7 +21,7 @@ export type RecordReads = ReturnType<typeof createRecordReads>;
 
 /** The record reads shared by all databases. Pages and lists are in key order. */
 export function createRecordReads(read: Read) {
-  const page = <T extends Table>(table: T, where: Where, ask: PageAsk) =>
+  const page = <T extends Table>(table: T, where: Where, ask: PageRequest) =>
     read((rows) => readPage(rows, table, where, ask));
   const key = (master: string, id: string) => minionCursor({ master, id });
   return {
@@ -30,7 +30,7 @@ export function createRecordReads(read: Read) {
     getMaster: (id: string) => read((rows) => rows.get('masters', id)),
     listMasters: () => read((rows) => rows.find('masters')),
     getMinion: (master: string, id: string) => read((rows) => rows.get('minions', key(master, id))),
-    listMinions: ({ search, ...filter }: MinionFilter, ask: PageAsk) =>
+    listMinions: ({ search, ...filter }: MinionFilter, ask: PageRequest) =>
       page('minions', { ...filter, id: { like: search } }, ask),
     hasMinion: (ask: MinionAsk) => read((rows) => rows.hasMinion(ask)),
     countMinions: () => read((rows) => rows.count('minions', {}, COUNT_MAX)),
@@ -43,17 +43,17 @@ export function createRecordReads(read: Read) {
         rows.count('pillars', { tgtType: ['root', 'collection'], name: { begins: prefix } }, COUNT_MAX),
       ),
     getInventory: (master: string, id: string) => read((rows) => rows.get('inventories', key(master, id))),
-    listInventories: (filter: InventoryFilter, ask: PageAsk) => page('inventories', filter, ask),
+    listInventories: (filter: InventoryFilter, ask: PageRequest) => page('inventories', filter, ask),
     getToken: (id: string) => read((rows) => rows.get('tokens', id)),
     listTokens: () => read((rows) => rows.find('tokens')),
     getTemplate: (id: string) => read((rows) => rows.get('templates', id)),
-    listTemplates: (ask: PageAsk) => page('templates', {}, ask),
+    listTemplates: (ask: PageRequest) => page('templates', {}, ask),
     getTask: (id: string) => read((rows) => rows.get('tasks', id)),
-    listTasks: (filter: TaskFilter, ask: PageAsk) => page('tasks', filter, ask),
+    listTasks: (filter: TaskFilter, ask: PageRequest) => page('tasks', filter, ask),
     getService: (id: string) => read((rows) => rows.get('services', id)),
-    listServices: (ask: PageAsk) => page('services', {}, ask),
+    listServices: (ask: PageRequest) => page('services', {}, ask),
     getSchema: (id: string) => read((rows) => rows.get('schemas', id)),
-    listSchemas: (ask: PageAsk) => page('schemas', {}, ask),
+    listSchemas: (ask: PageRequest) => page('schemas', {}, ask),
     /** @param names the pillar names to check; omit it to match any schema */
     hasSchemas: (names?: readonly string[]) => read((rows) => rows.has('schemas', { name: names })),
     hasReviews: () => read((rows) => rows.hasReviews()),
@@ -63,7 +63,7 @@ export function createRecordReads(read: Read) {
     listProtections: () => read((rows) => rows.find('protections')),
     getProposal: (id: string) => read((rows) => rows.get('proposals', id)),
     /** Lists proposals, newest first. */
-    listProposals: (state: ProposalState | undefined, { after: below, limit }: PageAsk) =>
+    listProposals: (state: ProposalState | undefined, { after: below, limit }: PageRequest) =>
       read(async (rows) => {
         checkLimit(limit);
         const query = { where: { state, id: { below } }, order: 'last', limit: limit + 1 } as const;
@@ -79,7 +79,7 @@ export async function readPage<T extends Table>(
   rows: Rows,
   table: T,
   where: Where,
-  { after, limit }: PageAsk,
+  { after, limit }: PageRequest,
 ): Promise<Page<RowOf[T]>> {
   checkLimit(limit);
   const found = await rows.find(table, { where, after, limit: limit + 1 });

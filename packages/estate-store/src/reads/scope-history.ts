@@ -18,14 +18,14 @@ export async function readScopeHistory(
 ): Promise<ScopeHistory> {
   const known = { clock: { incarnation, tick }, historyFloor: await rows.readHistoryFloor() };
   const marks: VersionMark[] = [];
-  for await (const pids of readStood(rows, pillarenv, only)) {
+  for await (const pids of readPidsEverInScope(rows, pillarenv, only)) {
     marks.push(...(await rows.find('marks', { where: { pid: pids }, limit: limit - marks.length + 1 })));
     if (marks.length > limit) return { ...known, marks: undefined };
   }
   return { ...known, marks };
 }
 
-async function* readStood(rows: Rows, pillarenv: string, only: readonly string[] | undefined) {
+async function* readPidsEverInScope(rows: Rows, pillarenv: string, only: readonly string[] | undefined) {
   let after: string | undefined;
   do {
     const { pids, next } = await rows.findStood(pillarenv, { pids: only, after, limit: PIDS_AT_ONCE });
@@ -75,7 +75,7 @@ export async function findScopeChange(
   { pids: only, afterMs }: Parameters<HistoryStore['findScopeChange']>[1],
 ): ReturnType<HistoryStore['findScopeChange']> {
   let first: number | undefined;
-  for await (const pids of readStood(rows, pillarenv, only)) {
+  for await (const pids of readPidsEverInScope(rows, pillarenv, only)) {
     const found = await rows.findChange(pids, afterMs);
     first = Math.min(first ?? Number.POSITIVE_INFINITY, found ?? Number.POSITIVE_INFINITY);
   }

@@ -1,7 +1,7 @@
 import type { CollectionRecord, MasterRecord, MinionRecord, SchemaRecord } from './records.ts';
 
 /** The records other than pillars that have a history, by table. */
-export type Remembered = {
+export type RecordsWithHistory = {
   minions: MinionRecord;
   collections: CollectionRecord;
   masters: Omit<MasterRecord, 'tokenIds'>;
@@ -16,7 +16,7 @@ export type State<R> = {
 };
 
 /** Keys contain no control characters, so the newline ensures that one record's prefix never matches another's. */
-export function formerPrefix(table: keyof Remembered, key: string): string {
+export function formerPrefix(table: keyof RecordsWithHistory, key: string): string {
   return `${table}:${key}\n`;
 }
 

@@ -7,7 +7,7 @@ import type {
 } from '@colonnade/contracts';
 import type { Value } from '@colonnade/value';
 import type { PillarRecord, PillarVersion, VersionMark } from './pillars.ts';
-import type { FormerRow, KeptAnswer, Lease, NoteRow, OutboxRow } from './traces.ts';
+import type { FormerRow, Lease, NoteRow, OutboxRow, SavedResponse } from './traces.ts';
 
 /**
  * The single definition of what an estate stores: first the records, then how each field is stored. Columns, documents,
@@ -239,7 +239,7 @@ export type RowOf = Records & {
   /** A view of the versions without their values. */
   marks: VersionMark;
   outbox: OutboxRow;
-  answers: KeptAnswer;
+  answers: SavedResponse;
   leases: Lease;
   /** A copy keeps only a lease's fence, which must never decrease. */
   fences: Pick<Lease, 'name' | 'fence'>;

@@ -35,7 +35,7 @@ export type AnswerDraft = {
 };
 
 /** A response saved for replaying to a repeated request. */
-export type KeptAnswer = AnswerDraft & { tick: number };
+export type SavedResponse = AnswerDraft & { tick: number };
 
 export type Lease = { name: string; holder: string; fence: number; expiresAtMs: number };
 

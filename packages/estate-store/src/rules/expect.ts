@@ -41,7 +41,7 @@ export function checkUnchanged(isUnchanged: boolean): void {
  * Prevents deleting a record that others depend on.
  * @throws ColonnadeError conflict, naming the dependents
  */
-export function checkFree(what: string, hanging: Readonly<Record<string, boolean>>): void {
+export function checkNoDependents(what: string, hanging: Readonly<Record<string, boolean>>): void {
   for (const [name, isThere] of Object.entries(hanging)) {
     if (!isThere) continue;
     const summary = `the ${what} has ${name}`;

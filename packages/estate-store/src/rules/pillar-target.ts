@@ -65,6 +65,6 @@ export function checkPidUnused(isUsed: boolean): void {
 }
 
 /** The error for a pillar that has the same target, name and pillarenv as an existing one. */
-export function twinExists(): ColonnadeError {
+export function duplicatePillar(): ColonnadeError {
   return new ColonnadeError('already_exists', 'the target already has a pillar with this name');
 }

@@ -64,7 +64,7 @@ function readFields(thrown: unknown): { errcode?: unknown; code?: unknown } {
   return typeof thrown === 'object' && thrown !== null ? thrown : {};
 }
 
-export function isBrokenKey(thrown: unknown): boolean {
+export function isDuplicateKey(thrown: unknown): boolean {
   return [CONSTRAINT_PRIMARYKEY, CONSTRAINT_UNIQUE].includes(Number(readFields(thrown).errcode));
 }
 

@@ -36,7 +36,7 @@ export function createReadConnection(path: string, busyTimeoutMs: number): ReadC
   let session: Session | undefined;
   let seen: Clock | undefined;
   let closed = false;
-  const kept = createKept();
+  const kept = createCache();
   /** Retires a session. Its last reader closes the file. */
   const drop = (old: Session | undefined) => {
     if (old === undefined) return;
@@ -105,7 +105,7 @@ function leave(session: Session, isDropped: boolean): void {
 /** The cache size in records, which is enough for all the tasks that a fleet requests at once. */
 const KEPT = 1000;
 
-function createKept() {
+function createCache() {
   let version: number | undefined;
   const kept = new Map<string, unknown>();
   return {

@@ -2,7 +2,7 @@
  * The first SQLite version that cannot corrupt a WAL-mode file when two connections write or checkpoint at the same
  * time.
  */
-const SOUND = [3, 51, 3] as const;
+const MIN_SAFE_VERSION = [3, 51, 3] as const;
 
 /**
  * Checks whether Node.js's bundled SQLite is safe when several processes write to one estate file.
@@ -11,7 +11,7 @@ const SOUND = [3, 51, 3] as const;
  */
 export function findSqliteFault(version: string | undefined = process.versions.sqlite): string | undefined {
   const parts = (version ?? '').split('.').map(Number);
-  const at = SOUND.findIndex((wanted, i) => parts[i] !== wanted);
-  if (at < 0 || (parts[at] ?? 0) > (SOUND[at] ?? 0)) return undefined;
+  const at = MIN_SAFE_VERSION.findIndex((wanted, i) => parts[i] !== wanted);
+  if (at < 0 || (parts[at] ?? 0) > (MIN_SAFE_VERSION[at] ?? 0)) return undefined;
   return `SQLite ${version} can damage the estate file when several processes write to it: install Node.js 24.15 or later, or run one pillar-api`;
 }

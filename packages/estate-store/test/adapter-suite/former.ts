@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EstateStore, Remembered } from '@colonnade/estate-store';
+import type { EstateStore, RecordsWithHistory } from '@colonnade/estate-store';
 import * as h from './harness.ts';
 
 /** Summarizes each state as its first tick, its end and one field. */
-async function statesOf<T extends keyof Remembered>(
+async function statesOf<T extends keyof RecordsWithHistory>(
   store: EstateStore,
   table: T,
   key: string,
-  field: keyof Remembered[T],
+  field: keyof RecordsWithHistory[T],
 ) {
   const states = await store.readStates(table, key);
   return states.map(({ record, end }) => [record.tick, end?.tick, record[field]]);

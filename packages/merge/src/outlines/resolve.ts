@@ -14,9 +14,9 @@ import {
   findField,
   findStep,
   generatedNameOf,
+  generatedValueOf,
   isGrainReference,
   isMarker,
-  madeBy,
   markersIn,
   memberOf,
   outlineOf,
@@ -35,7 +35,7 @@ import type { LayeredKey } from '../layers.ts';
 import { writeFilled } from './json.ts';
 import { type Measure, measure, measureContainer } from './measure.ts';
 import { applyRemovals } from './removals.ts';
-import { isStandIn, standInFor, supposeMade } from './stand-ins.ts';
+import { isStandIn, placeholderForGenerated, standInFor } from './stand-ins.ts';
 
 /** The reserved name through which references reach the facts. */
 const FACTS_NAME = 'colonnade';
@@ -197,7 +197,7 @@ export function createResolver(
    * so the stand-in covers all layers. It is cached early because the name's own markers may refer back to the name;
    * they get a stand-in for the unresolved value.
    */
-  function blindName(name: string, node: Value): ValueObject {
+  function standInForName(name: string, node: Value): ValueObject {
     const known = blindNames.get(name);
     if (known !== undefined) return known;
     const written = standInFor([ciphertextsOf(find(name)), node]);
@@ -284,15 +284,16 @@ export function createResolver(
 
   function generated(marker: ValueObject): Value {
     const name = generatedNameOf(marker);
-    if (name !== undefined && options.supposesGenerated) return supposeMade(marker);
+    if (name !== undefined && options.supposesGenerated) return placeholderForGenerated(marker);
     if (name === undefined) {
-      const made = madeBy(marker) ?? (opened === undefined ? supposeMade(marker) : undefined);
+      const made =
+        generatedValueOf(marker) ?? (opened === undefined ? placeholderForGenerated(marker) : undefined);
       if (made === undefined) throw new Unresolvable('its generated value is not stored; rotate it');
       return made;
     }
     const isOurs = find(name)?.layers.every(({ value }) => readOutline(value)?.generated);
     const own = isOurs ? mergedName(name)?.node : undefined;
-    const made = isMarker(own) ? madeBy(marker, stateOf(own)) : undefined;
+    const made = isMarker(own) ? generatedValueOf(marker, stateOf(own)) : undefined;
     if (made === undefined) throw new Unresolvable("the minion's own value has not been generated yet", true);
     return made;
   }
@@ -317,7 +318,7 @@ export function createResolver(
     let place = mergedName(name);
     if (place === undefined) throw missing(reference);
     if (place.isSecret && opened === undefined)
-      return { ...place, node: standInFor([blindName(name, place.node), [...keys]]) };
+      return { ...place, node: standInFor([standInForName(name, place.node), [...keys]]) };
     for (const key of keys) {
       place = enter(place);
       if (isPlain && place.isSecret) return { ...place, node: null };

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { ENC_MARKER, GENERATED_PARTS } from '@colonnade/contracts';
 import { isMapping, objectOf, orderedText, type Value, type ValueObject } from '@colonnade/value';
-import { madeBy, markerOf, recipeOf, stateOf } from '@colonnade/value/outline';
+import { generatedValueOf, markerOf, recipeOf, stateOf } from '@colonnade/value/outline';
 
 /**
  * Builds the placeholder for a secret that isn't decrypted: `{"$enc": {"stamp": …}}`. The stamp changes when the secret
@@ -20,7 +20,7 @@ export function isStandIn(value: Value | undefined): boolean {
 export const GENERATED_TEXT = '(generated)';
 
 /** Returns an outline with the same shape as the value that a `!generate` marker will produce. */
-export function supposeMade(marker: ValueObject): Value {
+export function placeholderForGenerated(marker: ValueObject): Value {
   const parts = GENERATED_PARTS[recipeOf(marker).type as keyof typeof GENERATED_PARTS];
   const secret = markerOf('!sealed', orderedText(stateOf(marker) ?? null));
   const current =
@@ -29,5 +29,5 @@ export function supposeMade(marker: ValueObject): Value {
       : objectOf(
           Object.entries(parts).map(([key, kind]) => [key, kind === 'private' ? secret : GENERATED_TEXT]),
         );
-  return madeBy(marker, { current }) ?? null;
+  return generatedValueOf(marker, { current }) ?? null;
 }

@@ -14,11 +14,11 @@ import {
 import { findStep, parseReference, parseText, type Reference, type Step, showPath } from './paths.ts';
 
 /** A marker and its path in an outline. */
-export type Found = { path: readonly Step[]; tag: Tag; marker: ValueObject };
+export type FoundMarker = { path: readonly Step[]; tag: Tag; marker: ValueObject };
 
 /** Lists an outline's markers in order, excluding those nested inside other markers. */
-export function markersIn(outline: Value): Found[] {
-  const found: Found[] = [];
+export function markersIn(outline: Value): FoundMarker[] {
+  const found: FoundMarker[] = [];
   mapMarkers(outline, (one) => {
     found.push(one);
     return one.marker;
@@ -27,7 +27,7 @@ export function markersIn(outline: Value): Found[] {
 }
 
 /** Replaces each marker in an outline. Unchanged subtrees keep their identity. */
-export function mapMarkers(outline: Value, replace: (found: Found) => Value): Value {
+export function mapMarkers(outline: Value, replace: (found: FoundMarker) => Value): Value {
   const path: Step[] = [];
   const visit = (step: Step, value: Value): Value => {
     path.push(step);

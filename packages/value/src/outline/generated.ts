@@ -1,6 +1,6 @@
 import { entriesOf, objectOf } from '../order.ts';
 import { isMapping, type Value, type ValueObject } from '../value.ts';
-import { type Found, mapMarkers, markersIn } from './fields.ts';
+import { type FoundMarker, mapMarkers, markersIn } from './fields.ts';
 import { contentOf, FIELD_ID, markerOf } from './markers.ts';
 
 /**
@@ -54,7 +54,7 @@ export function generatedNameOf(marker: ValueObject): string | undefined {
  * Returns the outline that a minion gets for a `!generate`, or undefined if nothing has been generated yet.
  * @param state the state of this marker, or of the minion's own value
  */
-export function madeBy(marker: ValueObject, state = stateOf(marker)): Value | undefined {
+export function generatedValueOf(marker: ValueObject, state = stateOf(marker)): Value | undefined {
   const current = state?.current;
   if (current === undefined || (contentOf(marker) as ValueObject).previous !== true) return current;
   return objectOf([
@@ -64,7 +64,7 @@ export function madeBy(marker: ValueObject, state = stateOf(marker)): Value | un
 }
 
 /** Lists every `!sealed` in an outline with its ID, including those inside generated values. */
-export function sealedIn(outline: Value): (Found & { id: string })[] {
+export function sealedIn(outline: Value): (FoundMarker & { id: string })[] {
   return markersIn(outline).flatMap((found) => {
     if (found.tag === '!sealed') return [{ ...found, id: contentOf(found.marker) as string }];
     if (found.tag !== '!generate') return [];

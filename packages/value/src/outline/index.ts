@@ -1,7 +1,7 @@
 // This entry point also runs in the browser.
 export { checkOutline } from './check.ts';
 export {
-  type Found,
+  type FoundMarker,
   findField,
   isInSecret,
   mapMarkers,
@@ -15,8 +15,8 @@ export {
 export {
   GENERATED_PREFIX,
   generatedNameOf,
+  generatedValueOf,
   isGeneratedName,
-  madeBy,
   recipeOf,
   sealedIn,
   stateOf,

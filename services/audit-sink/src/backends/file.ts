@@ -42,7 +42,7 @@ const FILL_MS = 50;
  * Wraps the lock with a signal that aborts if the lock file is removed, because another process may then lock a new
  * one.
  */
-function openLead(lock: FileLock): Hold {
+function watchLock(lock: FileLock): Hold {
   const hold = watchHold(lock.isHeld);
   return {
     ...hold,
@@ -111,7 +111,7 @@ export function createFileBackend(
         const waiting = () => telemetry.waitingForLock(options.path);
         const lock = await acquireFileLock(names.lock, signal, waiting);
         if (lock === undefined) return;
-        lead = openLead(lock);
+        lead = watchLock(lock);
       }
       const state = await bus.consumerState(consumer);
       const sync = options.fsync !== 'never';

@@ -9,7 +9,7 @@ import { pointOf } from './recover.ts';
  * and writing its first record.
  * @param point the current end of the log
  */
-export async function findUnsaid(
+export async function findUnreportedGap(
   names: FileNames,
   point: ChainPoint,
 ): Promise<Omit<Gap, 'backend'> | undefined> {

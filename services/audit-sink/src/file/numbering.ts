@@ -22,8 +22,8 @@ export async function findOtherNumbering(
   const old = batch.filter(({ seq }) => seq <= point.seq);
   if (old.length === 0) return undefined;
   const times = await readTimes(new Set(old.map(({ seq }) => seq)));
-  const strangers = old.filter(({ seq }) => !times.has(seq));
-  const newer = findNewNumbering(strangers, point);
+  const notInJournal = old.filter(({ seq }) => !times.has(seq));
+  const newer = findNewNumbering(notInJournal, point);
   return old.find((one) => one === newer || (times.get(one.seq) ?? one.storedAtNs) !== one.storedAtNs);
 }
 

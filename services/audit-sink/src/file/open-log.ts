@@ -4,7 +4,7 @@ import type { ConsumerState } from '@colonnade/bus';
 import { type AuditEvent, encodeText, type Gap, gapEvent, zAuditEvent } from '@colonnade/contracts';
 import type { Telemetry } from '../telemetry.ts';
 import type { Entry } from './chunk.ts';
-import { findUnsaid } from './first-record.ts';
+import { findUnreportedGap } from './first-record.ts';
 import { readLostLines } from './journal-end.ts';
 import { type LogFormat, legacyLine } from './line-format.ts';
 import type { Removal } from './prune.ts';
@@ -74,18 +74,18 @@ export async function openLog(
   });
   const before = writer.point();
   telemetry.becameWriter(path, found, before.seq);
-  const say = async () => {
-    const gap = await findUnsaid(names, writer.point());
+  const reportGap = async () => {
+    const gap = await findUnreportedGap(names, writer.point());
     if (gap === undefined) return;
     await writer.append([gapEntry(gap, { ...base, seq: writer.point().seq }, format)]);
     telemetry.gapWritten({ backend: 'file', ...gap });
   };
   try {
-    await say();
+    await reportGap();
     if (found === 'shrunk' || found === 'moved') await writer.noteLoss();
     if (before.stream !== created) {
       await writer.startOver(base);
-      await say();
+      await reportGap();
     }
     return writer;
   } catch (thrown) {

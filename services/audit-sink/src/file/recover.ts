@@ -29,7 +29,7 @@ export type OpenFiles = {
  * The state in which the log was found: unchanged, not yet started, missing or replaced, or shorter than its journal
  * says.
  */
-export type Found = 'intact' | 'fresh' | 'moved' | 'shrunk';
+export type RecoveryState = 'intact' | 'fresh' | 'moved' | 'shrunk';
 
 /**
  * Opens the log as the last writer left it, even if that writer was killed. Lines without a journal record are
@@ -40,7 +40,7 @@ export async function recover(
   logPath: string,
   names: FileNames,
   fresh: Omit<ChainPoint, 'head'>,
-): Promise<{ files: OpenFiles; found: Found }> {
+): Promise<{ files: OpenFiles; found: RecoveryState }> {
   await finishRotation(logPath, names);
   const journal = await readJournalEnd(names.journal);
   if (journal === undefined) {

@@ -43,7 +43,7 @@ export function createBatchTaker(options: BatchTakerOptions, deps: Deps) {
     batch: readonly Delivery[],
     signal: AbortSignal,
   ): Promise<readonly Verdict[]> => {
-    await startOverIfNumberedAnew(writer, batch, options, deps, signal);
+    await startOverIfRenumbered(writer, batch, options, deps, signal);
     const plan = planBatch(batch, writer.point(), { ...options, seen });
     await publishPoison(plan, publishDeadLetter, writer.point().stream);
     if (plan.entries.length > 0) await persister.persist(() => writer.append(plan.entries), signal);
@@ -78,7 +78,7 @@ async function publishPoison(
     await publishDeadLetter(delivery, { ...why, stream, index });
 }
 
-async function startOverIfNumberedAnew(
+async function startOverIfRenumbered(
   writer: Writer,
   batch: readonly Delivery[],
   { format }: BatchTakerOptions,

@@ -96,7 +96,7 @@ async function reopen(state: State, options: WriterOptions): Promise<void> {
     const shrunk = there?.inode === inode;
     const deleted = !shrunk && (await log.stat()).nlink === 0;
     const previous = await archiveJournal(options.names, shrunk ? options.path : undefined);
-    await beginAnew(state, options, { point, previous }, async () => {
+    await startNextFile(state, options, { point, previous }, async () => {
       options.onReplaced(shrunk ? 'shrunk' : deleted ? 'deleted' : 'moved');
       if (shrunk || deleted) await collectLoss(state, options);
     });
@@ -118,12 +118,12 @@ async function rotate(state: State, options: WriterOptions, point: ChainPoint): 
   await rename(names.journal, journal);
   await rename(options.path, rotated);
   await syncFolder(names.dir);
-  await beginAnew(state, options, { point, previous: path.basename(journal) }, () =>
+  await startNextFile(state, options, { point, previous: path.basename(journal) }, () =>
     options.onRotated(rotated),
   );
 }
 
-async function beginAnew(
+async function startNextFile(
   state: State,
   options: WriterOptions,
   { point, previous }: Pick<OpenFiles, 'point' | 'previous'>,

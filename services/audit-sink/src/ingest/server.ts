@@ -89,7 +89,7 @@ export async function startIngest(
   const handle = async (request: IncomingMessage, response: ServerResponse) => {
     busy += 1;
     try {
-      refuseUnfit(request, options.credentials, busy);
+      validateRequest(request, options.credentials, busy);
       const items = parseEventList(await readBody(request, options.maxBodyBytes), clusterOf(request));
       answer(response, 200, await storeItems(deps.bus, items, deps.telemetry));
       deps.telemetry.ingestAnswered(200);
@@ -147,7 +147,7 @@ function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {
   }
 }
 
-function refuseUnfit(request: IncomingMessage, credentials: IngestCredentials, busy: number): void {
+function validateRequest(request: IncomingMessage, credentials: IngestCredentials, busy: number): void {
   if (!isAllowed(request, credentials)) {
     throw new ColonnadeError(
       'unauthorized',

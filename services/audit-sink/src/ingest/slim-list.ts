@@ -23,7 +23,7 @@ const DROPPED = Buffer.from('null');
 /** The nesting depth of an event's fields: the EventList, its `items`, and the event itself. */
 const EVENT_DEPTH = 3;
 /** Drop bodies until only this fraction of the limit is used, so that the next chunk doesn't force another drop. */
-const AFTERWARDS = 0.75;
+const TARGET_FILL = 0.75;
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a];
 const OPENING: ReadonlySet<number> = new Set([0x7b, 0x5b]);
@@ -47,7 +47,7 @@ export function createListSlimmer(maxBytes: number): ListSlimmer {
     current.parts.push(part);
     current.bytes += part.length;
     kept += part.length;
-    if (kept > maxBytes) kept -= dropLargest(pieces, kept - maxBytes * AFTERWARDS);
+    if (kept > maxBytes) kept -= dropLargest(pieces, kept - maxBytes * TARGET_FILL);
     if (kept > maxBytes)
       throw new ColonnadeError(
         'too_large',

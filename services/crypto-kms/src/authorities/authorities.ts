@@ -3,7 +3,7 @@ import { type Authority, ColonnadeError } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
 import type { Root } from '../generate/key-pairs.ts';
 import type { KeyThread } from '../generate/thread.ts';
-import type { Entries, Opened } from './entries.ts';
+import type { DecryptedAuthority, Entries } from './entries.ts';
 
 const ROOT_VALID_MS = 3650 * 86_400_000;
 
@@ -31,7 +31,7 @@ export function createAuthorities(
 ): Authorities {
   const find = async (name: string) => (await entries?.read())?.find((one) => one.name === name);
   const makeRoot = (name: string) => thread.make('root', { name, validMs: ROOT_VALID_MS });
-  const add = async (authority: Opened): Promise<boolean> => {
+  const add = async (authority: DecryptedAuthority): Promise<boolean> => {
     if (entries === undefined || keyring === undefined)
       throw new ColonnadeError('conflict', 'a CA needs a keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
     await keyring.refresh();
@@ -42,7 +42,11 @@ export function createAuthorities(
       );
     return await entries.add(authority);
   };
-  const stepAfter = async ({ name, state, roots }: Opened): Promise<Pick<Opened, 'state' | 'roots'>> => {
+  const stepAfter = async ({
+    name,
+    state,
+    roots,
+  }: DecryptedAuthority): Promise<Pick<DecryptedAuthority, 'state' | 'roots'>> => {
     if (state === 'steady') return { state: 'trusting-new', roots: [...roots, await makeRoot(name)] };
     if (state === 'trusting-new') return { state: 'signing-with-new', roots: roots.toReversed() };
     return { state: 'steady', roots: roots.slice(0, 1) };
@@ -55,7 +59,14 @@ export function createAuthorities(
       throw new ColonnadeError('unprocessable', 'there is no such CA; "colonnade ca create" creates it');
     },
     async create({ name, hosts, names }) {
-      const first: Opened = { name, hosts, names, state: 'steady', step: 1, roots: [await makeRoot(name)] };
+      const first: DecryptedAuthority = {
+        name,
+        hosts,
+        names,
+        state: 'steady',
+        step: 1,
+        roots: [await makeRoot(name)],
+      };
       if ((await find(name)) === undefined && (await add(first))) return viewOf(first);
       throw new ColonnadeError('already_exists', `the CA ${name} already exists`);
     },
@@ -72,7 +83,7 @@ export function createAuthorities(
   };
 }
 
-function viewOf({ name, hosts, names, state, step, roots }: Opened): Authority {
+function viewOf({ name, hosts, names, state, step, roots }: DecryptedAuthority): Authority {
   const bundle = roots.map(({ cert }) => cert).join('');
   const expiresAtMs = new X509Certificate(bundle).validToDate.getTime();
   return { name, hosts, names, state, step, bundle, expires_at_ms: expiresAtMs };

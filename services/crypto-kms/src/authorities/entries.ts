@@ -22,16 +22,16 @@ const zEntry = z.strictObject({
 type Entry = z.output<typeof zEntry>;
 
 /** A CA with its keys decrypted. */
-export type Opened = Omit<Entry, 'format' | 'roots'> & { roots: readonly Root[] };
+export type DecryptedAuthority = Omit<Entry, 'format' | 'roots'> & { roots: readonly Root[] };
 
 export type Entries = {
   /**
    * Returns the CAs sorted by name.
    * @throws ColonnadeError `misconfigured` if an entry was modified or the root key is wrong
    */
-  read(): Promise<Opened[]>;
+  read(): Promise<DecryptedAuthority[]>;
   /** @returns false if this step already exists */
-  add(authority: Opened): Promise<boolean>;
+  add(authority: DecryptedAuthority): Promise<boolean>;
 };
 
 /**
@@ -46,7 +46,7 @@ export async function openEntries(
   state.open(GROUP);
   // Cache decrypted keys, so that they stay usable if another process changes the root key.
   const secrets = new Map<string, Uint8Array>();
-  const open = (entry: Entry): Opened => ({
+  const open = (entry: Entry): DecryptedAuthority => ({
     ...entry,
     roots: entry.roots.map(({ cert, key }) => {
       const context = contextOf(entry, cert);
@@ -57,7 +57,7 @@ export async function openEntries(
       return { cert, secret };
     }),
   });
-  const seal = (authority: Opened): Entry => ({
+  const seal = (authority: DecryptedAuthority): Entry => ({
     ...authority,
     format: 'colonnade-authority/1',
     roots: authority.roots.map(({ cert, secret }) => ({

@@ -1,6 +1,6 @@
 import { type Route, route } from '@colonnade/bus';
 import { kmsCreateAuthority, kmsListAuthorities, kmsRotateAuthority } from '@colonnade/contracts';
-import { changeOnRecord } from '../audit-trail.ts';
+import { auditedChange } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Authorities } from './authorities.ts';
 
@@ -10,13 +10,13 @@ export function authorityRoutes(authorities: Authorities, guard: GrantGuard): Ro
     route(kmsListAuthorities, async () => ({ authorities: await authorities.list() })),
     route(kmsCreateAuthority, (message, call) => {
       const objectRef = { resource: 'authorities', name: message.name };
-      return guard({ endpoint: kmsCreateAuthority, message, call, objectRef }, changeOnRecord, () =>
+      return guard({ endpoint: kmsCreateAuthority, message, call, objectRef }, auditedChange, () =>
         authorities.create(message),
       );
     }),
     route(kmsRotateAuthority, (message, call) => {
       const objectRef = { resource: 'authorities', name: message.name, subresource: 'rotate' };
-      return guard({ endpoint: kmsRotateAuthority, message, call, objectRef }, changeOnRecord, () =>
+      return guard({ endpoint: kmsRotateAuthority, message, call, objectRef }, auditedChange, () =>
         authorities.rotate(message.name, message.step),
       );
     }),

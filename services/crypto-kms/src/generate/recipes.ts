@@ -4,10 +4,10 @@ import type { Authorities, Signer } from '../authorities/authorities.ts';
 import type { KeyThread } from './thread.ts';
 
 /** A password, or the parts that GENERATED_PARTS lists. */
-export type Made = string | Readonly<Record<string, string>>;
+export type GeneratedValue = string | Readonly<Record<string, string>>;
 
 /** @throws ColonnadeError `unprocessable` if the CA doesn't exist or doesn't allow one of the names */
-export type Generate = (recipe: Recipe, context: OpenContext) => Promise<Made>;
+export type Generate = (recipe: Recipe, context: OpenContext) => Promise<GeneratedValue>;
 
 const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789';
 

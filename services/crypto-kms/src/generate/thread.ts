@@ -3,7 +3,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import type { KEY_PAIRS } from './key-pairs.ts';
 
 type Makers = typeof KEY_PAIRS;
-export type Question = { id: number; kind: keyof Makers; asked: unknown };
+export type WorkerRequest = { id: number; kind: keyof Makers; asked: unknown };
 export type Reply = { id: number; made?: unknown; error?: unknown };
 
 export type KeyThread = AsyncDisposable & {
@@ -40,7 +40,7 @@ export function createKeyThread(): KeyThread {
     async make(kind, asked) {
       const id = ++lastId;
       worker ??= start();
-      worker.postMessage({ id, kind, asked } satisfies Question);
+      worker.postMessage({ id, kind, asked } satisfies WorkerRequest);
       const { made, error } = await new Promise<Reply>((resolve) => waiting.set(id, resolve));
       waiting.delete(id);
       if (made === undefined)

@@ -2,9 +2,9 @@
 // delay merges.
 import { parentPort } from 'node:worker_threads';
 import { KEY_PAIRS } from './key-pairs.ts';
-import type { Question, Reply } from './thread.ts';
+import type { Reply, WorkerRequest } from './thread.ts';
 
-parentPort?.on('message', async ({ id, kind, asked }: Question) => {
+parentPort?.on('message', async ({ id, kind, asked }: WorkerRequest) => {
   const reply: Reply = await KEY_PAIRS[kind](asked as never).then(
     (made) => ({ id, made }),
     (error: unknown) => ({ id, error }),

@@ -2,7 +2,7 @@ import type { Auditor } from '@colonnade/audit';
 import { toColonnadeError } from '@colonnade/contracts';
 import type { Keyring, KeyVersion } from '@colonnade/keyring';
 import { versionRef } from '@colonnade/keyring';
-import { changeOnRecord } from '../audit-trail.ts';
+import { auditedChange } from '../audit-trail.ts';
 
 /** Audits an automatic rotation or erasure. `version` is set only for an erasure. */
 export type RecordOwnAct = (
@@ -56,6 +56,6 @@ export function recordOwnActs(auditor: Auditor, key: string): RecordOwnAct {
       user: { username: 'crypto-kms', groups: ['colonnade:services'] },
       objectRef: { resource: 'keys', name, subresource: act },
     });
-    return changeOnRecord(span, work);
+    return auditedChange(span, work);
   };
 }

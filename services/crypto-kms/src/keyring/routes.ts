@@ -10,7 +10,7 @@ import {
 } from '@colonnade/contracts';
 import type { Keyring } from '@colonnade/keyring';
 import { versionRef } from '@colonnade/keyring';
-import { changeOnRecord } from '../audit-trail.ts';
+import { auditedChange } from '../audit-trail.ts';
 import type { GrantGuard } from '../grants.ts';
 import type { Telemetry } from '../telemetry.ts';
 
@@ -36,8 +36,8 @@ export function keyRoutes(
     const { name, version } = message;
     const subresource = endpoint.grant.slice('key.'.length);
     const objectRef = { resource: 'keys', name: versionRef(name, version), subresource };
-    return guard({ endpoint, message, call, objectRef }, changeOnRecord<T>, async () =>
-      work(theKey(keyrings, name)),
+    return guard({ endpoint, message, call, objectRef }, auditedChange<T>, async () =>
+      work(requireKeyring(keyrings, name)),
     );
   };
   return [
@@ -51,8 +51,8 @@ export function keyRoutes(
     route(kmsRotateKey, (message, call) => {
       const { name } = message;
       const objectRef = { resource: 'keys', name, subresource: 'rotate' };
-      return guard({ endpoint: kmsRotateKey, message, call, objectRef }, changeOnRecord, async () => {
-        const version = await theKey(keyrings, name).rotate();
+      return guard({ endpoint: kmsRotateKey, message, call, objectRef }, auditedChange, async () => {
+        const version = await requireKeyring(keyrings, name).rotate();
         telemetry.keyRotated(version);
         return { version };
       });
@@ -82,7 +82,7 @@ export function keyRoutes(
 }
 
 /** @throws ColonnadeError `conflict` (no keyring), `not_found` */
-function theKey(keyrings: readonly Keyring[], name: string): Keyring {
+function requireKeyring(keyrings: readonly Keyring[], name: string): Keyring {
   if (keyrings.length === 0)
     throw new ColonnadeError('conflict', 'there is no keyring: start crypto-kms with KMS_ROOT_KEY_FILE');
   const found = keyrings.find((one) => one.name === name);

@@ -1,7 +1,7 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 import { type Route, route } from '@colonnade/bus';
 import { ColonnadeError, kmsDeliverTask, kmsPermitDelivery, type Ungranted } from '@colonnade/contracts';
-import { type BeginAs, onRecord, verifyOnRecord } from '../audit-trail.ts';
+import { audited, auditedVerify, type BeginAs } from '../audit-trail.ts';
 import type { Mac } from '../mac-key.ts';
 import { checkAudience, type IdentityDeps, userOf } from './routes.ts';
 import type { SigningKeys } from './signing-keys.ts';
@@ -24,7 +24,7 @@ function permitRoute({ guard, audiences, signing, mac }: DeliveryDeps): Route {
     const { task, audience, algorithm } = message;
     const reveals = [{ tgt_type: 'task' as const }];
     const asked = { endpoint: kmsPermitDelivery, message, call, reveals, objectRef: refOf(task) };
-    return guard(asked, onRecord, async () => {
+    return guard(asked, audited, async () => {
       checkAudience(message, audiences);
       // Report a missing key to the creator now, rather than to the masters later.
       await signing.signer(algorithm ?? 'EdDSA');
@@ -45,8 +45,8 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
         caller: 'pillar-api',
         objectRef: refOf(task),
       });
-    const caller = await verifyOnRecord(begin, () => tokens.verify(message.token));
-    return onRecord(begin(userOf(caller)), async () => {
+    const caller = await auditedVerify(begin, () => tokens.verify(message.token));
+    return audited(begin(userOf(caller)), async () => {
       const { workload, sid, gen } = caller;
       if (workload.kind !== 'master') throw new ColonnadeError('forbidden', 'only masters deliver tokens');
       if (!timingSafeEqual(Buffer.from(message.permit), Buffer.from(permitOf(mac, message)))) {

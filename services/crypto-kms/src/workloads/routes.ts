@@ -18,7 +18,7 @@ import {
 import type { TaskView, WorkloadIdentity } from '@colonnade/identity';
 import { type Keys, openValue } from '@colonnade/keyring';
 import type { RateLimiter } from '@colonnade/service-kit/rate-limiter';
-import { type BeginAs, changeOnRecord, onRecord, type Trail, verifyOnRecord } from '../audit-trail.ts';
+import { audited, auditedChange, auditedVerify, type BeginAs, type Trail } from '../audit-trail.ts';
 import { answerEach, checkBatchBytes, outcomeAnnotations } from '../batch.ts';
 import { aadOf, checkOpenContext } from '../context.ts';
 import type { GrantGuard } from '../grants.ts';
@@ -72,7 +72,7 @@ function issueTaskRoute({ tokens, guard }: IdentityDeps): Route {
       reveals: [{ tgt_type: 'task' as const }],
       objectRef: { resource: 'tasks', name: task, subresource: 'token' },
     };
-    return guard(what, onRecord, ({ sub: owner }) => tokens.issue({ kind: 'task', task, template, owner }));
+    return guard(what, audited, ({ sub: owner }) => tokens.issue({ kind: 'task', task, template, owner }));
   });
 }
 
@@ -88,9 +88,9 @@ function renewRoute({ tokens, tasks, audiences, trail }: IdentityDeps): Route {
         caller: 'pillar-api',
         ...(objectRef === undefined ? {} : { objectRef }),
       });
-    const identity = await verifyOnRecord(begin, () => tokens.verify(token));
+    const identity = await auditedVerify(begin, () => tokens.verify(token));
     const { workload, sid, gen } = identity;
-    return onRecord(begin(userOf(identity), refOf(workload)), async () => {
+    return audited(begin(userOf(identity), refOf(workload)), async () => {
       if (workload.kind === 'task') await tasks.requireLive(workload.task);
       checkAudience({ audience, algorithm }, audiences);
       return tokens.issue(minion === undefined ? workload : minionOf(workload, minion), {
@@ -131,7 +131,7 @@ function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Rout
       call,
       objectRef: { ...refOf(workload), subresource: 'enrolments' },
     };
-    return guard(what, changeOnRecord, async () =>
+    return guard(what, auditedChange, async () =>
       trust === undefined
         ? enrolments.make(workload, sid, lifetime_s)
         : { token: await hostKeys.trust({ workload, sid }, trust), expires_at_ms: 0 },
@@ -146,14 +146,14 @@ function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: Identi
     identify: () => ReturnType<HostKeys['verify']>,
   ) => {
     const begin: BeginAs = (user) => trail.begin({ ...asked, user, caller: 'pillar-api' });
-    const { workload, sid } = await verifyOnRecord(begin, async () => {
+    const { workload, sid } = await auditedVerify(begin, async () => {
       const host = await identify();
       if (await revocations.isRevoked(host.sid))
         throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
       return host;
     });
     const span = begin(userOf({ sub: workloadSubject(workload), workload }));
-    return onRecord(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
+    return audited(span, async () => ({ ...(await tokens.issue(workload, { sid })), workload }));
   };
   return [
     route(kmsEnrol, ({ token, secret }, call) =>
@@ -204,9 +204,9 @@ export function openForWorkloadRoute({
   return route(kmsOpenForWorkload, async ({ token, items }, call) => {
     const begin: BeginAs = (user) =>
       trail.begin({ verb: 'open', endpoint: kmsOpenForWorkload, call, user, caller: 'pillar-api' });
-    const identity = await verifyOnRecord(begin, () => tokens.verify(token));
+    const identity = await auditedVerify(begin, () => tokens.verify(token));
     const { workload, sub } = identity;
-    const results = await onRecord(
+    const results = await audited(
       begin(userOf(identity)),
       async () => {
         if (workload.kind === 'task') await tasks.requireLive(workload.task);

@@ -34,7 +34,7 @@ export type SigningKeys = {
 };
 
 /** How long a version stays published after it signs its last token. */
-const SHOWN_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
+const PUBLISHED_AFTER_MS = (WORKLOAD_LIFETIME_S + 60 * WORKLOAD_SKEW_S) * 1000;
 /** The longest it can take to notice that another replica has barred a version. */
 const READ_AGAIN_MS = 1000;
 
@@ -54,10 +54,12 @@ export function createSigningKeys(
     return known;
   };
   const readAgain = keyring === undefined ? undefined : readEvery(keyring, READ_AGAIN_MS);
-  const shown = async (): Promise<VersionKey[]> => {
+  const published = async (): Promise<VersionKey[]> => {
     if (keyring === undefined) return [];
     await readAgain?.();
-    const versions = keyring.versions().filter((one, at, all) => isShown(one, all.slice(at + 1), nowMs()));
+    const versions = keyring
+      .versions()
+      .filter((one, at, all) => isPublished(one, all.slice(at + 1), nowMs()));
     const keys = versions.map(async ({ kid, version }) => {
       const key = keyring.find(kid)?.key;
       return key === undefined ? [] : ofKid(kid, version, key);
@@ -77,8 +79,8 @@ export function createSigningKeys(
       const [ed25519, p256] = await ofKid(kid, version, key);
       return alg === 'EdDSA' ? ed25519 : p256;
     },
-    find: async (kid) => (await shown()).find((one) => one.kid === kid),
-    jwks: async () => [...(await shown()), ...rsaKeys].map(({ jwk }) => jwk),
+    find: async (kid) => (await published()).find((one) => one.kid === kid),
+    jwks: async () => [...(await published()), ...rsaKeys].map(({ jwk }) => jwk),
     minVersion: () => keyring?.minVersion() ?? 1,
   };
 }
@@ -113,9 +115,9 @@ function readEvery(keyring: Keyring, everyMs: number): () => Promise<void> {
 /**
  * Whether a version must still be published. It stopped signing as soon as any of the `later` versions became active.
  */
-function isShown(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
+function isPublished(one: KeyVersion, later: readonly KeyVersion[], nowMs: number): boolean {
   if (one.state === 'destroyed') return false;
-  return nowMs < Math.min(...later.map((next) => next.active_from_ms)) + SHOWN_AFTER_MS;
+  return nowMs < Math.min(...later.map((next) => next.active_from_ms)) + PUBLISHED_AFTER_MS;
 }
 
 /** A key that signs identities, with its public JWK. `kid` is its RFC 7638 thumbprint. */

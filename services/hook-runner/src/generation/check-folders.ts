@@ -7,7 +7,7 @@ import { listFolders, policyFolders, readDigest, repairFolders } from './policy-
 
 /** How many folders are checked at once, and how many are checked between progress lines in the log. */
 const AT_ONCE = 8;
-const TOLD_EVERY = 2000;
+const LOG_EVERY = 2000;
 
 /**
  * Runs before the first generation. Completes interrupted swaps, and touches each minion whose folder differs from the
@@ -34,7 +34,7 @@ export async function checkFolders(
     const digest = noted.get(name);
     if (digest !== undefined && digest !== (await readDigest(folders.current))) differ.push(name);
     checked += 1;
-    if (checked % TOLD_EVERY === 0 || checked === names.size) {
+    if (checked % LOG_EVERY === 0 || checked === names.size) {
       telemetry.policiesChecked(checked, names.size, performance.now() - beganMs);
     }
   });

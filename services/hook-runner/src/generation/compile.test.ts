@@ -5,7 +5,7 @@ import { fromPlain } from '@colonnade/value';
 import { type Compiled, compileMinions, findTouched } from './compile.ts';
 
 type Bus = Parameters<typeof compileMinions>[0];
-type Asked = { minions: { minion_id: string }[] };
+type CompileRequest = { minions: { minion_id: string }[] };
 
 const minionsOf = (count: number): TouchedMinion[] =>
   Array.from({ length: count }, (_, i) => {
@@ -13,8 +13,8 @@ const minionsOf = (count: number): TouchedMinion[] =>
     return { master: 'east', id, hostname: id, agent_type: 'salt', roles: [] };
   });
 const result = { ok: true, result: { pillar: fromPlain({ a: 1 }), secrets: [] } };
-const busOf = (answer: (request: Asked) => unknown): Bus => ({
-  request: (async (_: unknown, request: Asked) => answer(request)) as unknown as Bus['request'],
+const busOf = (answer: (request: CompileRequest) => unknown): Bus => ({
+  request: (async (_: unknown, request: CompileRequest) => answer(request)) as unknown as Bus['request'],
 });
 
 async function compileAll(

@@ -15,7 +15,7 @@ import { forEachAtOnce } from '../for-each.ts';
 import { nameOf } from '../store/touches.ts';
 import type { CompiledPillar } from './policy-text.ts';
 
-type Asker = Pick<Bus, 'request'>;
+type Requester = Pick<Bus, 'request'>;
 export type Compiled = { minion: TouchedMinion; result: CompiledPillar | ColonnadeError };
 
 const BUDGET_MS = 10_000;
@@ -26,7 +26,7 @@ const AT_ONCE = 4;
 const TOTALS_BUDGET_MS = 2000;
 
 /** Returns the size of the estate, or undefined on failure, since only the log needs it. */
-export function findTotals(bus: Asker) {
+export function findTotals(bus: Requester) {
   return bus.request(estateTotals, {}, startCall(TOTALS_BUDGET_MS)).catch(() => undefined);
 }
 
@@ -34,7 +34,7 @@ export function findTotals(bus: Asker) {
  * Resolves `touched` to a list of distinct minions.
  * @throws ColonnadeError `unavailable`
  */
-export async function findTouched(bus: Asker, touched: readonly Touched[]): Promise<TouchedMinion[]> {
+export async function findTouched(bus: Requester, touched: readonly Touched[]): Promise<TouchedMinion[]> {
   const found = new Map<string, TouchedMinion>();
   const wanted = touched.some(({ kind }) => kind === 'all') ? [{ kind: 'all' } as const] : touched;
   // An import can touch thousands of minions individually.
@@ -57,7 +57,7 @@ export async function findTouched(bus: Asker, touched: readonly Touched[]): Prom
  * @param fresh read from the store, ignoring the mergers' caches
  */
 export async function compileMinions(
-  bus: Asker,
+  bus: Requester,
   minions: readonly TouchedMinion[],
   take: (compiled: readonly Compiled[]) => Promise<void>,
   signal: AbortSignal,
@@ -75,7 +75,7 @@ export async function compileMinions(
  * for the rest.
  */
 async function compileBatch(
-  bus: Asker,
+  bus: Requester,
   minions: readonly TouchedMinion[],
   take: (compiled: readonly Compiled[]) => Promise<void>,
   signal: AbortSignal,
@@ -89,7 +89,11 @@ async function compileBatch(
 }
 
 /** @returns results for a prefix of `minions`, at least one. If the request fails, every minion gets its error. */
-async function askMerger(bus: Asker, minions: readonly TouchedMinion[], fresh: boolean): Promise<Compiled[]> {
+async function askMerger(
+  bus: Requester,
+  minions: readonly TouchedMinion[],
+  fresh: boolean,
+): Promise<Compiled[]> {
   const asked = minions.map(({ master, id }) => ({ master, minion_id: id }));
   const request = fresh ? { minions: asked, fresh } : { minions: asked };
   try {

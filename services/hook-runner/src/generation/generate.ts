@@ -3,7 +3,7 @@ import { ColonnadeError, quantity, type TouchedMinion } from '@colonnade/contrac
 import type { HookRunnerConfig } from '../config.ts';
 import { isQueued, queueRefresh, refreshFolder } from '../refresh-queue.ts';
 import type { Runner } from '../runner.ts';
-import type { Again, GenerationRecord, GenerationStore, Refresh } from '../store/generation-store.ts';
+import type { GenerationRecord, GenerationStore, MinionRetry, Refresh } from '../store/generation-store.ts';
 import { type MinionName, nameOf, type Pending } from '../store/touches.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { compileMinions, findTotals, findTouched } from './compile.ts';
@@ -82,7 +82,7 @@ export async function generate(
   step.failed.push(...(await watch.time(STEPS.remove, gone)));
   if (deps.stop.taking.aborted) throw new ColonnadeError('unavailable', 'hook-runner is stopping');
   const failed = step.failed.map(({ minion, reason }) => ({ minion: nameOf(minion), reason }));
-  const again = triedAgain(step.failed, pending.tries);
+  const again = planRetries(step.failed, pending.tries);
   if (again.length > 0) telemetry.minionsWait(id, again);
   const reason =
     failed.length === 0
@@ -107,7 +107,7 @@ function rewriteRecreatedMinions(
 }
 
 /** Each failed minion has its own retry delay, so that it does not hold up changes to other minions. */
-function triedAgain(failed: readonly Failure[], triesOf: Pending['tries']): Again[] {
+function planRetries(failed: readonly Failure[], triesOf: Pending['tries']): MinionRetry[] {
   const chance = Math.random();
   return failed
     .filter(({ retryable }) => retryable)
@@ -118,7 +118,7 @@ function triedAgain(failed: readonly Failure[], triesOf: Pending['tries']): Agai
 }
 
 /** The changes that a generation handled, and the minions that it must retry. */
-type Work = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly Again[] };
+type Work = { pending: Pending; lookedAt: readonly MinionName[]; again: readonly MinionRetry[] };
 
 /** Wraps the bus so that time spent on merger requests counts toward the compile step. */
 function timed(bus: GenerationDeps['bus'], watch: Stopwatch): GenerationDeps['bus'] {

@@ -7,10 +7,10 @@ import type { Compiled } from './compile.ts';
 import type { GenerationHooks } from './generation-hooks.ts';
 import { policyOf } from './policy-text.ts';
 import {
+  type ActivationContext,
   type Failure,
-  type Next,
+  type NewPolicy,
   type NodeHooks,
-  type Putting,
   putPolicies,
   runFinished,
 } from './put-policies.ts';
@@ -23,7 +23,7 @@ const WAITING_CHARS = 8 * 2 ** 20;
 const BATCHES_AT_ONCE = 4;
 
 type StepConfig = Pick<HookRunnerConfig, 'stateDir' | 'generationHooksMs' | 'concurrency'>;
-type StepDeps = Omit<Putting, 'stateDir' | 'hooksTime'> & {
+type StepDeps = Omit<ActivationContext, 'stateDir' | 'hooksTime'> & {
   progress: { minions: number; done: number };
   telemetry: Pick<Telemetry, 'generationWrites'>;
   /** Once this is aborted, no more minions are started. */
@@ -38,7 +38,7 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
   const failed: Failure[] = [];
   const putting = { ...deps, stateDir: config.stateDir, hooksTime: { leftMs: config.generationHooksMs } };
   const write = createWriter(config.concurrency, putting, failed);
-  const waiting: Next[] = [];
+  const waiting: NewPolicy[] = [];
   const counts = { compared: 0, changed: 0, waitingChars: 0 };
   return {
     failed,
@@ -67,9 +67,9 @@ export function createMinionStep(rewrite: boolean, config: StepConfig, deps: Ste
  * If there are per-minion hooks, minions are activated individually, at most `concurrency` at a time across the
  * generation. Otherwise they are activated in batches.
  */
-function createWriter(concurrency: number, putting: Putting & StepDeps, failed: Failure[]) {
+function createWriter(concurrency: number, putting: ActivationContext & StepDeps, failed: Failure[]) {
   const [forEachMinion, forEachBatch] = [createForEach(concurrency), createForEach(BATCHES_AT_ONCE)];
-  return async (changed: Next[]): Promise<void> => {
+  return async (changed: NewPolicy[]): Promise<void> => {
     const has = await findNodeHooks(putting.hooks);
     const [forEach, size] =
       has.ready || has.finished ? [forEachMinion, 1] : [forEachBatch, LIMITS.compileMinions];
@@ -94,10 +94,10 @@ function failureOf({ minion, result }: Compiled): Failure[] {
 function findChanged(
   compiled: readonly Compiled[],
   rewrite: boolean,
-  store: Pick<Putting['store'], 'digestsOf'>,
-): readonly Next[] {
+  store: Pick<ActivationContext['store'], 'digestsOf'>,
+): readonly NewPolicy[] {
   const known = store.digestsOf(compiled.map(({ minion }) => minion));
-  return compiled.flatMap(({ minion, result }): Next[] => {
+  return compiled.flatMap(({ minion, result }): NewPolicy[] => {
     if (result instanceof ColonnadeError) return [];
     const { text, digest } = policyOf(result);
     const before = known.get(nameOf(minion));

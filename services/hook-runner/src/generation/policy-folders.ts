@@ -147,7 +147,7 @@ async function isThere(file: string): Promise<boolean> {
 }
 
 /** These errors affect every folder, not just the one where they occurred. */
-const OF_ALL: ReadonlySet<string> = new Set([
+const DISK_WIDE_ERRORS: ReadonlySet<string> = new Set([
   'ENOSPC',
   'EDQUOT',
   'EROFS',
@@ -168,7 +168,7 @@ export async function folderFaultOf(work: () => Promise<unknown>): Promise<strin
     return undefined;
   } catch (thrown) {
     const { code, syscall } = thrown as NodeJS.ErrnoException;
-    if (syscall === undefined || code === undefined || OF_ALL.has(code)) throw thrown;
+    if (syscall === undefined || code === undefined || DISK_WIDE_ERRORS.has(code)) throw thrown;
     return `its folder cannot be used: ${code}`;
   }
 }

@@ -18,13 +18,13 @@ import {
 } from './policy-folders.ts';
 import { STEPS, type Stopwatch } from './step-times.ts';
 
-export type Next = Swapped & {
+export type NewPolicy = Swapped & {
   text: string;
   origin?: Origin | undefined;
   /** True if the active policies are unknown. An interrupted generation may already have activated the new ones. */
   unknown: boolean;
 };
-export type Putting = {
+export type ActivationContext = {
   generation: string;
   stateDir: string;
   /** The remaining time for node-ready hooks, shared by all minions. */
@@ -42,7 +42,10 @@ export type NodeHooks = { ready: boolean; finished: boolean };
  * An unusable folder fails only its own minion.
  * @returns the minions for which `work` returns true
  */
-type Choose = (some: readonly Next[], work: (next: Next) => Promise<boolean>) => Promise<Next[]>;
+type FilterMinions = (
+  some: readonly NewPolicy[],
+  work: (next: NewPolicy) => Promise<boolean>,
+) => Promise<NewPolicy[]>;
 
 const NO_ROOM = 'the copy for standbys has no room for its policies: raise streams.hook_history_mib';
 
@@ -58,21 +61,21 @@ const FILES_AT_ONCE = 8;
  * @throws ColonnadeError `conflict`, `unavailable`
  */
 export async function putPolicies(
-  all: readonly Next[],
+  all: readonly NewPolicy[],
   has: NodeHooks,
-  putting: Putting,
+  putting: ActivationContext,
 ): Promise<readonly Failure[]> {
   const { generation, store, watch } = putting;
   const refused: Failure[] = [];
-  const choose: Choose = async (some, work) => {
-    const chosen: Next[] = [];
+  const choose: FilterMinions = async (some, work) => {
+    const chosen: NewPolicy[] = [];
     await forEachAtOnce(some, FILES_AT_ONCE, async (next) => {
       const reason = await folderFaultOf(async () => void ((await work(next)) && chosen.push(next)));
       if (reason !== undefined) refused.push({ minion: next.minion, reason, retryable: true });
     });
     return chosen;
   };
-  const share = (some: readonly Next[], folder: keyof PolicyFolders) =>
+  const share = (some: readonly NewPolicy[], folder: keyof PolicyFolders) =>
     shareWithStandbys(some, folder, choose, refused, putting);
   const news = await watch.time(STEPS.write, () => rebuildReported(all, choose, putting));
   const there = await watch.time(STEPS.compare, () => choose(news, (next) => isInForce(next, putting)));
@@ -108,7 +111,7 @@ export async function putPolicies(
   return refused;
 }
 
-function writeNextOf({ minion, text, origin }: Next, putting: Putting): Promise<void> {
+function writeNextOf({ minion, text, origin }: NewPolicy, putting: ActivationContext): Promise<void> {
   return writeNext(foldersOf(putting, minion), text, origin && { ...origin, generation: putting.generation });
 }
 
@@ -117,10 +120,10 @@ function writeNextOf({ minion, text, origin }: Next, putting: Putting): Promise<
  * @returns the remaining minions, including those whose folder holds different policies
  */
 async function rebuildReported(
-  all: readonly Next[],
-  choose: Choose,
-  putting: Putting,
-): Promise<readonly Next[]> {
+  all: readonly NewPolicy[],
+  choose: FilterMinions,
+  putting: ActivationContext,
+): Promise<readonly NewPolicy[]> {
   const { shared } = putting.store;
   const reported = all.filter(
     ({ unknown, minion, digest }) => unknown && shared.inherited(minion) === digest,
@@ -147,12 +150,12 @@ async function rebuildReported(
  * @returns the minions that can be activated. The others are added to `refused`.
  */
 async function shareWithStandbys(
-  some: readonly Next[],
+  some: readonly NewPolicy[],
   folder: keyof PolicyFolders,
-  choose: Choose,
+  choose: FilterMinions,
   refused: Failure[],
-  putting: Putting,
-): Promise<readonly Next[]> {
+  putting: ActivationContext,
+): Promise<readonly NewPolicy[]> {
   const { shared } = putting.store;
   if (some.length === 0 || !shared.isOn()) return some;
   const accepted: Acceptance[] = [];
@@ -175,7 +178,7 @@ async function shareWithStandbys(
 }
 
 /** Whether an interrupted generation has already activated these policies. */
-async function isInForce(next: Next, putting: Putting): Promise<boolean> {
+async function isInForce(next: NewPolicy, putting: ActivationContext): Promise<boolean> {
   return next.unknown && (await readDigest(foldersOf(putting, next.minion).current)) === next.digest;
 }
 
@@ -185,7 +188,7 @@ async function isInForce(next: Next, putting: Putting): Promise<boolean> {
  */
 async function refusalOf(
   minion: TouchedMinion,
-  putting: Putting,
+  putting: ActivationContext,
 ): Promise<Omit<Failure, 'minion'> | undefined> {
   const { generation, hooksTime, hooks, watch } = putting;
   const { next } = foldersOf(putting, minion);
@@ -204,7 +207,7 @@ async function refusalOf(
 export async function runFinished(
   generation: string,
   minion: TouchedMinion,
-  putting: Pick<Putting, 'stateDir' | 'store' | 'hooks' | 'watch'>,
+  putting: Pick<ActivationContext, 'stateDir' | 'store' | 'hooks' | 'watch'>,
 ): Promise<void> {
   const { store, hooks, watch } = putting;
   const { current } = foldersOf(putting, minion);
@@ -212,6 +215,6 @@ export async function runFinished(
   store.noteFinished(minion);
 }
 
-function foldersOf({ stateDir }: Pick<Putting, 'stateDir'>, { master, id }: MinionName) {
+function foldersOf({ stateDir }: Pick<ActivationContext, 'stateDir'>, { master, id }: MinionName) {
   return policyFolders(stateDir, master, id);
 }

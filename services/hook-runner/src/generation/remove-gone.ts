@@ -22,8 +22,8 @@ export async function removeGone(
   const there = new Set(found.map(nameOf));
   const going = new Map(gone.filter((one) => !there.has(nameOf(one))).map((one) => [nameOf(one), one]));
   if (touched.some(({ kind }) => kind === 'all')) {
-    const nobodys = (await listFolders(stateDir)).filter((one) => !there.has(nameOf(one)));
-    for (const one of store.lost(nobodys, LOST_MS)) going.set(nameOf(one), one);
+    const orphans = (await listFolders(stateDir)).filter((one) => !there.has(nameOf(one)));
+    for (const one of store.lost(orphans, LOST_MS)) going.set(nameOf(one), one);
   }
   const failed: Failure[] = [];
   for (const minion of going.values()) failed.push(...(await removePoliciesOf(minion, stateDir, store)));

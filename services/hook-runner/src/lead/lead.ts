@@ -8,7 +8,7 @@ import type { OwnVitals } from '@colonnade/contracts';
 import {
   acquireFileLock,
   type FileLock,
-  fileMark,
+  fileIdentity,
   type Hold,
   pause,
   watchHold,
@@ -102,9 +102,9 @@ async function waitForOtherReaders({ bus, telemetry }: LeadParts, signal: AbortS
  */
 function nameLock(file: string): string {
   try {
-    return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()}:${fileMark(file)}`;
+    return `${readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()}:${fileIdentity(file)}`;
   } catch {
-    return `${hostname()}:${fileMark(file)}`;
+    return `${hostname()}:${fileIdentity(file)}`;
   }
 }
 
@@ -118,8 +118,8 @@ function openLead(
     isHeld: () => hold?.isHeld() === true,
     onLost: () => hold?.giveUp(),
   });
-  const mark = fileMark(file);
-  const held = watchHold(() => isLeased() && lock.isHeld() && fileMark(file) === mark);
+  const mark = fileIdentity(file);
+  const held = watchHold(() => isLeased() && lock.isHeld() && fileIdentity(file) === mark);
   hold = held;
   return {
     ...held,

@@ -13,7 +13,7 @@ import { createReplica, type Replica } from './replica.ts';
 /** A longer gap between two polls means that this process stalled, and the leader may have stalled with it. */
 const LONGEST_GAP_MS = 4000;
 /** After a NATS outage, the previous leader gets this many polls to resume. */
-const CALM_LOOKS = 5;
+const QUIET_POLLS = 5;
 /** A runner that is still reading events this long after the last renewal must be leading without the lease. */
 const UNLEASED_MS = TAKEOVER_MS + 10_000;
 
@@ -45,7 +45,7 @@ export type Claim = {
  */
 export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise<Claim | undefined> {
   let claim: Claim | undefined;
-  const look = createLook(parts);
+  const look = createPoll(parts);
   const claimed = new AbortController();
   const job = startJob({
     everyMs: LOOK_EVERY_MS,
@@ -66,7 +66,7 @@ export async function standBy(parts: StandbyParts, signal: AbortSignal): Promise
   return claim;
 }
 
-function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
+function createPoll(parts: StandbyParts): () => Promise<Claim | NextRound> {
   const { config, bus, store, telemetry, lock } = parts;
   const replica = createReplica(bus, store, config.stateDir);
   const watch = createWatch(lock);
@@ -95,7 +95,7 @@ function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
       seen === undefined ||
       seen.lock === lock ||
       (seen.is_released && !watch.isAlive() && (isOwn || config.failover === undefined));
-    const isExpired = watch.silentMs() >= TAKEOVER_MS - CALM_LOOKS * LOOK_EVERY_MS;
+    const isExpired = watch.silentMs() >= TAKEOVER_MS - QUIET_POLLS * LOOK_EVERY_MS;
     if (!mayLead || !(isFree || isExpired)) {
       watch.endLook(0);
       readers.forget();
@@ -104,7 +104,7 @@ function createLook(parts: StandbyParts): () => Promise<Claim | NextRound> {
     const others = await readers.look();
     if (others === 'now') watch.noteReader();
     if (others !== 'none') return wait('unknown');
-    if (isFree || (calmLooks >= CALM_LOOKS && watch.silentMs() >= TAKEOVER_MS))
+    if (isFree || (calmLooks >= QUIET_POLLS && watch.silentMs() >= TAKEOVER_MS))
       return await claim(parts, seen, isOwn ? undefined : replica);
     return watch.endLook(calmLooks + 1);
   };

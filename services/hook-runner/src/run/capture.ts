@@ -28,7 +28,7 @@ export function createCapture(limitBytes: number, onLine: (line: string) => void
     text += part;
     const lines = (line + part).split('\n');
     line = lines.pop() ?? '';
-    for (const one of lines) tell(one.endsWith('\r') ? one.slice(0, -1) : one, onLine);
+    for (const one of lines) emitLine(one.endsWith('\r') ? one.slice(0, -1) : one, onLine);
     for (; line.length > MAX_LINE; line = line.slice(MAX_LINE)) onLine(line.slice(0, MAX_LINE));
   };
   return {
@@ -46,7 +46,7 @@ export function createCapture(limitBytes: number, onLine: (line: string) => void
       }
       take(decoder.write(bytes));
       take(decoder.end());
-      if (line !== '') tell(line, onLine);
+      if (line !== '') emitLine(line, onLine);
       line = '';
       return { text, droppedBytes };
     },
@@ -80,6 +80,6 @@ function createTail(limitBytes: number) {
   };
 }
 
-function tell(line: string, onLine: (line: string) => void): void {
+function emitLine(line: string, onLine: (line: string) => void): void {
   for (let at = 0; at === 0 || at < line.length; at += MAX_LINE) onLine(line.slice(at, at + MAX_LINE));
 }

@@ -59,7 +59,7 @@ export type HookEnd = {
 };
 
 type HookProcess = ChildProcessByStdio<null, Readable, Readable>;
-type Why = { status: HookStatus; reason: string };
+type ExitOutcome = { status: HookStatus; reason: string };
 
 /** How long to wait for a hook's output if a process that it left behind keeps its pipes open. */
 const DRAIN_MS = 250;
@@ -86,7 +86,7 @@ export async function runHook(
     slow = true;
     watch.onSlow(command.timeouts.warnMs);
   };
-  const finish = (why: Why, end?: ProcessEnd): HookEnd => {
+  const finish = (why: ExitOutcome, end?: ProcessEnd): HookEnd => {
     const [out, err] = [stdout.end(), stderr.end()];
     return {
       ...why,
@@ -101,7 +101,7 @@ export async function runHook(
   };
   const child = await start(command, stdout, stderr);
   if (child instanceof Error) return finish({ status: 'error', reason: startFault(child) });
-  await tellStart(child, command, watch);
+  await reportStart(child, command, watch);
   const { end, why } = await supervise(child, command, onSlow, signal);
   await drain(child);
   return finish(why, end);
@@ -145,7 +145,7 @@ function startFault(error: Error): string {
  * Reports the start, and terminates the hook if that cannot be stored. Otherwise nothing would stop the hook if it hung
  * or if this process died.
  */
-async function tellStart(child: HookProcess, { graceMs }: HookCommand, watch: HookWatch): Promise<void> {
+async function reportStart(child: HookProcess, { graceMs }: HookCommand, watch: HookWatch): Promise<void> {
   const pid = child.pid as number;
   try {
     watch.onStart(pid);
@@ -162,7 +162,7 @@ async function supervise(
   command: HookCommand,
   onSlow: () => void,
   signal: AbortSignal | undefined,
-): Promise<{ why: Why; end: ProcessEnd | undefined }> {
+): Promise<{ why: ExitOutcome; end: ProcessEnd | undefined }> {
   const { timeouts, graceMs } = command;
   const exited = new Promise<ProcessEnd>((resolve) => {
     child.once('exit', (code, sig) => resolve({ code, signal: sig }));
@@ -170,7 +170,7 @@ async function supervise(
   const warn = setTimeout(onSlow, timeouts.warnMs);
   let kill: NodeJS.Timeout | undefined;
   let stop = () => {};
-  const ended = new Promise<Why>((resolve) => {
+  const ended = new Promise<ExitOutcome>((resolve) => {
     const killed = `killed after ${timeouts.killMs} ms`;
     kill = setTimeout(() => resolve({ status: 'killed', reason: killed }), timeouts.killMs);
     stop = () => resolve({ status: 'unknown', reason: 'terminated because hook-runner stopped' });

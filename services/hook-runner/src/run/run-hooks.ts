@@ -68,7 +68,7 @@ function failureOf(result: RunResult): string {
  */
 export function explainFailure(result: RunResult, only?: 'last line'): string {
   const failed = failedHookOf(result);
-  const end = failed === undefined ? '' : saidBy(failed, SAID_CHARACTERS);
+  const end = failed === undefined ? '' : outputTailOf(failed, SAID_CHARACTERS);
   const said = only ? end.slice(end.lastIndexOf('\n') + 1) : end;
   return said === '' ? failureOf(result) : `${failureOf(result)}: ${said}`;
 }
@@ -81,7 +81,10 @@ function failedHookOf({ results }: RunResult): HookResult | undefined {
 export const SAID_CHARACTERS = 300;
 
 /** Returns the end of a hook's stderr, or of its stdout if stderr is empty. */
-export function saidBy({ stdout, stderr }: Pick<HookEnd, 'stdout' | 'stderr'>, characters: number): string {
+export function outputTailOf(
+  { stdout, stderr }: Pick<HookEnd, 'stdout' | 'stderr'>,
+  characters: number,
+): string {
   return (stderr.trim() || stdout.trim()).slice(-characters).toWellFormed();
 }
 
@@ -142,7 +145,7 @@ async function settle(
   if (known !== undefined && known !== 'begun' && !runsAgain) return known;
   const end =
     known === 'begun'
-      ? nobodySaw()
+      ? unknownOutcome()
       : await inSpan(
           `hook ${name}`,
           {},
@@ -192,7 +195,7 @@ async function run(
   );
 }
 
-function nobodySaw(): HookEnd {
+function unknownOutcome(): HookEnd {
   return notStarted('unknown', 'hook-runner stopped while the hook was running; it was not run again');
 }
 

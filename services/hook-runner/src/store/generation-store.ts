@@ -40,7 +40,7 @@ export type GenerationSummary = Omit<GenerationRecord, 'updated' | 'failed' | 'r
 };
 
 /** A minion to retry. `gone` means that its folder could not be removed. */
-export type Again = { minion: MinionName; inMs: number; tries: number; gone: boolean };
+export type MinionRetry = { minion: MinionName; inMs: number; tries: number; gone: boolean };
 
 export type Swapped = { minion: TouchedMinion; digest: string };
 
@@ -92,7 +92,7 @@ export type GenerationStore = {
     record: GenerationRecord,
     pending: Pending | undefined,
     lookedAt: readonly MinionName[],
-    again: readonly Again[],
+    again: readonly MinionRetry[],
   ): void;
   /**
    * Replaces the set of folders that have no minion.

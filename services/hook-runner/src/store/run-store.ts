@@ -2,10 +2,10 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { type ProcessMark, processBirth } from '../run/process.ts';
 import {
   type HookResult,
+  outputTailOf,
   type RunLedger,
   type RunResult,
   SAID_CHARACTERS,
-  saidBy,
 } from '../run/run-hooks.ts';
 import { type Database, openDatabase, type Write } from './database.ts';
 import { createEventRetries, type EventRetries } from './event-retries.ts';
@@ -135,7 +135,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
         ...[id, READ_CHARACTERS],
       )
       .map(({ stdout, stderr, slow, ...outcome }): HookOutcome => {
-        const said = outcome.status === 'ok' ? '' : saidBy({ stdout, stderr }, SAID_CHARACTERS);
+        const said = outcome.status === 'ok' ? '' : outputTailOf({ stdout, stderr }, SAID_CHARACTERS);
         return { ...outcome, slow: slow === 1, said };
       });
   const read = (row: RunRow): RunRecord => ({
@@ -173,7 +173,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
           // Only events can be redelivered, possibly to another host. Other runs never reuse an ID.
           if (link === undefined || !run.id.startsWith('event:')) return undefined;
           return link.flush().catch((thrown: unknown) => {
-            takeBack(db, run.id, hook, before.get(hook));
+            undoBegun(db, run.id, hook, before.get(hook));
             throw thrown;
           });
         },
@@ -222,7 +222,7 @@ export function openRunStore(file: string, options: RunStoreOptions = {}): RunSt
  * Undoes `begun` for a hook that never started, so that it can still run later. This skips the fence, because it must
  * work after the lease is lost.
  */
-function takeBack(db: Database, run: string, hook: string, result: string | null | undefined): void {
+function undoBegun(db: Database, run: string, hook: string, result: string | null | undefined): void {
   if (result === undefined) db.run('DELETE FROM results WHERE run = ? AND hook = ?', run, hook);
   else db.run('UPDATE results SET result = ? WHERE run = ? AND hook = ?', result, run, hook);
 }

@@ -33,7 +33,7 @@ export type Pending = {
  * `inMs` delays the touch, which is otherwise due immediately. `tries` is the minion's failure count, and `gone` allows
  * its folder to be removed.
  */
-type How = { rewrite?: boolean; gone?: boolean; tries?: number; inMs?: number };
+type TouchOptions = { rewrite?: boolean; gone?: boolean; tries?: number; inMs?: number };
 type Row = { id: number; touched: string; rewrite: number; tries: number; gone: number; due: number };
 
 /**
@@ -50,7 +50,10 @@ const CAUSES = `SELECT iif(tries > 0, 'retry of failed minions', cause) AS why F
  */
 export function createTouches(db: Database, nowMs: () => number) {
   return {
-    add({ cause, ...touched }: Touch, { rewrite = false, gone = false, tries = 0, inMs }: How = {}): void {
+    add(
+      { cause, ...touched }: Touch,
+      { rewrite = false, gone = false, tries = 0, inMs }: TouchOptions = {},
+    ): void {
       const dueMs = inMs === undefined ? 0 : Math.ceil(nowMs() + inMs);
       // A repeated touch replaces its row with a new one, which sorts after the rows that a running generation has
       // taken. This keeps the table from growing while no generation finishes.

@@ -24,7 +24,7 @@ export function viewRuns(
   const known = event === undefined ? undefined : eventNamed(event);
   const rows = store.history(limit + 1, known, placeOf(after));
   // Always include at least one run, or a paging caller could never get past an oversized one.
-  const runs = fitting(
+  const runs = takeWithinLimit(
     rows.slice(0, limit).map((row) => viewRun(row, withIds ? row.eventId : undefined)),
     1,
   );
@@ -83,8 +83,8 @@ export function viewGenerationDetail(
 ): z.output<typeof hooksGeneration.response> {
   const record = store.find(id);
   if (record === undefined) throw new ColonnadeError('not_found', 'no generation has this ID');
-  const updated = fitting(record.updated.map(refOf));
-  const failed = fitting(
+  const updated = takeWithinLimit(record.updated.map(refOf));
+  const failed = takeWithinLimit(
     record.failed.map(({ minion, reason }) => {
       return { ...refOf(minion), reason: clipText(reason, REASON_CHARACTERS), refresh: 'withheld' as const };
     }),
@@ -114,7 +114,7 @@ export function viewGenerationDetail(
  * Returns as many leading items as fit within the item limit and half of a response's size.
  * @param least how many items to keep regardless of size
  */
-function fitting<T>(items: readonly T[], least = 0): T[] {
+function takeWithinLimit<T>(items: readonly T[], least = 0): T[] {
   let left = LIMITS.generationListBytes;
   return items.slice(0, LIMITS.generationMinions).filter((item, i) => {
     left -= Buffer.byteLength(JSON.stringify(item)) + 1;

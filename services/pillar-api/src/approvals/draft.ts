@@ -9,7 +9,7 @@ import { canonicalBytes } from '@colonnade/value';
 import { pidOf } from '../effects/mutated.ts';
 import type { Offered } from '../estate/change.ts';
 import { type Estate, everyRow } from '../estate/estate.ts';
-import { presentReason } from '../estate/reasons.ts';
+import { currentReason } from '../estate/reasons.ts';
 import { describeChanges } from './describe.ts';
 import { nameOf, type Person } from './people.ts';
 import { endProposal, newProposalId, type Proposal, putProposal, readProposal } from './proposal.ts';
@@ -28,7 +28,7 @@ export function draftProposal(draft: Draft, rows: readonly ChangeRow[], state: P
     state,
     pids: mutations.flatMap((one) => pidOf(one) ?? []),
     tick: 0,
-    reason: presentReason() ?? `Apply ${commit}`,
+    reason: currentReason() ?? `Apply ${commit}`,
     author,
     createdAtMs,
     expiresAtMs: createdAtMs + LIMITS.proposalMs,

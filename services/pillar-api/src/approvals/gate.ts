@@ -16,7 +16,7 @@ import { draftProposal, propose } from './draft.ts';
 import { nameOf, nameUnder, type Person, personOf } from './people.ts';
 import { putProposal, viewProposal } from './proposal.ts';
 
-type Asked = NonNullable<Attempt<unknown>['actor']['request']>;
+type CallerRequest = NonNullable<Attempt<unknown>['actor']['request']>;
 
 /** Decides whether a user's write is committed, held, turned into a proposal or committed as an emergency. */
 export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
@@ -36,7 +36,7 @@ export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
     throw new Waiting(viewProposal(proposal));
   }
 
-  async function override<R>(attempt: Attempt<R>, { principal }: Asked, author: Person): Promise<R> {
+  async function override<R>(attempt: Attempt<R>, { principal }: CallerRequest, author: Person): Promise<R> {
     annotate({ [AUDIT_EMERGENCY]: 'true' });
     const held = await findHeld(store, attempt, author);
     const isOnCall = (one: ProtectionRecord) => one.onCall.includes(nameUnder(one, author));
@@ -59,7 +59,7 @@ export function createGate(estate: Pick<Estate, 'store' | 'write'>): Gate {
    * A held write can still go through if the protection trusts the caller, or if the caller is the CI job of a
    * repository whose reviews it accepts.
    */
-  async function writeHeld<R>(attempt: Attempt<R>, asked: Asked, first: HeldError): Promise<R> {
+  async function writeHeld<R>(attempt: Attempt<R>, asked: CallerRequest, first: HeldError): Promise<R> {
     const { principal } = asked;
     const person = await personOf(store, principal);
     const held = await readProtections(store, first.protections, person);

@@ -14,7 +14,7 @@ type Link = { id: string; sub: string; tick: number };
 export type Person = { tokens: readonly [Link, ...Link[]]; identity?: SignInIdentity | undefined };
 
 type Store = Pick<EstateStore, 'getToken' | 'listProtections'>;
-type Believer = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
+type TokenPolicy = Pick<ProtectionRecord, 'createdTick' | 'tokens'>;
 
 export async function personOf(store: Store, { sub, tokenId }: Principal): Promise<Person> {
   const token = tokenId === undefined ? undefined : await store.getToken(tokenId);
@@ -41,20 +41,23 @@ export async function makersOf(store: Store, principal: Principal): Promise<stri
  * Returns the name that a protection knows a person by. A token that is newer than the protection counts as its creator
  * until the protection lists it.
  */
-export function nameUnder(protection: Believer, { tokens }: Person): string {
-  return (findBelieved(protection, tokens) ?? tokens.at(-1) ?? tokens[0]).sub;
+export function nameUnder(protection: TokenPolicy, { tokens }: Person): string {
+  return (findTrustedToken(protection, tokens) ?? tokens.at(-1) ?? tokens[0]).sub;
 }
 
 /** A token created while the protection did not exist may not record its creators far enough back. */
-export function isTraceable(protection: Believer, { tokens }: Person): boolean {
-  return tokens.length === 1 || findBelieved(protection, tokens) !== undefined;
+export function isTraceable(protection: TokenPolicy, { tokens }: Person): boolean {
+  return tokens.length === 1 || findTrustedToken(protection, tokens) !== undefined;
 }
 
-function findBelieved({ createdTick, tokens: listed }: Believer, tokens: readonly Link[]): Link | undefined {
+function findTrustedToken(
+  { createdTick, tokens: listed }: TokenPolicy,
+  tokens: readonly Link[],
+): Link | undefined {
   return tokens.find(({ id, tick }) => tick < createdTick || listed.includes(id));
 }
 
-export function isSamePerson(protection: Believer, one: Person, other: Person): boolean {
+export function isSamePerson(protection: TokenPolicy, one: Person, other: Person): boolean {
   const [a, b] = [one.identity, other.identity];
   const isSameSignIn = a !== undefined && a.issuer === b?.issuer && a.subject === b.subject;
   return isSameSignIn || nameUnder(protection, one) === nameUnder(protection, other);

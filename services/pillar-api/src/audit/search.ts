@@ -13,7 +13,7 @@ import {
 } from '@colonnade/contracts';
 import type { z } from 'zod';
 
-type Asker = Pick<Bus, 'request'>;
+type Requester = Pick<Bus, 'request'>;
 type Search = Omit<z.output<typeof auditSearch.request>, 'with_position'>;
 type Answer = z.output<typeof auditSearch.response>;
 type Page = Omit<Answer, 'position'>;
@@ -28,7 +28,7 @@ const EMPTY: Page = { items: [], unverified: 0 };
  * continues in the other, because the log on a replaced host lacks the earlier records.
  * @throws ColonnadeError any error of the `auditSearch` endpoint, or `unavailable`
  */
-export async function searchAudit(bus: Asker, { after, ...search }: Search, call: Call): Promise<Page> {
+export async function searchAudit(bus: Requester, { after, ...search }: Search, call: Call): Promise<Page> {
   const asked = parseAuditCursor(after);
   if (asked.isLastLog && asked.place === undefined) return beginOtherLog(bus, search, asked, call);
   const { answer, cursor } = await askEitherLog(bus, search, asked, call);
@@ -37,7 +37,7 @@ export async function searchAudit(bus: Asker, { after, ...search }: Search, call
 
   const rest = { position: answer.position, log: OTHER[cursor.log], isLastLog: true };
   const room = { ...search, limit: search.limit - page.items.length };
-  const more = await beginOtherLog(bus, room, rest, restartCall(patienceMs(call), call)).catch(
+  const more = await beginOtherLog(bus, room, rest, restartCall(failoverDelayMs(call), call)).catch(
     // The request for the next page will retry with a fresh time budget.
     (): Page => ({ ...EMPTY, next: formatAuditCursor(rest) }),
   );
@@ -57,12 +57,17 @@ function pageOf({ answer: { position, next, ...page }, cursor }: Answered): Page
 }
 
 /** Queries the cursor's log, and also the other log if that one fails or is slow. The first response wins. */
-async function askEitherLog(bus: Asker, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
+async function askEitherLog(
+  bus: Requester,
+  search: Search,
+  cursor: AuditCursor,
+  call: Call,
+): Promise<Answered> {
   const preferred = askLog(bus, search, cursor, call);
   const isTiedToLog = cursor.isLastLog || (cursor.place !== undefined && cursor.position === undefined);
   if (isTiedToLog) return preferred;
   const { promise: isTime, resolve: askOther } = Promise.withResolvers<void>();
-  const timer = setTimeout(askOther, patienceMs(call));
+  const timer = setTimeout(askOther, failoverDelayMs(call));
   preferred.catch(() => askOther());
   // On identical hosts, files in both logs can have the same ID, so never send one log's `place` to the other.
   const inOther = { ...cursor, place: undefined, log: OTHER[cursor.log] };
@@ -81,7 +86,7 @@ async function askEitherLog(bus: Asker, search: Search, cursor: AuditCursor, cal
  * Returns the first page from the other log, or an empty page if its audit-sink is not running. NATS takes a few
  * seconds to notice an unresponsive host and drops requests to it until then, so retry on timeouts.
  */
-async function beginOtherLog(bus: Asker, search: Search, cursor: AuditCursor, call: Call): Promise<Page> {
+async function beginOtherLog(bus: Requester, search: Search, cursor: AuditCursor, call: Call): Promise<Page> {
   for (;;) {
     const limitMs = Math.min(LIMITS.auditSilenceMs, remainingMs(call));
     try {
@@ -96,7 +101,7 @@ async function beginOtherLog(bus: Asker, search: Search, cursor: AuditCursor, ca
   }
 }
 
-async function askLog(bus: Asker, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
+async function askLog(bus: Requester, search: Search, cursor: AuditCursor, call: Call): Promise<Answered> {
   const endpoint = ENDPOINTS[cursor.log];
   const ask = (after: string, more?: { with_position: true }) =>
     bus.request(endpoint, { ...search, ...(after && { after }), ...more }, call);
@@ -109,4 +114,4 @@ async function askLog(bus: Asker, search: Search, cursor: AuditCursor, call: Cal
   return { answer, cursor };
 }
 
-const patienceMs = (call: Call): number => Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);
+const failoverDelayMs = (call: Call): number => Math.min(LIMITS.auditSilenceMs, remainingMs(call) / 2);

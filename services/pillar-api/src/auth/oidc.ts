@@ -1,10 +1,10 @@
 import { ColonnadeError, type GroupRole, isSafeUrl } from '@colonnade/contracts';
 import {
   createIssuerKeys,
-  type Held,
-  type IssuerWords,
+  type HeldRoles,
   readGroupRoles,
   rolesOfClaims,
+  type TokenWording,
   userNameIn,
   verifyIssuerToken,
 } from '@colonnade/identity';
@@ -24,14 +24,14 @@ export type OidcOptions = {
 };
 
 /** The user that an issuer's token identifies. */
-export type OidcIdentity = Held & { sub: string; jti: string | undefined; issuedAtMs: number };
+export type OidcIdentity = HeldRoles & { sub: string; jti: string | undefined; issuedAtMs: number };
 
 export type Oidc = {
   /** @throws ColonnadeError `unauthorized` | `unavailable` if the issuer's keys cannot be fetched */
   verify(token: string, nowMs: number): Promise<OidcIdentity>;
 };
 
-const WORDS: IssuerWords = {
+const WORDS: TokenWording = {
   subject: 'the bearer token',
   maxAge: 'OIDC_MAX_TOKEN_AGE_S',
   fewerGroups:

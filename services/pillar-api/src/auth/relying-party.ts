@@ -134,7 +134,7 @@ function errorCodeOf(thrown: unknown): string | undefined {
 }
 
 /** The library's error codes for a response that does not belong to this sign-in. */
-const MISFITS = [
+const MISMATCH_CODES = [
   'OAUTH_INVALID_RESPONSE',
   'OAUTH_JWT_CLAIM_COMPARISON_FAILED',
   'OAUTH_JWT_TIMESTAMP_CHECK_FAILED',
@@ -149,7 +149,7 @@ function explain(cause: unknown): ColonnadeError {
     const how = 'check client_id, OIDC_CLIENT_SECRET_FILE, and that the client may use this flow';
     return new ColonnadeError('misconfigured', `the issuer refused pillar-api (${code}): ${how}`);
   }
-  if (cause instanceof client.ClientError && MISFITS.includes(cause.code ?? '')) {
+  if (cause instanceof client.ClientError && MISMATCH_CODES.includes(cause.code ?? '')) {
     const why = cause.cause instanceof Error ? cause.cause.message : cause.message;
     return new ColonnadeError('unauthorized', `the issuer's response is invalid: ${why}`);
   }

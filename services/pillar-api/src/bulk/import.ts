@@ -20,7 +20,7 @@ import type { Events } from '../telemetry.ts';
 import { atLine, identityOf, planRecord } from './plan.ts';
 import { createLookup, type Planned, type Step } from './planned.ts';
 import { readAhead } from './read-ahead.ts';
-import { createWholeness, readRecordGroups } from './read-records.ts';
+import { createTruncationCheck, readRecordGroups } from './read-records.ts';
 import { checkConfirmed, createReporting, type Reporting } from './report.ts';
 import { createStaging, forEachBatch } from './staging.ts';
 import { findTypeChanges, warningsOf } from './warnings.ts';
@@ -124,7 +124,7 @@ async function* plan(
   const lookup = createLookup(store);
   const ruling = rulingOf(await store.listCollections());
   const seen = new Set<string>();
-  const whole = createWholeness();
+  const whole = createTruncationCheck();
   const settle = (line: number, thrown: unknown) => {
     if (!(thrown instanceof ColonnadeError) || thrown.retryable || thrown.code === 'internal') throw thrown;
     if (!dryRun) throw atLine(line, thrown);

@@ -7,7 +7,15 @@ import { serveField } from '../estate/view-fields.ts';
 import { ruleText } from '../minions/membership/rule.ts';
 import { checkTypes, valueOfTypes } from '../service-events/own-types.ts';
 import { subscriberOf } from '../subscriptions/subscriber.ts';
-import { isUnchanged, may, type Of, type Planned, type Planning, shown, unknownMaster } from './planned.ts';
+import {
+  isUnchanged,
+  type Of,
+  type Planned,
+  type Planning,
+  requireEstatePermission,
+  shown,
+  unknownMaster,
+} from './planned.ts';
 
 export async function planCollection(
   { principal, lookup }: Planning,
@@ -37,10 +45,11 @@ export async function planCollection(
     after: collectionOf(record, rule),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'collection:write');
+  requireEstatePermission(principal, 'collection:write');
   // A rule can select any minion.
-  if (isRuled) may(principal, 'minion:write');
-  if (found === undefined && owner !== principal.sub) may(principal, 'collection:assign-owner');
+  if (isRuled) requireEstatePermission(principal, 'minion:write');
+  if (found === undefined && owner !== principal.sub)
+    requireEstatePermission(principal, 'collection:assign-owner');
   const put = { kind: 'collection.put', expect: found?.tick ?? 'absent', record } as const;
   const event = collectionEvent(`collection.${found === undefined ? 'created' : 'updated'}`, record, found);
   return { ...planned, change: isRuled ? { ...put, rule } : put, event };
@@ -73,7 +82,7 @@ export async function planMaster({ principal, lookup }: Planning, asked: Of<'mas
   });
   const planned = { kind: 'master', key: id, ...shown(found && view(found), view(record)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'master:write');
+  requireEstatePermission(principal, 'master:write');
   return { ...planned, change: { kind: 'master.put', expect: found?.tick ?? 'absent', record } };
 }
 
@@ -98,7 +107,7 @@ export async function planMinion({ principal, lookup }: Planning, asked: Of<'min
     ...shown(named && view(named), view(record)),
   } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'minion:write');
+  requireEstatePermission(principal, 'minion:write');
   return {
     ...planned,
     change: { kind: 'minion.put', expect: found?.tick ?? 'absent', record, byRule: found?.byRule },
@@ -117,7 +126,7 @@ export async function planInventory(
   const values = found === undefined ? { after: facts } : { before: found.facts, after: facts };
   const planned = { kind: 'inventory', key: `${master}/${id}`, ...values } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'minion:write');
+  requireEstatePermission(principal, 'minion:write');
   const state = (await lookup.getMinion(master, id)) === undefined ? 'pending' : 'accepted';
   return {
     ...planned,
@@ -141,7 +150,7 @@ export async function planService(
   const before = found === undefined ? {} : { before: shownService(found.types, subscriber?.wants) };
   const planned = { kind: 'service', key: id, ...before, after } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'service:write');
+  requireEstatePermission(principal, 'service:write');
   await checkTypes(schemas, principal.rateKey, types);
   const { tick: _, ...kept } = found ?? { tick: 0, enrolmentIds: [] };
   const receiving = subscription && { subscription: await subscriptions.plan(subscription, subscriber) };

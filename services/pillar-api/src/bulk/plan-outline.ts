@@ -27,7 +27,7 @@ import {
 import { refuse } from '../estate/refuse.ts';
 import { checkSent, type OutlinePlan, planOutline, requireOutlinePlace } from '../secrets/outlines/plan.ts';
 import { readableIn, wasPlain } from '../secrets/outlines/write.ts';
-import { checkOpenValue, isSealedValue } from '../secrets/pillar-value.ts';
+import { checkPlainValue, isSealedValue } from '../secrets/pillar-value.ts';
 import type { Of, Planned, Planning } from './planned.ts';
 
 /** The value to store for a pillar record, and the steps needed before it can be stored. */
@@ -80,7 +80,7 @@ export async function planOutlineRecord(
 
   const plain = hidden ? undefined : plainOf(plan.outline);
   if (plain !== undefined) {
-    checkOpenValue(plain);
+    checkPlainValue(plain);
     return {
       value: plain,
       isSecret: false,

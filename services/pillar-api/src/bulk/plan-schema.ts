@@ -1,7 +1,7 @@
 import { valuesEqual } from '@colonnade/value';
 import { refuse } from '../estate/refuse.ts';
 import { draftSchema, schemaForm } from '../estate/schema-form.ts';
-import { may, type Of, type Planned, type Planning } from './planned.ts';
+import { type Of, type Planned, type Planning, requireEstatePermission } from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema, unknown collection) | forbidden */
 export async function planSchema(
@@ -19,7 +19,7 @@ export async function planSchema(
     after,
   } as const;
   if (before !== undefined && valuesEqual(before, after)) return { ...planned, change: undefined };
-  may(principal, 'pillar:write');
+  requireEstatePermission(principal, 'pillar:write');
   if (collectionId !== undefined && (await lookup.getCollection(collectionId)) === undefined)
     throw refuse('collection_id', 'no such collection; it must be in the estate, or come before this record');
   await schemas.newFaultsOf(principal.rateKey, {

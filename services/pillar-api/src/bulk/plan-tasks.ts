@@ -3,7 +3,14 @@ import { taskEvent, templateEvent } from '../estate/estate-events.ts';
 import { refuse } from '../estate/refuse.ts';
 import { viewTime } from '../estate/view-fields.ts';
 import { storeDelivery, viewIdentityBlock } from '../tasks/identity-block.ts';
-import { isUnchanged, may, type Of, type Planned, type Planning, shown } from './planned.ts';
+import {
+  isUnchanged,
+  type Of,
+  type Planned,
+  type Planning,
+  requireEstatePermission,
+  shown,
+} from './planned.ts';
 
 /** @throws ColonnadeError unprocessable (invalid JSON Schema) | forbidden */
 export async function planTemplate(
@@ -15,7 +22,7 @@ export async function planTemplate(
   const view = (of: Pick<typeof asked, 'name' | 'schema'>) => ({ name: of.name, schema: of.schema });
   const planned = { kind: 'template', key: id, ...shown(found && view(found), view(asked)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'pillar:write');
+  requireEstatePermission(principal, 'pillar:write');
   await schemas.check(principal.rateKey, schema);
   const record = { id, name, schema };
   return {
@@ -35,7 +42,7 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
   const copy = copyOf(asked, found);
   const planned = { kind: 'task', key: asked.id, ...shown(found && viewOf(found), viewOf(copy)) } as const;
   if (isUnchanged(planned)) return { ...planned, change: undefined };
-  may(principal, 'pillar:write');
+  requireEstatePermission(principal, 'pillar:write');
   if (found === undefined) {
     const isLive = !isEndState(copy.state);
     if (isLive && (await lookup.getTemplate(copy.templateId)) === undefined) {
@@ -45,7 +52,7 @@ export async function planTask({ principal, lookup }: Planning, asked: Of<'task'
       );
     }
     // The file chooses which minions get the token.
-    if (isLive && copy.delivery !== undefined) may(principal, 'secret:reveal');
+    if (isLive && copy.delivery !== undefined) requireEstatePermission(principal, 'secret:reveal');
     return {
       ...planned,
       change: { kind: 'task.copy', record: copy },

@@ -85,7 +85,7 @@ export function isUnchanged({ before, after }: { before?: Value; after: Value })
  * An import needs each permission for the whole estate.
  * @throws ColonnadeError `forbidden`
  */
-export function may({ access }: Principal, permission: Permission): void {
+export function requireEstatePermission({ access }: Principal, permission: Permission): void {
   requirePermission(access.whole, permission);
 }
 

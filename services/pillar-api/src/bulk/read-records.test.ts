@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { type BulkFormat, LIMITS } from '@colonnade/contracts';
 import { z } from 'zod';
-import { createWholeness, readRecordGroups } from './read-records.ts';
+import { createTruncationCheck, readRecordGroups } from './read-records.ts';
 
 /**
  * In `file`, `b` begins an export, `o` begins a version 1 export, a digit is an end marker with that record count, and
  * `.` is a record.
  */
 function read(file: string): string {
-  const whole = createWholeness();
+  const whole = createTruncationCheck();
   try {
     for (const one of file) {
       if (one === '.') whole.count();

@@ -222,7 +222,7 @@ type Mark = Extract<BulkRecord, { kind: 'estate' }>;
 export const MARKED_VERSION = 2;
 
 /** Detects an export that was truncated between two records, which would otherwise look complete. */
-export type Wholeness = {
+export type TruncationCheck = {
   /**
    * Counts a record other than a marker, even if it is unreadable.
    * @throws ColonnadeError `unprocessable`
@@ -244,7 +244,7 @@ export type Wholeness = {
  * An export's closing marker counts the records since its opening marker. Handwritten files have no markers, and
  * version 1 exports have no closing one, so neither is checked. A file may contain several exports in a row.
  */
-export function createWholeness(): Wholeness {
+export function createTruncationCheck(): TruncationCheck {
   let state: 'free' | 'open' | 'closed' = 'free';
   let records = 0;
   return {

@@ -3,11 +3,11 @@ import {
   canonicalText,
   describeOmission,
   describeRespelling,
-  doubtName,
   nameType,
   type Omission,
   type Value,
   type ValueObject,
+  warnAboutName,
 } from '@colonnade/value';
 import { tagOf } from '@colonnade/value/outline';
 import type { Kms } from '../kms/kms.ts';
@@ -42,7 +42,7 @@ export function warningsOf(
     return tagOf(field) === '!secret';
   };
   const doubts = [
-    doubtName(record.name),
+    warnAboutName(record.name),
     isEmpty ? 'the secret is empty' : undefined,
     doubtQuotedTag(record.outline),
   ];

@@ -10,7 +10,7 @@ import { inSpan } from '@colonnade/service-kit/spans';
 import type { Change, Outcome, Write } from '../estate/change.ts';
 import type { Written } from '../estate/estate.ts';
 import { withTrace } from '../estate/outbox-trace.ts';
-import { presentReason } from '../estate/reasons.ts';
+import { currentReason } from '../estate/reasons.ts';
 import { withRuledEvents } from './events.ts';
 import { deletesCollection, openStage } from './stage.ts';
 
@@ -63,7 +63,7 @@ export async function writeBatch(store: EstateStore, draft: Omit<WriteBatch, 'at
 }
 
 function stamped<T extends Pick<WriteBatch, 'events'>>(batch: T) {
-  return { ...batch, events: withTrace(batch.events), atMs: Date.now(), reason: presentReason() };
+  return { ...batch, events: withTrace(batch.events), atMs: Date.now(), reason: currentReason() };
 }
 
 /**

@@ -8,7 +8,7 @@ import type { Estate } from '../estate/estate.ts';
 /**
  * Predicts which protections would hold or forbid a change. Unlike a trial write, this does not block other writers.
  */
-export async function foreseeHeld(
+export async function predictHolds(
   store: Estate['store'],
   mutations: readonly Mutation[],
 ): Promise<Pick<Outcome, 'held' | 'faults'>> {

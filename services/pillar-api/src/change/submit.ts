@@ -12,7 +12,7 @@ import { createKnownClock } from './clock.ts';
 import { commit, writeBatch } from './commit.ts';
 import { type EvaluateParts, evaluateMinions, evaluateRecords, withRuled } from './evaluate.ts';
 import { eventsOf } from './events.ts';
-import { foreseeHeld } from './foresee.ts';
+import { predictHolds } from './foresee.ts';
 import { mayChangeMemberships } from './memberships.ts';
 import { deletesCollection, openStage } from './stage.ts';
 import { createTurns } from './turns.ts';
@@ -44,7 +44,7 @@ export function createEstate(given: Parts): Estate {
   const submit: Estate['submit'] = async (wanted) => {
     const { change, outcome, written } = await checkAndCommit(wanted);
     clock.note(written.clock);
-    await tell(change, outcome);
+    await afterCommit(change, outcome);
     return written;
   };
 
@@ -98,7 +98,7 @@ export function createEstate(given: Parts): Estate {
     if (tried !== undefined)
       return { ...outcome, held: (await store.listProtections()).filter(({ id }) => tried.includes(id)) };
     if (!change.showsEffects) return outcome;
-    const { held, faults } = await foreseeHeld(store, withRuled(outcome));
+    const { held, faults } = await predictHolds(store, withRuled(outcome));
     return { ...outcome, held, faults: [...outcome.faults, ...faults] };
   }
 
@@ -149,7 +149,7 @@ export function createEstate(given: Parts): Estate {
     return true;
   }
 
-  async function tell(change: Change, outcome: Outcome): Promise<void> {
+  async function afterCommit(change: Change, outcome: Outcome): Promise<void> {
     const { actor, bulk } = change;
     parts.onWritten(bulk === undefined ? withRuled(outcome) : [], bulk !== undefined);
     notePillars(outcome.events);

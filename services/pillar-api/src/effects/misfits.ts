@@ -19,7 +19,7 @@ import type { Tally } from './tally.ts';
 export type SchemaRunner = Pick<Schemas, 'newFaultsOf'>;
 
 export type Found = Pick<Misfit, 'name' | 'path' | 'reason' | 'scope'>;
-type Asked = { trial: Trial; one: Case };
+type PendingCase = { trial: Trial; one: Case };
 
 /** Each request to the schema thread gets one second regardless of its size, so batches must stay small. */
 const BATCH_CHARS = 256 * 1024;
@@ -45,8 +45,8 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
     return { after: instanceOf(after, hasMarkers, facts), before: held, isPartial };
   }
 
-  async function ask(batch: readonly Asked[]): Promise<void> {
-    const [before, after] = (batch[0] as Asked).trial.schemas;
+  async function ask(batch: readonly PendingCase[]): Promise<void> {
+    const [before, after] = (batch[0] as PendingCase).trial.schemas;
     const cases = {
       schema: after.document,
       former: (before ?? after).document,
@@ -60,7 +60,7 @@ export function createJudge(runner: SchemaRunner | undefined, tally: Tally, paus
   }
 
   async function judgeWaiting(): Promise<void> {
-    const batches = new Map<string, { asked: Asked[]; chars: number }>();
+    const batches = new Map<string, { asked: PendingCase[]; chars: number }>();
     for (const { minion, outcomes } of waiting) {
       for (const trial of outcomes.flatMap(({ trials }) => trials)) {
         const one = verdicts.has(trial)

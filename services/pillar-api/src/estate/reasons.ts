@@ -29,7 +29,7 @@ export function summarise(summary: string): void {
   annotate({ [AUDIT_SUMMARY]: clipText(summary, LIMITS.auditSearchChars) });
 }
 
-export function presentReason(): string | undefined {
+export function currentReason(): string | undefined {
   return running.getStore()?.notes?.[AUDIT_REASON];
 }
 

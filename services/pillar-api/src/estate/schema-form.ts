@@ -1,8 +1,8 @@
 import {
   ColonnadeError,
   clipText,
-  type SchemaDemands,
   type SchemaPlace,
+  type SchemaRequirements,
   schemaIdOf,
 } from '@colonnade/contracts';
 import type { SchemaDraft } from '@colonnade/estate-store';
@@ -14,7 +14,7 @@ import { findUnknownKeyword } from '../schemas/keywords.ts';
 /** @throws ColonnadeError `unprocessable` for a misspelled keyword, which would silently check nothing */
 export function draftSchema(
   place: SchemaPlace,
-  { required = false, schema = true }: SchemaDemands,
+  { required = false, schema = true }: SchemaRequirements,
 ): SchemaDraft {
   const unknown = findUnknownKeyword(schema);
   if (unknown !== undefined) {

@@ -11,9 +11,9 @@ const estate = {
   getTemplate: async (id: string) => (id === 't1' ? ({ id } as never) : undefined),
   getCollection: async (id: string) => (id === 'c1' ? ({ id, owner: 'ann' } as never) : undefined),
 };
-type Asked = Parameters<typeof resolveTarget>[1];
+type TargetRequest = Parameters<typeof resolveTarget>[1];
 
-const refusedFor = (asked: Asked, code: string, field: string) =>
+const refusedFor = (asked: TargetRequest, code: string, field: string) =>
   assert.rejects(resolveTarget(estate, asked, 'ann'), (thrown) => {
     assert.ok(thrown instanceof ColonnadeError);
     assert.deepEqual([thrown.code, thrown.field], [code, field]);

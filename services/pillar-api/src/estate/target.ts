@@ -15,7 +15,10 @@ import {
 import type { EstateStore } from '@colonnade/estate-store';
 import { refuse } from './refuse.ts';
 
-type Asked = Pick<PillarCreate, 'tgt_type' | 'tgt_id' | 'minion_id' | 'master' | 'collection_id' | 'env'>;
+type TargetRequest = Pick<
+  PillarCreate,
+  'tgt_type' | 'tgt_id' | 'minion_id' | 'master' | 'collection_id' | 'env'
+>;
 type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'getTask' | 'getTemplate'>;
 
 /**
@@ -24,7 +27,11 @@ type Lookup = Pick<EstateStore, 'getMaster' | 'getMinion' | 'getCollection' | 'g
  * @param user the owner of template defaults
  * @throws ColonnadeError `unprocessable` | `unknown_master` | `unknown_minion`
  */
-export async function resolveTarget(estate: Lookup, asked: Asked, user: string): Promise<ResolvedTarget> {
+export async function resolveTarget(
+  estate: Lookup,
+  asked: TargetRequest,
+  user: string,
+): Promise<ResolvedTarget> {
   if (asked.tgt_type !== 'root') refuseFields(asked, ['env']);
   switch (asked.tgt_type) {
     case 'root':
@@ -40,7 +47,7 @@ export async function resolveTarget(estate: Lookup, asked: Asked, user: string):
   }
 }
 
-function resolveRoot(asked: Asked): ResolvedTarget {
+function resolveRoot(asked: TargetRequest): ResolvedTarget {
   refuseFields(asked, ['minion_id', 'master', 'collection_id']);
   if (asked.tgt_id !== undefined && asked.tgt_id !== ROOT_TGT_ID) {
     throw refuse('tgt_id', `for a root pillar, it must be "${ROOT_TGT_ID}" or left out`);
@@ -61,7 +68,7 @@ export async function requireListed(
   throw refuse('env', 'no master lists this environment; add it with: colonnade master set ID --env NAME');
 }
 
-async function resolveMinion(estate: Lookup, asked: Asked): Promise<ResolvedTarget> {
+async function resolveMinion(estate: Lookup, asked: TargetRequest): Promise<ResolvedTarget> {
   refuseFields(asked, ['collection_id']);
   const minionId = oneId(asked, 'minion_id', zMinionId);
   if (asked.master === undefined) throw refuse('master', 'is required for a minion pillar');
@@ -75,7 +82,7 @@ async function resolveMinion(estate: Lookup, asked: Asked): Promise<ResolvedTarg
   return minionTarget(minionId, asked.master);
 }
 
-async function resolveCollection(estate: Lookup, asked: Asked): Promise<ResolvedTarget> {
+async function resolveCollection(estate: Lookup, asked: TargetRequest): Promise<ResolvedTarget> {
   refuseFields(asked, ['minion_id', 'master']);
   const id = oneId(asked, 'collection_id', zCollectionId);
   const collection = await estate.getCollection(id);
@@ -84,7 +91,7 @@ async function resolveCollection(estate: Lookup, asked: Asked): Promise<Resolved
 }
 
 async function requireTgtId(
-  asked: Asked,
+  asked: TargetRequest,
   what: string,
   find: (id: string) => Promise<object | undefined>,
 ): Promise<string> {
@@ -97,7 +104,7 @@ async function requireTgtId(
 
 /** The ID may be given in its own field or as tgt_id. If both are given, they must match. */
 function oneId(
-  asked: Asked,
+  asked: TargetRequest,
   field: 'minion_id' | 'collection_id',
   schema: typeof zMinionId | typeof zCollectionId,
 ): string {
@@ -112,7 +119,7 @@ function oneId(
   );
 }
 
-function refuseFields(asked: Asked, fields: readonly (keyof Asked)[]): void {
+function refuseFields(asked: TargetRequest, fields: readonly (keyof TargetRequest)[]): void {
   const found = fields.find((field) => asked[field] !== undefined);
   if (found !== undefined) throw refuse(found, `is not allowed for a ${asked.tgt_type} pillar`);
 }

@@ -17,7 +17,7 @@ import { explainOutlines } from './outlines.ts';
 import { openPast } from './past.ts';
 import type { FindPillar, SupposedChange } from './supposed-changes.ts';
 
-type Asked = z.output<typeof mergerExplain.request>;
+type ExplainRequest = z.output<typeof mergerExplain.request>;
 type Key = Explained['keys'][number];
 type Deps = {
   store: Pick<
@@ -44,7 +44,7 @@ const READ_AT_ONCE = 20;
  * only targets and names. Secrets are masked, even for the caller who sent them.
  * @throws ColonnadeError from the merger or `suppose`, or `unprocessable` (too large)
  */
-export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Promise<Explained> {
+export async function explainNow(deps: Deps, asked: ExplainRequest, suppose: Suppose): Promise<Explained> {
   const { store } = deps;
   const changes = await suppose((...place) => store.findPillar(...place));
   const answer = await askMerger(deps, { ...asked, ...withoutValues(changes) });
@@ -59,7 +59,7 @@ export async function explainNow(deps: Deps, asked: Asked, suppose: Suppose): Pr
  */
 export async function explainPast(
   deps: Deps & { store: Pick<EstateStore, 'readStates'> },
-  present: Asked,
+  present: ExplainRequest,
   suppose: Suppose,
   at: z.output<typeof zScopeRestore>['at'],
 ): Promise<Explained> {
@@ -98,9 +98,9 @@ export async function explainPast(
  */
 async function findScopes(
   deps: Deps,
-  present: Asked,
-  former: Asked['former'],
-): Promise<{ asked: Asked; scopes: readonly string[]; gap?: string }> {
+  present: ExplainRequest,
+  former: ExplainRequest['former'],
+): Promise<{ asked: ExplainRequest; scopes: readonly string[]; gap?: string }> {
   const asked = former === undefined ? present : { ...present, former };
   try {
     return { asked, scopes: (await askMerger(deps, { ...asked, omit_values: true })).scopes };
@@ -117,7 +117,7 @@ async function withMerges(
   { store }: Deps,
   answer: Explained,
   changes: readonly SupposedChange[],
-  asked: Asked,
+  asked: ExplainRequest,
 ) {
   const omitValues = asked.omit_values === true;
   try {
@@ -132,13 +132,13 @@ async function withMerges(
   }
 }
 
-async function askMerger({ bus, call }: Deps, asked: Asked) {
+async function askMerger({ bus, call }: Deps, asked: ExplainRequest) {
   return await bus.request(mergerExplain, asked, call).catch((thrown) => {
     throw asTooLargeToTell(thrown, asked);
   });
 }
 
-function withoutValues(changes: readonly SupposedChange[]): Pick<Asked, 'changes'> {
+function withoutValues(changes: readonly SupposedChange[]): Pick<ExplainRequest, 'changes'> {
   return changes.length === 0
     ? {}
     : { changes: changes.map(({ value: _, outline: __, ...change }) => change) };
@@ -179,7 +179,7 @@ async function readValues(
 }
 
 /** Masks secrets again, so that a bug in the merger cannot make this API reveal them. */
-function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], asked: Asked): Key {
+function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], asked: ExplainRequest): Key {
   const { change } = key.winner;
   const supposed = change === undefined ? undefined : changes[change];
   if (asked.omit_values === true) return { ...key, value: null };
@@ -192,7 +192,7 @@ function showKey(key: Key, stored: Value, changes: readonly SupposedChange[], as
  */
 function asTooLargeToTell(
   thrown: unknown,
-  { past, omit_values }: Pick<Asked, 'past' | 'omit_values'>,
+  { past, omit_values }: Pick<ExplainRequest, 'past' | 'omit_values'>,
 ): unknown {
   if (!(thrown instanceof ColonnadeError) || thrown.code !== 'too_large') return thrown;
   const limit = `${LIMITS.natsPayloadBytes / 1024 / 1024} MiB`;

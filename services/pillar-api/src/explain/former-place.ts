@@ -2,7 +2,12 @@ import type { FormerPlace } from '@colonnade/contracts';
 import type { CollectionRecord, EstateStore, State, VersionMark } from '@colonnade/estate-store';
 import { AUTO_ENV } from '@colonnade/merge';
 
-type Asked = { master: string; minion_id: string; pillarenv: string; collections?: string[] | undefined };
+type MinionQuery = {
+  master: string;
+  minion_id: string;
+  pillarenv: string;
+  collections?: string[] | undefined;
+};
 type Picked = { what: string; state: State<{ tick: number }> };
 
 type PlaceThen = {
@@ -20,7 +25,7 @@ type PlaceThen = {
  */
 export async function readPlaceThen(
   store: Pick<EstateStore, 'readStates'>,
-  asked: Asked,
+  asked: MinionQuery,
   at: number | string,
 ): Promise<PlaceThen> {
   const picked: Picked[] = [];

@@ -14,7 +14,7 @@ import { mapMarkers, markerOf, outlineOf, plainOf, withoutState } from '@colonna
 import { refuse } from '../estate/refuse.ts';
 import { resolveTarget } from '../estate/target.ts';
 import { checkSent, readRecipe, requireOutlinePlace } from '../secrets/outlines/plan.ts';
-import { checkOpenValue } from '../secrets/pillar-value.ts';
+import { checkPlainValue } from '../secrets/pillar-value.ts';
 
 type Lookup = Parameters<typeof resolveTarget>[0];
 
@@ -91,7 +91,7 @@ async function suppose(
   checkMergeOptions({ name, value: value ?? null, isSecret });
   if (isSecret) return { ...place, is_secret: true, value: undefined };
   if (value === undefined) throw refuse('value', 'is missing');
-  checkOpenValue(value);
+  checkPlainValue(value);
   return { ...place, is_secret: false, value };
 }
 

@@ -15,7 +15,7 @@ type Store = Pick<
   EstateStore,
   'readStates' | 'listPillars' | 'listTasks' | 'readScopeHistory' | 'listVersions'
 >;
-type Asked = { master: string; id: string; collections: readonly string[] };
+type MinionQuery = { master: string; id: string; collections: readonly string[] };
 
 /** A range of ticks that excludes `until`, which is Infinity while the state is current. */
 type Span = { from: number; until: number };
@@ -27,7 +27,7 @@ type Reached = Map<string, boolean>;
  * moved.
  * @throws ColonnadeError `not_found` for an unknown master | `unprocessable` for an unknown collection
  */
-export async function findForMinion(store: Store, asked: Asked): Promise<Found> {
+export async function findForMinion(store: Store, asked: MinionQuery): Promise<Found> {
   const { master, id } = asked;
   const masters = await store.readStates('masters', master);
   if (masters.length === 0)

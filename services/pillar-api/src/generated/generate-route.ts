@@ -5,7 +5,7 @@ import type { KeySet } from '@colonnade/identity';
 import type { Estate } from '../estate/estate.ts';
 import { createMasterCheck } from '../minions/register-minion.ts';
 import { findSlotsOf } from './find.ts';
-import { isRaced, type MakeParts, makeOnRecord } from './make.ts';
+import { generateAudited, isRaced, type MakeParts } from './make.ts';
 
 const NO_SLOT =
   'it is generated only for a registered minion, from a recipe in its own collections or environments';
@@ -23,7 +23,7 @@ export function generateRoute(parts: MakeParts & { estate: Estate; keys: KeySet;
     const lacking = slots.filter(({ stored }) => stored === undefined);
     while (lacking.length > 0) {
       const some = lacking.splice(0, LIMITS.batchPillars);
-      for (const [{ place }, error] of await makeOnRecord(parts, some, call, masterSubject(master))) {
+      for (const [{ place }, error] of await generateAudited(parts, some, call, masterSubject(master))) {
         if (error.retryable) throw error;
         if (!isRaced(error)) refused.push({ name: place.name, reason: error.message });
       }

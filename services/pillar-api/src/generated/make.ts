@@ -114,7 +114,7 @@ const GENERATOR = 'pillar-api';
  * Generates the values and writes its own audit records.
  * @param user the user to name in those records
  */
-export async function makeOnRecord(
+export async function generateAudited(
   parts: MakeParts & { auditor: Auditor },
   slots: readonly Slot[],
   call: Call,

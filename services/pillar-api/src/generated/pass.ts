@@ -2,7 +2,7 @@ import type { Auditor } from '@colonnade/audit';
 import { type Authority, ColonnadeError, LIMITS, startCall } from '@colonnade/contracts';
 import type { Round } from '@colonnade/service-kit/jobs';
 import type { Kms } from '../kms/kms.ts';
-import { type Failures, isRaced, type MakeParts, makeOnRecord } from './make.ts';
+import { type Failures, generateAudited, isRaced, type MakeParts } from './make.ts';
 import { dueAtMs, type Slot, showSlot, showSource, timeIn } from './slots.ts';
 
 export type PassParts = MakeParts & { kms: Pick<Kms, 'listAuthorities'>; auditor: Auditor };
@@ -68,7 +68,7 @@ export async function runPass(groups: AsyncIterable<Slot[]>, parts: PassParts, r
     const startedMs = performance.now();
     const failures = outage
       ? undefined
-      : await makeOnRecord(parts, slots, startCall(BATCH_BUDGET_MS)).catch(noteOutage);
+      : await generateAudited(parts, slots, startCall(BATCH_BUDGET_MS)).catch(noteOutage);
     pass.makingMs += performance.now() - startedMs;
     return failures ?? new Map(slots.map((slot) => [slot, outage as ColonnadeError]));
   };

@@ -1,7 +1,7 @@
 import { LIMITS } from '@colonnade/contracts';
 import type { CollectionRecord, EstateStore } from '@colonnade/estate-store';
 import { planCollection } from '../bulk/plan-fleet.ts';
-import { may, PLANNED } from '../bulk/planned.ts';
+import { PLANNED, requireEstatePermission } from '../bulk/planned.ts';
 import { everyRow } from '../estate/estate.ts';
 import { collectionEvent } from '../estate/estate-events.ts';
 import { ruleText } from '../minions/membership/rule.ts';
@@ -108,7 +108,7 @@ export async function deleteCollections(
     const { id, tick } = found;
     const scope = { kind: 'collection', id } as const;
     await attempt(comparison, { scope }, async () => {
-      may(planning.principal, 'collection:write');
+      requireEstatePermission(planning.principal, 'collection:write');
       if (!ownsAll(estate.owns)) await checkUnused(comparison, store, found);
       const change = { kind: 'collection.delete', id, expect: tick } as const;
       const event = collectionEvent('collection.deleted', found);

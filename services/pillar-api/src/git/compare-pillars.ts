@@ -4,7 +4,7 @@ import type { PillarRecord } from '@colonnade/estate-store';
 import { type Value, valuesIdentical } from '@colonnade/value';
 import { contentOf, markersIn, showPath, stateOf, writePath } from '@colonnade/value/outline';
 import { mayName, planRecord } from '../bulk/plan.ts';
-import { may, type Planned } from '../bulk/planned.ts';
+import { type Planned, requireEstatePermission } from '../bulk/planned.ts';
 import type { Tree } from './compare-collections.ts';
 import { attempt, type Comparison, invalid, notOwned } from './comparison.ts';
 import { type FileOf, isInList, pillarForm, targetOfScope } from './file-form.ts';
@@ -117,7 +117,7 @@ function checkMarkers(form: Value, stored: Value = null): void {
 
 function planDeletion({ planning: { principal } }: Comparison, pillar: PillarRecord): Planned {
   const { pid, tick: expectTick, pillarenv, name, isSecret } = pillar;
-  may(principal, 'pillar:write');
+  requireEstatePermission(principal, 'pillar:write');
   mayName(principal, name);
   const change = { kind: 'pillar.delete', pid, expectTick } as const;
   return {

@@ -2,7 +2,7 @@ import { ColonnadeError, schemaIdOf } from '@colonnade/contracts';
 import type { SchemaRecord } from '@colonnade/estate-store';
 import { outlineOf, showPath } from '@colonnade/value/outline';
 import { planSchema } from '../bulk/plan-schema.ts';
-import { may } from '../bulk/planned.ts';
+import { requireEstatePermission } from '../bulk/planned.ts';
 import { scopeOfSchema } from '../effects/read-schemas.ts';
 import { schemaForm } from '../estate/schema-form.ts';
 import type { Tree } from './compare-collections.ts';
@@ -49,7 +49,7 @@ async function planDeletion(comparison: Comparison, schema: SchemaRecord): Promi
   const { id, tick: expect } = schema;
   const scope = scopeOfSchema(schema);
   await attempt(comparison, { scope }, () => {
-    may(comparison.planning.principal, 'pillar:write');
+    requireEstatePermission(comparison.planning.principal, 'pillar:write');
     const planned = { kind: 'schema', key: id, change: { kind: 'schema.delete', id, expect } } as const;
     const before = outlineOf(schemaForm(schema));
     comparison.differences.push({ scope, schema, line: undefined, planned, before, after: undefined });

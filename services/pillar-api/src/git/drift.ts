@@ -5,7 +5,7 @@ import {
   namedCollections,
   type PillarRecord,
   type PillarVersion,
-  type Remembered,
+  type RecordsWithHistory,
   type RepositoryRecord,
   type State,
 } from '@colonnade/estate-store';
@@ -62,7 +62,7 @@ export async function* findDrift<S extends Subject>(
   const { changed } = await readChanges(store, { ...estate.clock, tick: baseline.upTo });
   const keys = changed === 'all' ? undefined : new Set<string>(changed);
   const suspects = subjects.filter((subject) => {
-    const tick = presentOf(estate, subject)?.tick;
+    const tick = currentOf(estate, subject)?.tick;
     if (tick === undefined && subject.schema !== undefined) return true;
     return tick === undefined ? (keys?.has(changeKeyOf(subject)) ?? true) : !knows(baseline, tick);
   });
@@ -72,13 +72,13 @@ export async function* findDrift<S extends Subject>(
     for (const subject of some) {
       const culprit = await (past === undefined
         ? judgeRecord(store, baseline, subject)
-        : judgePillar(store, past, subject, presentOf(estate, subject) as PillarRecord | undefined));
+        : judgePillar(store, past, subject, currentOf(estate, subject) as PillarRecord | undefined));
       if (culprit !== undefined) yield { subject, detail: await describe(store, subject, culprit) };
     }
   }
 }
 
-function presentOf(estate: OwnedEstate, { scope, pillar, schema }: Subject): { tick: number } | undefined {
+function currentOf(estate: OwnedEstate, { scope, pillar, schema }: Subject): { tick: number } | undefined {
   if (schema !== undefined) return estate.schemas.get(schemaIdOf(schema));
   if (pillar !== undefined) return estate.pillars.get(placeOf(scope, pillar.name))?.pillar;
   return scope.kind === 'minion' ? estate.minions.get(keyOf(scope)) : estate.collections.get(scope.id);
@@ -140,11 +140,11 @@ async function judgePillar(
   const pid = known?.pid ?? now?.pid;
   if (pid === undefined) return past.hasGap ? UNKNOWN : undefined;
   if (known !== undefined && now !== undefined && hasSameForm(known, now)) return undefined;
-  const standsHere = ({ op, name, pillarenv }: PillarVersion) =>
+  const isHere = ({ op, name, pillarenv }: PillarVersion) =>
     op !== 'delete' && name === place?.name && pillarenv === place.pillarenv;
   // Later rotations also create versions, but they don't cause drift.
   const later = await store.listVersions(pid, { after: known?.tick ?? past.upTo, limit: VERSIONS_SEARCHED });
-  const first = later.find((one) => (known ? !standsHere(one) || !hasSameForm(known, one) : standsHere(one)));
+  const first = later.find((one) => (known ? !isHere(one) || !hasSameForm(known, one) : isHere(one)));
   if (first === undefined || (known === undefined && first.op === 'update')) return UNKNOWN;
   const verb = {
     create: 'created',
@@ -181,7 +181,7 @@ function judgeRecord(
 }
 
 /** @param formOf is called with undefined for a record that does not exist */
-async function judgeStates<R extends Remembered['minions' | 'collections' | 'schemas']>(
+async function judgeStates<R extends RecordsWithHistory['minions' | 'collections' | 'schemas']>(
   reading: Promise<readonly State<R>[]>,
   baseline: Baseline,
   formOf: (record: R | undefined) => string,

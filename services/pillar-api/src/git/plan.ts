@@ -60,7 +60,7 @@ export async function planFiles(parts: PlanParts, ask: PlanAsk): Promise<FilesPl
   const estate = await readOwnedEstate(store, repository?.owns ?? EVERYTHING);
   // Moving a collection can put one repository's tree under another's.
   if (repository) refuseOverlap(repository, await store.listRepositories(), [...estate.collections.values()]);
-  const problems = [...findStale(estate, ask), ...findTwins(ask.records)];
+  const problems = [...findStale(estate, ask), ...findDuplicates(ask.records)];
   const planning = planningOf(parts, estate, ask.principal);
   const comparison: Comparison = { estate, planning, differences: [], problems, notes: [] };
   // A diff of stale files would be meaningless.
@@ -158,7 +158,7 @@ function findStale({ clock }: OwnedEstate, { head, repository }: PlanAsk): Probl
   );
 }
 
-function findTwins(records: readonly Lined[]): Problem[] {
+function findDuplicates(records: readonly Lined[]): Problem[] {
   const seen = new Set<string>();
   return records.flatMap(({ line, record }): Problem[] => {
     const key = identityOf(record);

@@ -69,7 +69,7 @@ function judgeRuns(runs: readonly Run[]): Finding[] {
     (run, index) =>
       run.status === 'error' &&
       Date.parse(run.begun_at) > Date.now() - DAY_MS &&
-      !runs.slice(0, index).some((later) => mends(later, run)),
+      !runs.slice(0, index).some((later) => clears(later, run)),
   );
   if (failed === undefined) return [];
   const { event, subject, results, fault } = failed;
@@ -84,7 +84,7 @@ function judgeRuns(runs: readonly Run[]): Finding[] {
 }
 
 /** A success clears a failure with the same subject. A manual run or a later generation clears any failure. */
-function mends({ status, subject, event }: Run, failed: Run): boolean {
+function clears({ status, subject, event }: Run, failed: Run): boolean {
   if (status === null || status === 'error') return false;
   return (
     subject === failed.subject || subject.startsWith('/hooks/') || event.startsWith('policy-generation-')

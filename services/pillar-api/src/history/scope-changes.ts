@@ -11,7 +11,7 @@ import { canonicalBytes, valuesIdentical } from '@colonnade/value';
 import type { z } from 'zod';
 import { readCursor, writeCursor } from '../http/pages.ts';
 import type { Kms } from '../kms/kms.ts';
-import { findUnopenable } from '../kms/kms-check.ts';
+import { findUndecryptable } from '../kms/kms-check.ts';
 import { findClock, type PartPlan, type PartStart, planPart, readStart, writeStart } from './scope-part.ts';
 import { planScope, type ScopeConflict, type ScopePlan } from './scope-plan.ts';
 
@@ -126,7 +126,7 @@ async function settle(deps: Deps, plan: ScopePlan): Promise<Settled> {
   const same = update.filter(isSame);
   const create = creations.filter(keepsSecrecy);
   const secrets = [...create, ...differing].filter(({ past }) => past.isSecret).map(({ past }) => past);
-  const bad = await findUnopenable(
+  const bad = await findUndecryptable(
     deps.kms,
     secrets.map((version) => ({ context: version, value: version.value })),
     deps.call,

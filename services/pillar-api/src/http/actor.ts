@@ -1,7 +1,7 @@
 import { type Call, ColonnadeError, type Operation } from '@colonnade/contracts';
 import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/change.ts';
-import { presentReason } from '../estate/reasons.ts';
+import { currentReason } from '../estate/reasons.ts';
 
 /**
  * Describes the caller as the author of the request's changes.
@@ -29,7 +29,7 @@ function readWay(query: unknown): Actor['way'] {
   if (way === undefined) return 'write';
   const refuse = (why: string) => new ColonnadeError('unprocessable', `${way}: ${why}`, { field: way });
   if (other !== undefined) throw refuse(`cannot be combined with ${other}`);
-  if (presentReason() === undefined)
+  if (currentReason() === undefined)
     throw refuse('needs a reason: use --reason or the Colonnade-Reason header');
   return way;
 }

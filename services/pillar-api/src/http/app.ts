@@ -37,11 +37,11 @@ import {
 } from './connection.ts';
 import { type DenialLimit, limitDenials } from './denials.ts';
 import { rateKeyOfHost } from './key-rates.ts';
-import { refuseEmptyId, tellNoRoute } from './no-route.ts';
+import { noRouteError, refuseEmptyId } from './no-route.ts';
 import { withParser } from './own-parser.ts';
 import { fromHttpError, writeProblem } from './problem.ts';
 import { limitRate } from './rates.ts';
-import { type OnRefused, tellRefusal } from './refusal.ts';
+import { type OnRefused, runRefusalHandler } from './refusal.ts';
 import { type OpenRoute, type Route, writeAnswer } from './route.ts';
 import { acceptStreams } from './streamed-route.ts';
 import { traceRequests } from './trace.ts';
@@ -111,11 +111,11 @@ export function createApp(options: AppOptions): FastifyInstance {
   acceptStreams(app, Object.values(BULK_MEDIA_TYPES));
   addHooks(app, options);
   const noRoute = (request: FastifyRequest, reply: FastifyReply) =>
-    tellNoRoute(app, unrouted.reasonOf(request), request, reply);
+    noRouteError(app, unrouted.reasonOf(request), request, reply);
   app.setErrorHandler(
     options.audit.errorHandler((error, request, reply) => {
       const thrown = isForeignMethod(error, request) ? noRoute(request, reply) : error;
-      const telling = tellRefusal(options.audit, thrown, request, reply);
+      const telling = runRefusalHandler(options.audit, thrown, request, reply);
       if (telling === undefined) return answerError(options, thrown, request, reply);
       return telling.then((told) => answerError(options, told, request, reply));
     }),

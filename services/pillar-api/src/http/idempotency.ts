@@ -5,7 +5,10 @@ import type { Value } from '@colonnade/value';
 import type { Kms } from '../kms/kms.ts';
 import type { Input } from './route.ts';
 
-type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'bodySha256' | 'idempotencyKey' | 'call'>;
+type IdempotentRequest = Pick<
+  Input<unknown, unknown, unknown>,
+  'principal' | 'bodySha256' | 'idempotencyKey' | 'call'
+>;
 
 /** A write's result, and the data stored to replay its response. That data never includes a pillar's value. */
 type Written = { result: WriteResult; kept: Value };
@@ -18,7 +21,7 @@ type Keep = (kept: Value) => AnswerDraft | undefined;
  */
 export type Idempotency = {
   once<A extends object>(
-    asked: Asked,
+    asked: IdempotentRequest,
     route: string,
     write: (keep: Keep) => Promise<Written>,
     answer: (kept: Value, tick: number) => Promise<A>,

@@ -5,7 +5,7 @@ const METHODS: readonly Method[] = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE'];
 const NAMES: ReadonlySet<string> = new Set(OPERATIONS.map(({ name }) => name));
 
 /** Returns the error for a request that matches no route, and sets `Allow` if the path supports other methods. */
-export function tellNoRoute(
+export function noRouteError(
   app: FastifyInstance,
   reason: ColonnadeError | undefined,
   request: FastifyRequest,

@@ -30,11 +30,11 @@ type RecordKind<P, R extends { tick: number }, V extends { etag: string }> = {
   large?: { cursorOf: (record: R) => string; shown: (record: R) => Value };
 };
 
-type Asked<P> = Pick<
+type RecordRequest<P> = Pick<
   Input<P, unknown, unknown>,
   'principal' | 'permission' | 'params' | 'conditions' | 'needsIfMatch'
 >;
-type Changing<P> = Asked<P> & Pick<Change, 'actor'>;
+type Changing<P> = RecordRequest<P> & Pick<Change, 'actor'>;
 /** A change without its actor, which comes from the request. */
 export type Draft = Omit<Change, 'actor'>;
 type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'permission'>;
@@ -50,7 +50,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
   { what, find: read, view, target, checkChange, large }: RecordKind<P, R, V>,
 ) {
   /** @throws ColonnadeError `not_found` | `forbidden` */
-  const find = async ({ principal, permission, params }: Asked<P>): Promise<R> => {
+  const find = async ({ principal, permission, params }: RecordRequest<P>): Promise<R> => {
     const record = await read(params);
     if (record === undefined)
       throw new ColonnadeError('not_found', `there is no such ${what}`, missing(what));
@@ -61,7 +61,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
    * Finds the record and checks it against If-Match.
    * @throws ColonnadeError the errors of `find` | `precondition_required` | `precondition_failed`
    */
-  const findToChange = async (input: Asked<P>): Promise<R> => {
+  const findToChange = async (input: RecordRequest<P>): Promise<R> => {
     // Without `ifMatch`, the OpenAPI document and the CLI would not know that the header is required.
     if (!input.needsIfMatch) throw new ColonnadeError('internal', 'the operation must declare `ifMatch`');
     requireIfMatch(input.conditions);
@@ -91,7 +91,7 @@ export function recordsOf<P, R extends { tick: number }, V extends { etag: strin
     find,
     findToChange,
     page,
-    get: async (input: Asked<P>): Promise<Answer<V>> => {
+    get: async (input: RecordRequest<P>): Promise<Answer<V>> => {
       return { body: view(await find(input), await estate.incarnation()) };
     },
     list: (readPage: Read<R>) => (input: Caller & { query: PageAsked }) => page(input, input.query, readPage),

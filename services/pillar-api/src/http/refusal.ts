@@ -28,7 +28,7 @@ export type OnRefused = (refusal: Refusal) => (() => Promise<void>) | undefined;
  * @returns undefined if the route has nothing to do. Otherwise, the error to respond with, which is the refusal unless
  * the reaction itself fails
  */
-export function tellRefusal(
+export function runRefusalHandler(
   audit: Pick<AuditPlugin, 'begin'>,
   thrown: unknown,
   request: FastifyRequest,

@@ -42,7 +42,7 @@ export async function readOwnPillars(
   const all = scopes.flatMap(({ tgtType, tgtId, pillarenv }) =>
     (snapshot.scopes.get(pillarenv) ?? []).filter((one) => one.tgtType === tgtType && one.tgtId === tgtId),
   );
-  const rows = all.filter(standsAlone);
+  const rows = all.filter(isSelfContained);
   checkSize(rows);
   const opened = await openAll(deps.kms, token, rows.filter(holdsSecrets), call);
   const items = rows.map((row) => ({
@@ -52,13 +52,13 @@ export async function readOwnPillars(
     value: row.isSecret ? openedOf(opened, row) : row.value,
   }));
   const leftOut = all
-    .filter((row) => !standsAlone(row) && !readOutline(row.value)?.generated)
+    .filter((row) => !isSelfContained(row) && !readOutline(row.value)?.generated)
     .map(({ name }) => name);
   return { items, ...(leftOut.length === 0 ? {} : { left_out: leftOut }), clock: snapshot.clock.tick };
 }
 
 /** Pillars are not merged for a workload, so it gets none that are hidden or refer to other pillars. */
-function standsAlone({ value }: PillarRecord): boolean {
+function isSelfContained({ value }: PillarRecord): boolean {
   const outline = readOutline(value);
   return outline === undefined || (!outline.hidden && outline.refersTo.size === 0);
 }

@@ -9,7 +9,7 @@ import type { Estate } from '../estate/estate.ts';
 import type { Kms } from '../kms/kms.ts';
 
 export type SignInParts = { estate: Estate; kms: Kms };
-type Begun = { token: string; record: TokenDraft };
+type NewSignIn = { token: string; record: TokenDraft };
 
 /** The maximum number of expired token records that one write removes. */
 const SWEPT = 100;
@@ -26,7 +26,7 @@ export async function signIn(
   proof: string,
   rule: string | null,
   call: Call,
-): Promise<Begun> {
+): Promise<NewSignIn> {
   const createdAtMs = Date.now();
   const { tokenId = randomId(), ...signedIn } = await checkSignIn(proof, rule, createdAtMs);
   const begun = newToken(tokenId, { ...signedIn, createdAtMs });
@@ -43,7 +43,7 @@ export async function tradeToken(
   { estate, kms }: SignInParts,
   principal: Principal,
   call: Call,
-): Promise<Begun> {
+): Promise<NewSignIn> {
   const createdAtMs = Date.now();
   const live = (await estate.store.listTokens()).filter((token) => isLive(token, createdAtMs));
   const parent = live.find(({ id }) => id === principal.tokenId);
@@ -75,7 +75,7 @@ export async function tradeToken(
   return await keep(estate, begun);
 }
 
-async function keep(estate: Estate, begun: Begun): Promise<Begun> {
+async function keep(estate: Estate, begun: NewSignIn): Promise<NewSignIn> {
   const { record } = begun;
   await estate.write({
     by: record.sub,

@@ -32,7 +32,7 @@ export function toWire(context: PillarContext): OpenContext {
  * @returns their indexes in `values`
  * @throws ColonnadeError `kms_unavailable` | `key_not_configured`
  */
-export async function findUnopenable(
+export async function findUndecryptable(
   kms: Check,
   values: readonly Sealed[],
   call: Call,
@@ -61,8 +61,8 @@ export async function findUnopenable(
  * until it was needed.
  * @throws ColonnadeError `kms_unavailable`, in which case nothing may be stored; a retry may reach a healthy process
  */
-export async function requireOpening(kms: Check, sealed: readonly Sealed[], call: Call): Promise<void> {
-  const bad = await findUnopenable(kms, sealed, call);
+export async function requireDecryptable(kms: Check, sealed: readonly Sealed[], call: Call): Promise<void> {
+  const bad = await findUndecryptable(kms, sealed, call);
   if (bad.size === 0) return;
   throw new ColonnadeError(
     'kms_unavailable',

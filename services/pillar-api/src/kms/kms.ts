@@ -52,7 +52,7 @@ import {
 import type { Value, ValueObject } from '@colonnade/value';
 import type { z } from 'zod';
 import type { Principal } from '../auth/authenticate.ts';
-import { checkCount, requireOpening, toWire } from './kms-check.ts';
+import { checkCount, requireDecryptable, toWire } from './kms-check.ts';
 
 /** A caller that can sign grants with its own API token. */
 type Granter = Pick<Principal, 'granted'>;
@@ -108,7 +108,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
         if (!item.ok) throw new ColonnadeError(item.error.code, item.error.message);
         return { context: values[i]?.context as PillarContext, value: encodeTree(zEnc, item.result) };
       });
-      await requireOpening({ check }, sealed, call);
+      await requireDecryptable({ check }, sealed, call);
       return sealed.map(({ value }, i) => keepOrder(value, values[i]?.value ?? null));
     },
     async open(by: Granter, context: PillarContext, stored: Value, call: Call): Promise<Value> {
@@ -154,7 +154,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
           ? []
           : [{ context: changes[i]?.context as PillarContext, value: one.enc }],
       );
-      await requireOpening({ check }, sealed, call);
+      await requireDecryptable({ check }, sealed, call);
       return done;
     },
     async verify(by: Granter, context: PillarContext, enc: Value, call: Call): Promise<void> {
@@ -180,7 +180,7 @@ export function createKms(bus: Pick<Bus, 'request'>) {
       const sealed = done.flatMap((item, i) =>
         item.ok ? [{ context: moves[i]?.to as PillarContext, value: item.result }] : [],
       );
-      await requireOpening({ check }, sealed, call);
+      await requireDecryptable({ check }, sealed, call);
       return done;
     },
     check,

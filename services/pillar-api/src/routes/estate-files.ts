@@ -11,8 +11,8 @@ import type { Principal } from '../auth/authenticate.ts';
 import type { Actor } from '../estate/change.ts';
 import { annotate } from '../estate/reasons.ts';
 import { applyFiles } from '../git/apply.ts';
+import { addExistingMisfits } from '../git/existing-misfits.ts';
 import { planFiles } from '../git/plan.ts';
-import { addPresentMisfits } from '../git/present-misfits.ts';
 import { pullFiles } from '../git/pull.ts';
 import { openFiles } from '../git/read-files.ts';
 import { asApplier, asPlanner, requireReading } from '../git/rights.ts';
@@ -62,7 +62,7 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
       const report = await inTurn(async () => {
         const plan = await planFiles(bulkParts(parts, call), { ...ask, records: await readRest() });
         return query.check === 'true'
-          ? await addPresentMisfits(bulkParts(parts, call), plan, ask.signal)
+          ? await addExistingMisfits(bulkParts(parts, call), plan, ask.signal)
           : plan.report;
       });
       annotate({ [AUDIT_DIGEST]: report.digest });

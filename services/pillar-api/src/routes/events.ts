@@ -28,7 +28,7 @@ export function eventRoutes(parts: Parts): readonly Route[] {
       const stream = match.includes(':') ? SERVICE_EVENTS_STREAM : EVENTS_STREAM;
       const from =
         cursor === undefined && since !== undefined
-          ? { time: withinReach(since) }
+          ? { time: clampToNatsRange(since) }
           : { afterSeq: seqOfCursor(cursor) };
       const page = await bus.readStream(stream, { from, limit: LIMITS.pageRows });
       const found = page.filter(({ subject }) => matchesEvent(match, eventNameOf(subject))).slice(0, limit);
@@ -97,6 +97,6 @@ function pullRoutes({ estate, subscriptions }: Parts): readonly Route[] {
 }
 
 /** Clamps a time to the range that NATS supports, which is nanoseconds since 1970 in 64 bits. */
-function withinReach(time: string): string {
+function clampToNatsRange(time: string): string {
   return new Date(Math.min(Math.max(Date.parse(time), 1), Date.UTC(2200, 0))).toISOString();
 }

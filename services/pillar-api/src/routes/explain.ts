@@ -19,7 +19,7 @@ const ANY_PLACE: FormerPlace = { collections: [], tree: [] };
  */
 export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
   const depsOf = (call: Call) => ({ store: estate.store, bus, call });
-  const answer = async (asked: Asked, found: Explained) => {
+  const answer = async (asked: ExplainQuery, found: Explained) => {
     const body = withPolicies(found, askOf(asked));
     return {
       body:
@@ -62,7 +62,7 @@ export function explainRoutes({ estate, bus }: Parts): readonly Route[] {
   ];
 }
 
-type Asked = {
+type ExplainQuery = {
   master: string;
   minion_id: string;
   pillarenv?: string | undefined;
@@ -70,6 +70,6 @@ type Asked = {
   values?: 'show' | 'omit' | undefined;
 };
 
-function askOf({ master, minion_id, pillarenv = 'auto', values }: Asked) {
+function askOf({ master, minion_id, pillarenv = 'auto', values }: ExplainQuery) {
   return { master, minion_id, pillarenv, omit_values: values === 'omit' };
 }

@@ -14,10 +14,10 @@ import type { Estate } from '../estate/estate.ts';
 import { type Conditions, checkIfMatch, etagOf } from '../http/etag.ts';
 import { implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
-import { findUnopenable } from '../kms/kms-check.ts';
+import { findUndecryptable } from '../kms/kms-check.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { Parts } from './parts.ts';
-import { asNamedTwin, refuseGenerated } from './pillars.ts';
+import { refuseGenerated, withExistingPillarPath } from './pillars.ts';
 import { findVersion } from './versions.ts';
 import { viewPillar } from './views.ts';
 
@@ -47,7 +47,7 @@ export function pillarRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
             mutations: [{ kind: 'pillar.restore', expectTick: now.tick, record }],
           })
           .catch(async (thrown) => {
-            throw await asNamedTwin(estate, record, thrown);
+            throw await withExistingPillarPath(estate, record, thrown);
           });
         const written = {
           createdBy,
@@ -116,7 +116,7 @@ async function valueFor(
 ): Promise<Value> {
   if (!version.isSecret) return version.value;
   if (pillarAad(version) !== pillarAad(now)) return await relocateValue(kms, principal, version, now, call);
-  const bad = await findUnopenable(kms, [{ context: version, value: version.value }], call);
+  const bad = await findUndecryptable(kms, [{ context: version, value: version.value }], call);
   if (bad.size === 0) return version.value;
   throw new ColonnadeError(
     'conflict',

@@ -24,7 +24,7 @@ import { type Draft, recordsOf } from '../http/records.ts';
 import { type Input, implement, type Route } from '../http/route.ts';
 import { findFieldType, revealField } from '../secrets/outlines/reveal.ts';
 import { prepareOutline } from '../secrets/outlines/write.ts';
-import { checkOpenValue } from '../secrets/pillar-value.ts';
+import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
 import { findTypes } from '../secrets/types.ts';
 import type { Parts } from './parts.ts';
@@ -49,7 +49,7 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
           const result = await estate
             .submit({ door: 'pillar', actor: input.actor, mutations, idempotency: keep(kept) })
             .catch(async (thrown) => {
-              throw asFailedCreate(await asNamedTwin(estate, record, thrown), conditions);
+              throw asFailedCreate(await withExistingPillarPath(estate, record, thrown), conditions);
             });
           if (!result.replayed) made = viewNew(record, principal.sub, result);
           return { result, kept };
@@ -63,7 +63,7 @@ export function pillarRoutes({ estate, kms, idempotency }: Parts): readonly Rout
       pillars.change(async (pillar, { body: { value } }) => {
         refuseOutline(pillar);
         if (pillar.isSecret) throw secretImmutable(pillar);
-        checkOpenValue(value);
+        checkPlainValue(value);
         return withValue(pillar, value, false);
       }),
     ),
@@ -142,7 +142,7 @@ async function newPillar(
     return { pid: randomUUID(), ...context, value, isSecret };
   }
   const isSecret = body.is_secret ?? false;
-  if (!isSecret) checkOpenValue(sent.value);
+  if (!isSecret) checkPlainValue(sent.value);
   const value = isSecret ? await sealForStore(kms, input, context, sent.value) : sent.value;
   return { pid: randomUUID(), ...context, value, isSecret };
 }
@@ -164,7 +164,11 @@ function contentOf(body: PillarCreate): { value: Value } | { outline: Value; hid
 /**
  * Adds the existing pillar's path to an `already_exists` error, because the list of pillars omits those in collections.
  */
-export async function asNamedTwin(estate: Estate, place: PillarPlace, thrown: unknown): Promise<unknown> {
+export async function withExistingPillarPath(
+  estate: Estate,
+  place: PillarPlace,
+  thrown: unknown,
+): Promise<unknown> {
   if (!(thrown instanceof ColonnadeError) || thrown.code !== 'already_exists') return thrown;
   const { tgtType, tgtId, name, pillarenv } = place;
   const twin = await estate.store.findPillar(tgtType, tgtId, name, pillarenv);
@@ -276,7 +280,7 @@ export function secrecyRoutes({ estate, kms }: Parts): readonly Route[] {
         if (!pillar.isSecret)
           throw new ColonnadeError('conflict', 'this pillar is not a secret', { reason: 'not_secret' });
         const value = await openStored(kms, input, pillar);
-        checkOpenValue(value);
+        checkPlainValue(value);
         return withValue(pillar, value, false);
       });
       return unseal({ ...input, permission: 'pillar:write' });

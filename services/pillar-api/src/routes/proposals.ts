@@ -30,7 +30,7 @@ import {
 } from '../approvals/rights.ts';
 import type { Principal } from '../auth/authenticate.ts';
 import { actorNamed } from '../estate/change.ts';
-import { annotate, presentReason } from '../estate/reasons.ts';
+import { annotate, currentReason } from '../estate/reasons.ts';
 import { createTurns } from '../git/turns.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
@@ -141,7 +141,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
       change(input, async (proposal, reviewer) => {
         if (proposal.state !== 'open') return notOpen(proposal);
         const by = input.principal.sub;
-        const closed = endProposal(proposal, 'closed', by, presentReason());
+        const closed = endProposal(proposal, 'closed', by, currentReason());
         return (
           refuseClose(reviewer, proposal, proposal.protections) ??
           transitionTo(closed, { type: 'proposal.closed', by })
@@ -156,7 +156,7 @@ export function proposalRoutes(parts: Parts): readonly Route[] {
             'this is not an emergency change, or it is already acknowledged',
           );
         const by = input.principal.sub;
-        const seen = endProposal(proposal, 'overridden', by, presentReason());
+        const seen = endProposal(proposal, 'overridden', by, currentReason());
         return (
           refuseAcknowledgement(reviewer, proposal, await estate.store.listProtections()) ??
           transitionTo(seen, { type: 'proposal.closed', by })

@@ -7,7 +7,7 @@ import { type Input, implement, type Route } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import { relocateValue } from '../secrets/outlines/relocate.ts';
 import type { Parts } from './parts.ts';
-import { asNamedTwin, checkNewName, pillarsOf } from './pillars.ts';
+import { checkNewName, pillarsOf, withExistingPillarPath } from './pillars.ts';
 import { viewPillar } from './views.ts';
 
 /**
@@ -53,7 +53,7 @@ async function relocate(
       known: [pillar],
     })
     .catch(async (thrown) => {
-      throw await asNamedTwin(estate, place, thrown);
+      throw await withExistingPillarPath(estate, place, thrown);
     });
   const written = { updatedBy: principal.sub, updatedAtMs: atMs, tick: clock.tick };
   return viewPillar({ ...pillar, ...place, value, ...written }, clock.incarnation);

@@ -22,9 +22,9 @@ export function createFairQueue<T>(): FairQueue<T> {
     },
     lengthOf: (caller) => byCaller.get(caller)?.length ?? 0,
     add(caller, item) {
-      const his = byCaller.get(caller);
-      if (his === undefined) byCaller.set(caller, [item]);
-      else his.push(item);
+      const queued = byCaller.get(caller);
+      if (queued === undefined) byCaller.set(caller, [item]);
+      else queued.push(item);
       length += 1;
     },
     take() {
@@ -40,12 +40,12 @@ export function createFairQueue<T>(): FairQueue<T> {
       return item;
     },
     remove(caller, item) {
-      const his = byCaller.get(caller) ?? [];
-      const at = his.indexOf(item);
+      const queued = byCaller.get(caller) ?? [];
+      const at = queued.indexOf(item);
       if (at < 0) return;
-      his.splice(at, 1);
+      queued.splice(at, 1);
       length -= 1;
-      if (his.length === 0) byCaller.delete(caller);
+      if (queued.length === 0) byCaller.delete(caller);
     },
   };
 }

@@ -23,7 +23,7 @@ export type SchemaThread = {
   /**
    * Runs one job at a time.
    * @throws SchemaRefusal if the thread rejected the job; it can still take more
-   * @throws SchemaTooMuch if the schema exceeded the time or memory limit, so the thread must be ended
+   * @throws SchemaLimitError if the schema exceeded the time or memory limit, so the thread must be ended
    * @throws ColonnadeError `unavailable` if the thread fails to start
    */
   ask(job: SchemaJob): Promise<SchemaAnswer>;
@@ -31,7 +31,7 @@ export type SchemaThread = {
 };
 
 export class SchemaRefusal extends ColonnadeError {}
-export class SchemaTooMuch extends ColonnadeError {}
+export class SchemaLimitError extends ColonnadeError {}
 
 /** A new thread gets extra time to load the validator. */
 const START_LIMIT_MS = 10_000;
@@ -69,7 +69,7 @@ export function startSchemaThread(limitMs: number): SchemaThread {
 function askOnce(worker: Worker, job: SchemaJob, limitMs: number, note: PatternNote): Promise<SchemaAnswer> {
   const done = Promise.withResolvers<SchemaAnswer>();
   const fail = (why: string) =>
-    done.reject(new SchemaTooMuch('unprocessable', `schema: ${why}`, { field: 'schema' }));
+    done.reject(new SchemaLimitError('unprocessable', `schema: ${why}`, { field: 'schema' }));
   const onMessage = (reply: SchemaReply) => {
     if (reply.ok) return done.resolve(reply.answer);
     const { code, message, field } = reply;

@@ -7,9 +7,9 @@ import type { Cases } from './new-faults.ts';
 import {
   type SchemaAnswer,
   type SchemaJob,
+  SchemaLimitError,
   SchemaRefusal,
   type SchemaThread,
-  SchemaTooMuch,
   startSchemaThread,
 } from './schema-thread.ts';
 import type { Fault } from './validator.ts';
@@ -68,7 +68,7 @@ type Waiting = { job: SchemaJob; done: PromiseWithResolvers<SchemaAnswer>; timer
 export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
   const { timeLimitMs, waitLimitMs } = { ...LIMITS_MS, ...options };
   const queue = createFairQueue<Waiting>();
-  const tooMuch = createMemory();
+  const tooMuch = createLimitFailureCache();
   let thread: SchemaThread | undefined;
   let isBusy = false;
 
@@ -84,7 +84,7 @@ export function createSchemas(options: Partial<SchemaLimits> = {}): Schemas {
         thread = undefined;
         await end();
       }
-      if (thrown instanceof SchemaTooMuch) tooMuch.note(job, thrown);
+      if (thrown instanceof SchemaLimitError) tooMuch.note(job, thrown);
       throw thrown;
     }
   };
@@ -143,8 +143,8 @@ function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer
  * Remembers validations that exceeded a limit, so that they are not run again. It stores only digests, since the values
  * may be secret. A digest covers both schema and values, because the schema may be fine with other values.
  */
-function createMemory() {
-  const known = new Map<string, { refusal: SchemaTooMuch; untilMs: number }>();
+function createLimitFailureCache() {
+  const known = new Map<string, { refusal: SchemaLimitError; untilMs: number }>();
   return {
     refuse(job: SchemaJob): void {
       if (known.size === 0) return;
@@ -154,7 +154,7 @@ function createMemory() {
       if (found.untilMs > performance.now()) throw found.refusal;
       known.delete(key);
     },
-    note(job: SchemaJob, refusal: SchemaTooMuch): void {
+    note(job: SchemaJob, refusal: SchemaLimitError): void {
       const [oldest] = known.keys();
       if (known.size >= MAX_REMEMBERED && oldest !== undefined) known.delete(oldest);
       known.set(digestOf(job), { refusal, untilMs: performance.now() + REMEMBERED_MS });

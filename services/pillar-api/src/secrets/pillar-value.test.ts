@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ColonnadeError, LIMITS } from '@colonnade/contracts';
 import { fromPlain, parseValue, type Value } from '@colonnade/value';
-import { checkOpenValue, isSealedValue } from './pillar-value.ts';
+import { checkPlainValue, isSealedValue } from './pillar-value.ts';
 
 const nested = (levels: number) => parseValue('['.repeat(levels) + ']'.repeat(levels), { maxDepth: 100 });
 const invalid = (thrown: unknown) =>
@@ -23,20 +23,20 @@ const sealed = (change: object = {}): Value =>
   });
 
 test('allows depth and size up to the limit, but not beyond', () => {
-  checkOpenValue(nested(LIMITS.valueDepth));
-  assert.throws(() => checkOpenValue(nested(LIMITS.valueDepth + 1)), invalid);
+  checkPlainValue(nested(LIMITS.valueDepth));
+  assert.throws(() => checkPlainValue(nested(LIMITS.valueDepth + 1)), invalid);
   // Size is measured in canonical UTF-8 bytes, including the quotes.
-  checkOpenValue('x'.repeat(LIMITS.valueBytes - 2));
-  assert.throws(() => checkOpenValue('x'.repeat(LIMITS.valueBytes - 1)), invalid);
-  checkOpenValue('ж'.repeat(LIMITS.valueBytes / 2 - 1));
-  assert.throws(() => checkOpenValue('ж'.repeat(LIMITS.valueBytes / 2)), invalid);
+  checkPlainValue('x'.repeat(LIMITS.valueBytes - 2));
+  assert.throws(() => checkPlainValue('x'.repeat(LIMITS.valueBytes - 1)), invalid);
+  checkPlainValue('ж'.repeat(LIMITS.valueBytes / 2 - 1));
+  assert.throws(() => checkPlainValue('ж'.repeat(LIMITS.valueBytes / 2)), invalid);
 });
 
 test('rejects the key $enc anywhere in a plain value', () => {
   for (const text of ['{"$enc":1}', '{"a":{"$enc":1}}', '[[{"$enc":{}}]]', '{"a":1,"$enc":null}']) {
-    assert.throws(() => checkOpenValue(parseValue(text)), invalid, text);
+    assert.throws(() => checkPlainValue(parseValue(text)), invalid, text);
   }
-  checkOpenValue(parseValue('{"a":"$enc","$Enc":1,"enc":{"$ enc":1}}'));
+  checkPlainValue(parseValue('{"a":"$enc","$Enc":1,"enc":{"$ enc":1}}'));
 });
 
 test('recognizes an encrypted value by its key, and requires it to be complete', () => {

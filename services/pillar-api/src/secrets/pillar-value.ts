@@ -18,7 +18,7 @@ const TAG_BYTES = 16;
  * Checks a plaintext value before it is stored or encrypted.
  * @throws ColonnadeError `value_invalid` if it is too deep, too large or contains a `$enc` key
  */
-export function checkOpenValue(value: Value): void {
+export function checkPlainValue(value: Value): void {
   checkShape(value);
   if (hasEncMarker(value) || hasNestedEncMarker(value)) {
     throw invalid('the key "$enc" marks a sealed value and is allowed only at the top of a new secret');

@@ -5,9 +5,9 @@ import { requireOn } from '../auth/rights.ts';
 import type { Input } from '../http/route.ts';
 import type { Kms, Relocation } from '../kms/kms.ts';
 import { checkCount, chunksOf } from '../kms/kms-check.ts';
-import { checkOpenValue, isSealedValue } from './pillar-value.ts';
+import { checkPlainValue, isSealedValue } from './pillar-value.ts';
 
-type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
+type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /**
  * Encrypts a secret's value for the store. An already encrypted value is kept as is, but must decrypt with exactly this
@@ -17,12 +17,12 @@ type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
  */
 export async function sealForStore(
   kms: Kms,
-  asked: Asked,
+  asked: Caller,
   context: PillarContext,
   value: Value,
 ): Promise<Value> {
   if (!isSealedValue(value)) {
-    checkOpenValue(value);
+    checkPlainValue(value);
     return kms.seal(context, value, asked.call);
   }
   await requireOn(asked.principal, 'secret:reveal', context);
@@ -49,7 +49,7 @@ export function asValueFault(thrown: unknown): unknown {
  */
 export async function openStored(
   kms: Pick<Kms, 'open'>,
-  { principal, call }: Asked,
+  { principal, call }: Caller,
   pillar: PillarContext & { value: Value },
 ): Promise<Value> {
   try {

@@ -14,7 +14,7 @@ import { refuse } from '../estate/refuse.ts';
 import type { Input } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
 import type { Schemas } from '../schemas/schemas.ts';
-import { checkOpenValue } from '../secrets/pillar-value.ts';
+import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { openStored, sealForStore } from '../secrets/seal.ts';
 import { readTemplateBlock, storeDelivery } from './identity-block.ts';
 import { draftDefaults, readDefaults } from './template-defaults.ts';
@@ -25,7 +25,7 @@ export type CreateTaskDeps = {
   schemas: Schemas;
 };
 
-type Asked = Pick<Input<unknown, unknown, TaskCreate>, 'principal' | 'call' | 'body'>;
+type CreateTaskRequest = Pick<Input<unknown, unknown, TaskCreate>, 'principal' | 'call' | 'body'>;
 
 type TaskDrafts = {
   record: TaskDraft;
@@ -38,7 +38,11 @@ type TaskDrafts = {
  * defaults for the template. A secret is encrypted separately for each place where it is stored.
  * @throws ColonnadeError `unprocessable` | `value_invalid` | `forbidden` | any crypto-kms error
  */
-export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: number): Promise<TaskDrafts> {
+export async function draftTask(
+  deps: CreateTaskDeps,
+  asked: CreateTaskRequest,
+  nowMs: number,
+): Promise<TaskDrafts> {
   const { body, principal } = asked;
   const template = await deps.store.getTemplate(body.tpl_id);
   if (template === undefined) throw refuse('tpl_id', 'no such template', missing('template'));
@@ -73,7 +77,7 @@ export async function draftTask(deps: CreateTaskDeps, asked: Asked, nowMs: numbe
  */
 async function permitDelivery(
   kms: Kms,
-  { principal, body, call }: Asked,
+  { principal, body, call }: CreateTaskRequest,
   template: TemplateRecord,
   task: string,
 ) {
@@ -112,7 +116,7 @@ function newTaskId(nowMs: number): string {
  */
 async function takeDefaults(
   deps: CreateTaskDeps,
-  asked: Asked,
+  asked: CreateTaskRequest,
   template: TemplateRecord,
 ): Promise<NamedValue[]> {
   const names = asked.body.from_defaults ?? [];
@@ -137,7 +141,7 @@ async function takeDefaults(
 
 async function checkValues(
   deps: CreateTaskDeps,
-  { principal }: Asked,
+  { principal }: CreateTaskRequest,
   template: TemplateRecord,
   values: readonly NamedValue[],
 ): Promise<void> {
@@ -147,13 +151,13 @@ async function checkValues(
     if (Object.hasOwn(instance, name))
       throw refuse('from_defaults', 'a name is listed twice, or is also in pillars');
     await requireOn(principal, 'pillar:write', { tgtType: 'task', tgtId: '', name });
-    checkOpenValue(value);
+    checkPlainValue(value);
     instance[name] = value;
   }
   const faults = await deps.schemas.faultsOf(principal.rateKey, template.schema, instance);
   if (faults.length === 0) return;
   const secrets = new Set(values.filter((one) => one.is_secret === true).map(({ name }) => name));
-  const told = faults.map(({ path, message }) => tell(path, message, secrets));
+  const told = faults.map(({ path, message }) => describeSchemaError(path, message, secrets));
   throw refuse(
     'pillars',
     `the values do not match the schema of the template: ${[...new Set(told)].join('; ')}`,
@@ -164,7 +168,7 @@ async function checkValues(
  * Hides the details of a schema error inside a secret, because they may contain the secret's keys, which are secret
  * too.
  */
-function tell(path: string, message: string, secrets: ReadonlySet<string>): string {
+function describeSchemaError(path: string, message: string, secrets: ReadonlySet<string>): string {
   const [, first = ''] = path.split('/');
   const name = first.replaceAll('~1', '/').replaceAll('~0', '~');
   if (path !== '' && secrets.has(name)) return `/${first} does not fit`;

@@ -5,10 +5,10 @@ import { requireOn } from '../auth/rights.ts';
 import { everyRow } from '../estate/estate.ts';
 import type { Input } from '../http/route.ts';
 import type { Kms } from '../kms/kms.ts';
-import { checkOpenValue } from '../secrets/pillar-value.ts';
+import { checkPlainValue } from '../secrets/pillar-value.ts';
 import { sealForStore } from '../secrets/seal.ts';
 
-type Asked = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
+type Caller = Pick<Input<unknown, unknown, unknown>, 'principal' | 'call'>;
 
 /** Returns a user's saved defaults for a template, sorted by name. */
 export async function readDefaults(
@@ -29,7 +29,7 @@ export async function readDefaults(
  */
 export async function draftDefaults(
   deps: { store: Pick<EstateStore, 'listPillars'>; kms: Kms },
-  asked: Asked,
+  asked: Caller,
   templateId: string,
   change: { pillars: readonly NamedValue[]; remove: readonly string[] },
 ): Promise<Mutation[]> {
@@ -49,7 +49,7 @@ export async function draftDefaults(
   for (const { name, value, is_secret: isSecret = false } of change.pillars) {
     const context = { ...target, name };
     await requireOn(asked.principal, 'pillar:write', context);
-    checkOpenValue(value);
+    checkPlainValue(value);
     const kept = isSecret ? await sealForStore(deps.kms, asked, context, value) : value;
     const pillar = before.get(name);
     if (pillar !== undefined && !pillar.isSecret) {

@@ -89,7 +89,7 @@ function whereIs({ url, sentinels, caFile }: RedisAddress): RedisOptions {
 /** An IP address cannot be sent as a server name, but the certificate is still checked against it. */
 function tlsOptions(caFile: string | undefined, host = ''): ConnectionOptions {
   return Object.defineProperties(host !== '' && isIP(host) === 0 ? { servername: host } : {}, {
-    ...(caFile === undefined ? {} : { ca: { get: readAnew(caFile), enumerable: true } }),
+    ...(caFile === undefined ? {} : { ca: { get: rereadOnUse(caFile), enumerable: true } }),
   });
 }
 
@@ -97,7 +97,7 @@ function tlsOptions(caFile: string | undefined, host = ''): ConnectionOptions {
  * The client copies its options for each connection, so a new CA needs no restart. This must not throw if the file is
  * briefly missing, because that would close the client.
  */
-function readAnew(file: string): () => Buffer {
+function rereadOnUse(file: string): () => Buffer {
   let last = readFileSync(file);
   return () => {
     try {

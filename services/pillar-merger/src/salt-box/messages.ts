@@ -21,9 +21,9 @@ export type Message = {
   correlationId: string | undefined;
   master: string;
   /** The master's request, or the reason for refusing it. */
-  asked: Asked | ColonnadeError;
+  asked: PillarQuery | ColonnadeError;
 };
-type Asked = { minionId: string; pillarenv: string };
+type PillarQuery = { minionId: string; pillarenv: string };
 
 const zEnvelope = z.object({
   data: z.string(),

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KubeObject } from './client.ts';
-import { createCopy } from './object-cache.ts';
+import { createObjectCache } from './object-cache.ts';
 
 const at = (version: number, name = 'a'): KubeObject => ({
   metadata: { name, uid: 'u', resourceVersion: String(version) },
 });
 const copy = () => {
   const changed: string[] = [];
-  const made = createCopy<string>({
+  const made = createObjectCache<string>({
     keep: ({ metadata }) => metadata.resourceVersion,
     onChange: (key) => void changed.push(key),
   });

@@ -3,7 +3,7 @@ import type { KubeObject } from './client.ts';
 /**
  * A cache fed by lists, watch events and the responses to our own writes. Keys are `namespace/name`, or just the name.
  */
-type Copy<T> = {
+type ObjectCache<T> = {
   get(key: string): T | undefined;
   entries(): IterableIterator<[string, T]>;
   /** Applies a watch event. */
@@ -27,7 +27,7 @@ type Entry<T> = { kept: T; version: string; ahead: boolean };
  * but the response to one of our writes can arrive after the watch has reported a later change. Applying it would
  * permanently hide that change.
  */
-export function createCopy<T>({ keep, onChange }: CopyOptions<T>): Copy<T> {
+export function createObjectCache<T>({ keep, onChange }: CopyOptions<T>): ObjectCache<T> {
   const store = new Map<string, Entry<T>>();
   let passed = '0';
   const set = (object: KubeObject, ahead = false) => {

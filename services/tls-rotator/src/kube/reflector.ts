@@ -2,7 +2,7 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { pause } from '@colonnade/service-kit';
 import { backoffMs, JITTER } from '@colonnade/service-kit/backoff';
 import { type KubeClient, type KubeList, type KubeObject, type KubeStatus, kubeError } from './client.ts';
-import { createCopy } from './object-cache.ts';
+import { createObjectCache } from './object-cache.ts';
 
 export type ReflectorOptions<T> = {
   path: string;
@@ -49,7 +49,7 @@ const SHORT_MS = 1000;
  * of a CRD.
  */
 export function startReflector<T>(client: KubeClient, options: ReflectorOptions<T>): Reflector<T> {
-  const copy = createCopy(options);
+  const copy = createObjectCache(options);
   const stopped = new AbortController();
   const first = Promise.withResolvers<void>();
   // Avoid an unhandled rejection if nothing awaits this promise.

@@ -5,9 +5,9 @@ import type { Journal, NodeFacts } from '../rules/node-facts.ts';
 import {
   type Action,
   isUnfinished,
+  type NodeContext,
   type NodePlan,
   nextAction,
-  type Surroundings,
 } from '../rules/node-machine.ts';
 import type { OidcSpec } from '../spec.ts';
 import type { NodePhase } from '../status.ts';
@@ -34,7 +34,7 @@ export type DriveJob = {
   onStepFailed: (step: string, error: ColonnadeError) => Promise<void>;
 };
 
-type Gates = Pick<Surroundings, 'gate' | 'gateReload'>;
+type Gates = Pick<NodeContext, 'gate' | 'gateReload'>;
 
 export type DriveResult =
   | { end: 'done' }

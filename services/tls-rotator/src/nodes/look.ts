@@ -9,7 +9,7 @@ import {
   undefinedIfNotFound,
 } from '../kube/client.ts';
 import { hashOf } from '../rules/certificates.ts';
-import { whyUnread } from '../rules/manifest.ts';
+import { whyFileIsUnused } from '../rules/manifest.ts';
 import { type Journal, NO_FILE, type NodeFacts } from '../rules/node-facts.ts';
 import type { NodePlan } from '../rules/node-machine.ts';
 import { type Allowed, isAllowedFile, type OidcSpec, type Refusal, requireAddress } from '../spec.ts';
@@ -92,7 +92,7 @@ async function readField(
 }
 
 /** The state of a node at the start of a pass. */
-export type NodeLook = ApiServerState & {
+export type NodeInspection = ApiServerState & {
   node: NodeAddress;
   session: NodeSession;
   /** Undefined if the node could not be inspected, in which case `fault` says why. */
@@ -105,13 +105,13 @@ export type NodeLook = ApiServerState & {
   loaded: string | undefined;
 };
 
-type Seen = NodeSeen & ApiServerState & Pick<NodeLook, 'access' | 'loaded'>;
+type Seen = NodeSeen & ApiServerState & Pick<NodeInspection, 'access' | 'loaded'>;
 
 /**
  * Work in progress is finished on the file that it started with, because the backup next to the journal is a copy of
  * that file.
  */
-async function lookAt(
+async function inspectNode(
   session: NodeSession,
   asked: Access,
   { reload }: OidcSpec,
@@ -143,7 +143,7 @@ async function lookAt(
     server.ready && (reload.enabled || apply === 'reload') ? await session.loaded(access) : undefined;
   // Work in progress is finished even if the manifest has changed since.
   const manifest = facts.journal === undefined ? await session.readManifest(access) : '';
-  const unread = whyUnread(manifest, access.paths.ca);
+  const unread = whyFileIsUnused(manifest, access.paths.ca);
   return { access, facts, present, trusted, ...server, loaded, begunWith, unread };
 }
 
@@ -166,20 +166,20 @@ async function trustedBefore(
  * @param namespace the rotator's namespace
  * @throws ColonnadeError from `findNodes` and `readSshAccess`
  */
-export async function lookAtAll(
+export async function inspectNodes(
   { client, allowed, namespace }: { client: KubeClient; allowed: Allowed; namespace: string },
   job: PlanJob,
   sessionOf: (node: NodeAddress) => NodeSession,
-): Promise<NodeLook[]> {
+): Promise<NodeInspection[]> {
   const { oidc } = job;
   const nodes = await findNodes(client, oidc, allowed);
   const ssh = await readSshAccess(client, oidc, namespace);
   const { ca, authorization } = await client.credentials();
   const access: Access = { ssh, paths: pathsOf(oidc), probe: { ...oidc.apiServer, ca, authorization } };
-  const look = async (session: NodeSession): Promise<NodeLook> => {
+  const look = async (session: NodeSession): Promise<NodeInspection> => {
     const { node } = session;
     try {
-      const seen = await lookAt(session, access, oidc, allowed);
+      const seen = await inspectNode(session, access, oidc, allowed);
       return { node, session, ...seen, fault: undefined, plan: planFor(job, seen) };
     } catch (thrown) {
       const error = toColonnadeError(thrown);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodeLook } from './look.ts';
+import type { NodeInspection } from './look.ts';
 import { findObstacle } from './obstacles.ts';
 
 test('a node needs an operator only if it stays down', (t) => {
@@ -8,7 +8,7 @@ test('a node needs an operator only if it stays down', (t) => {
   const downSince = new Map<string, number>();
   const reasons = [false, false, false, true, false].map((ready) => {
     t.mock.timers.tick(200_000);
-    return findObstacle([{ node: { name: 'cp-1' }, ready } as NodeLook], downSince, 300_000)?.reason;
+    return findObstacle([{ node: { name: 'cp-1' }, ready } as NodeInspection], downSince, 300_000)?.reason;
   });
   assert.deepEqual(reasons, [undefined, undefined, 'NodeDown', undefined, undefined]);
 });

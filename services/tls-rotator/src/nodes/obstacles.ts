@@ -1,7 +1,7 @@
 import { isUnfinished } from '../rules/node-machine.ts';
 import { ONLY_NODE } from '../rules/rollout.ts';
 import type { Refusal } from '../spec.ts';
-import type { NodeLook } from './look.ts';
+import type { NodeInspection } from './look.ts';
 import type { RollResult } from './plan-node.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { RollResult } from './plan-node.ts';
  * @param downSince when each node was first seen down, in epoch milliseconds. This function updates the map.
  */
 export function findObstacle(
-  looks: readonly NodeLook[],
+  looks: readonly NodeInspection[],
   downSince: Map<string, number>,
   graceMs: number,
 ): Refusal | undefined {

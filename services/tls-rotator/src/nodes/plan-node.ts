@@ -86,7 +86,7 @@ export type NodeSeen = {
   facts: NodeFacts;
   /** The file that work started with, if the spec now names a different one. */
   begunWith: string | undefined;
-  /** The reason the API server does not read the file, from `whyUnread`. */
+  /** The reason the API server does not read the file, from `whyFileIsUnused`. */
   unread?: string | undefined;
 };
 
@@ -152,6 +152,6 @@ export function retryOf({ metadata }: RollJob['ingress']): string {
  * Identifies the CA bundle, spec and retry annotation of a stopped rollout. No work starts on a node until this value
  * changes.
  */
-export function stopSign({ source, ingress }: Pick<RollJob, 'source' | 'ingress'>): string {
+export function stopSignature({ source, ingress }: Pick<RollJob, 'source' | 'ingress'>): string {
   return `${hashOf(source?.facts.caBundle ?? '').slice(0, 16)} ${retryOf(ingress)}`;
 }

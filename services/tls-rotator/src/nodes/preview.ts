@@ -2,12 +2,12 @@ import type { KubeClient } from '../kube/client.ts';
 import { isUnfinished, nextAction } from '../rules/node-machine.ts';
 import { gateFor } from '../rules/rollout.ts';
 import type { Allowed, OidcSpec } from '../spec.ts';
-import { lookAtAll, type NodeLook } from './look.ts';
-import { type NodeRoller, type NodeStep, type PlanJob, stopSign } from './plan-node.ts';
+import { inspectNodes, type NodeInspection } from './look.ts';
+import { type NodeRoller, type NodeStep, type PlanJob, stopSignature } from './plan-node.ts';
 import { createNodeSession } from './session.ts';
 
 /** Whether a node has the desired files and its API server is running with them. */
-export function isDone({ facts, plan, ready, loaded }: NodeLook): boolean {
+export function isDone({ facts, plan, ready, loaded }: NodeInspection): boolean {
   if (facts === undefined || plan === undefined) return false;
   const gate = 'asked later';
   return nextAction(facts, plan, { ready, loaded, gate, gateReload: gate }).do === 'nothing';
@@ -19,13 +19,13 @@ export async function planNodes(
   job: PlanJob,
 ): ReturnType<NodeRoller['plan']> {
   await using sessions = new AsyncDisposableStack();
-  const looks = await lookAtAll(deps, job, (node) => sessions.use(createNodeSession(node)));
+  const looks = await inspectNodes(deps, job, (node) => sessions.use(createNodeSession(node)));
   const steps = looks.map((look) => stepOf(look, looks, job.oidc));
   const { stopped } = job.status;
   return {
     // Use the same order as `pickNode`: work in progress first, and unreachable nodes last.
     steps: steps.toSorted((a, b) => rankOf(a) - rankOf(b)),
-    stopped: stopped?.for === stopSign(job) ? stopped : undefined,
+    stopped: stopped?.for === stopSignature(job) ? stopped : undefined,
   };
 }
 
@@ -35,7 +35,7 @@ function rankOf({ does }: NodeStep): number {
   return RANKS[does] ?? 1;
 }
 
-function stepOf(look: NodeLook, looks: readonly NodeLook[], oidc: OidcSpec): NodeStep {
+function stepOf(look: NodeInspection, looks: readonly NodeInspection[], oidc: OidcSpec): NodeStep {
   const { node, facts, plan, ready, loaded, fault } = look;
   const step = (does: NodeStep['does'], why: string): NodeStep => ({ name: node.name, does, why });
   if (facts === undefined || plan === undefined) return step('unreachable', fault ?? '');

@@ -7,13 +7,13 @@ import type { Allowed } from '../spec.ts';
 import type { Status } from '../status.ts';
 import type { Telemetry } from '../telemetry.ts';
 import { type DriveJob, type DriveResult, driveNode } from './drive-node.ts';
-import { lookAtAll, type NodeLook } from './look.ts';
+import { inspectNodes, type NodeInspection } from './look.ts';
 import { findObstacle, withObstacle } from './obstacles.ts';
-import { doneResult, type NodeRoller, type RollJob, type RollResult, stopSign } from './plan-node.ts';
+import { doneResult, type NodeRoller, type RollJob, type RollResult, stopSignature } from './plan-node.ts';
 import { isDone, planNodes } from './preview.ts';
 import { createNodeSession, type NodeSession } from './session.ts';
 import { createSettledGuard, type SettledGuard } from './settled.ts';
-import { createNodeBook, isBegun, type NodeBook } from './status-rows.ts';
+import { createNodeStatusRows, isBegun, type NodeStatusRows } from './status-rows.ts';
 
 type RollerDeps = {
   client: KubeClient;
@@ -64,14 +64,14 @@ export function createNodeRoller(deps: RollerDeps): NodeRoller {
 }
 
 async function rollOnce(deps: RollerDeps, job: RollJob, memory: Memory): Promise<RollResult> {
-  let looks: readonly NodeLook[];
+  let looks: readonly NodeInspection[];
   try {
-    looks = await lookAtAll(deps, job, (node) => sessionFor(memory, node));
+    looks = await inspectNodes(deps, job, (node) => sessionFor(memory, node));
   } catch (thrown) {
     // Poll, because the SSH Secrets and the Nodes are not watched.
     return { ...refusal(toColonnadeError(thrown), job), againMs: 5 * deps.pollMs };
   }
-  const book = createNodeBook(job.status.nodes ?? [], looks);
+  const book = createNodeStatusRows(job.status.nodes ?? [], looks);
   const obstacle = findObstacle(looks, memory.downSince, job.oidc.restart.readyTimeoutSeconds * 1000);
   const onProgress = (result: RollResult) => job.onProgress(withObstacle(result, obstacle));
   return withObstacle(await workOnOne(deps, { ...job, onProgress, looks, book }), obstacle);
@@ -92,7 +92,7 @@ function refusal(error: ColonnadeError, { status }: RollJob): RollResult {
   return { state: 'stopped', reason, message: error.message, nodes, unfinished: nodes.some(isBegun) };
 }
 
-type Work = RollJob & { looks: readonly NodeLook[]; book: NodeBook };
+type Work = RollJob & { looks: readonly NodeInspection[]; book: NodeStatusRows };
 
 async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
   const { looks, book, status, source } = work;
@@ -106,7 +106,7 @@ async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
     unfinished: look.facts !== undefined && isUnfinished(look.facts),
     done: isDone(look),
   }));
-  const sign = stopSign(work);
+  const sign = stopSignature(work);
   const stopped = status.stopped?.for === sign ? status.stopped : undefined;
   const picked = stopped === undefined || views.some((v) => v.unfinished) ? pickNode(views) : undefined;
   const look = looks.find((l) => l.node.name === picked?.name);
@@ -128,29 +128,34 @@ async function workOnOne(deps: RollerDeps, work: Work): Promise<RollResult> {
 /**
  * Whether the node is rolling back from an outdated source, or from a reported failure that an operator has cleared.
  */
-function wentBackBefore({ facts, plan }: NodeLook, { stopped }: Status): boolean {
+function wentBackBefore({ facts, plan }: NodeInspection, { stopped }: Status): boolean {
   if (facts?.journal?.phase !== 'back') return false;
   return stopped !== undefined || facts.journal.target !== plan?.target;
 }
 
-function messageOf({ node, obstacle }: NodeLook, result: DriveResult): string {
+function messageOf({ node, obstacle }: NodeInspection, result: DriveResult): string {
   return result.end === 'waiting' ? `${node.name}: ${obstacle?.message ?? result.message}` : '';
 }
 
-function waiting({ pollMs }: RollerDeps, book: NodeBook, message: string, unfinished: boolean): RollResult {
+function waiting(
+  { pollMs }: RollerDeps,
+  book: NodeStatusRows,
+  message: string,
+  unfinished: boolean,
+): RollResult {
   return {
     state: 'working',
     reason: 'RollingOut',
     message,
     nodes: book.rows(),
-    unfinished: unfinished || isLeft(book),
+    unfinished: unfinished || hasUnreachableWork(book),
     againMs: message === '' ? 100 : Math.max(pollMs, 1000),
   };
 }
 
 function stoppedResult(
   stopped: NonNullable<RollResult['stopped']>,
-  book: NodeBook,
+  book: NodeStatusRows,
   unfinished: boolean,
 ): RollResult {
   const message = `${stopped.node}: ${stopped.step}: ${stopped.output}`;
@@ -160,20 +165,20 @@ function stoppedResult(
     message,
     nodes: book.rows(),
     stopped,
-    unfinished: unfinished || isLeft(book),
+    unfinished: unfinished || hasUnreachableWork(book),
   };
 }
 
 /** Whether a node with work in progress has become unreachable. */
-function isLeft(book: NodeBook): boolean {
+function hasUnreachableWork(book: NodeStatusRows): boolean {
   return book.rows().some((row) => row.phase === 'Unreachable' && isBegun(row));
 }
 
-function driveJob(deps: RollerDeps, work: Work, look: NodeLook): DriveJob {
+function driveJob(deps: RollerDeps, work: Work, look: NodeInspection): DriveJob {
   const { looks, book, oidc, ingress } = work;
   const { access } = look;
   const { name } = look.node;
-  const plan = look.plan as NonNullable<NodeLook['plan']>;
+  const plan = look.plan as NonNullable<NodeInspection['plan']>;
   const told = (failure?: string) => (act: string) =>
     deps.recorder.nodeChanged(ingress, { node: name, act, ...(failure === undefined ? {} : { failure }) });
   return {

@@ -1,13 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeFacts } from '../rules/node-facts.ts';
-import type { NodeLook } from './look.ts';
-import { createNodeBook, isBegun } from './status-rows.ts';
+import type { NodeInspection } from './look.ts';
+import { createNodeStatusRows, isBegun } from './status-rows.ts';
 
 test('work counts as started even in the same second that earlier work finished', (t) => {
   t.mock.timers.enable({ apis: ['Date'] });
   const facts = { manifest: { where: 'in-place', ageMs: 0 }, processes: [] } as unknown as NodeFacts;
-  const book = createNodeBook([], [{ node: { name: 'one', address: '192.0.2.1' }, facts } as NodeLook]);
+  const book = createNodeStatusRows(
+    [],
+    [{ node: { name: 'one', address: '192.0.2.1' }, facts } as NodeInspection],
+  );
   const begun = (['Writing', 'Done', 'Writing'] as const).map((phase) => {
     book.note('one', phase, '', facts);
     return book.rows().some(isBegun);

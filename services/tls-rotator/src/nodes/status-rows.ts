@@ -1,11 +1,11 @@
 import type { NodeFacts } from '../rules/node-facts.ts';
 import { isUnfinished } from '../rules/node-machine.ts';
 import { type NodePhase, type NodeStatus, nowInSeconds } from '../status.ts';
-import type { NodeLook } from './look.ts';
+import type { NodeInspection } from './look.ts';
 import { hashOnNode } from './session.ts';
 
 /** Tracks the rows of `status.nodes` during a pass. */
-export type NodeBook = {
+export type NodeStatusRows = {
   rows(): readonly NodeStatus[];
   /** @returns whether the row's phase or message changed */
   note(name: string, phase: NodePhase, message: string, facts: NodeFacts): boolean;
@@ -20,7 +20,10 @@ export function isBegun({ startedAt, finishedAt }: NodeStatus): boolean {
 }
 
 /** @param before the rows from the previous pass */
-export function createNodeBook(before: readonly NodeStatus[], looks: readonly NodeLook[]): NodeBook {
+export function createNodeStatusRows(
+  before: readonly NodeStatus[],
+  looks: readonly NodeInspection[],
+): NodeStatusRows {
   const rows = new Map(looks.map((look) => [look.node.name, firstRow(before, look)]));
   return {
     rows: () => [...rows.values()],
@@ -42,7 +45,10 @@ export function createNodeBook(before: readonly NodeStatus[], looks: readonly No
   };
 }
 
-function firstRow(before: readonly NodeStatus[], { node, facts, fault, fingerprint }: NodeLook): NodeStatus {
+function firstRow(
+  before: readonly NodeStatus[],
+  { node, facts, fault, fingerprint }: NodeInspection,
+): NodeStatus {
   const old: NodeStatus = before.find((row) => row.name === node.name && row.address === node.address) ?? {
     ...node,
     phase: 'Pending',

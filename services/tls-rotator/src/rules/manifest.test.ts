@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
-import { whyUnread } from './manifest.ts';
+import { whyFileIsUnused } from './manifest.ts';
 
 const FILE = '/etc/kubernetes/pki/ingress-ca.crt';
 
@@ -28,18 +28,21 @@ test('treats a file as read if a flag names it, wherever it is mounted', () => {
     manifestOf(['--oidc-ca-file=/pki/ca.crt'], '/pki/ca.crt', FILE),
     'spec: {containers: [{command: [kube-apiserver, "--oidc-ca-file=/etc/kubernetes/pki/ingress-ca.crt"]}]}',
   ])
-    assert.equal(whyUnread(manifest, FILE), undefined, manifest);
+    assert.equal(whyFileIsUnused(manifest, FILE), undefined, manifest);
 });
 
 test('reports a file that is not read, along with the actual flag', () => {
-  assert.match(whyUnread(manifestOf(['--v=2']), FILE) ?? '', /does not read \/etc.*has no --oidc-ca-file/u);
+  assert.match(
+    whyFileIsUnused(manifestOf(['--v=2']), FILE) ?? '',
+    /does not read \/etc.*has no --oidc-ca-file/u,
+  );
   const other = manifestOf(['--oidc-ca-file=/etc/kubernetes/pki/ca.crt']);
-  assert.match(whyUnread(other, FILE) ?? '', /has --oidc-ca-file=\/etc\/kubernetes\/pki\/ca\.crt/u);
+  assert.match(whyFileIsUnused(other, FILE) ?? '', /has --oidc-ca-file=\/etc\/kubernetes\/pki\/ca\.crt/u);
   const elsewhere = manifestOf([`--oidc-ca-file=${FILE}`], '/etc/kubernetes/pki', '/srv/pki');
-  assert.match(whyUnread(elsewhere, FILE) ?? '', /does not read/u);
+  assert.match(whyFileIsUnused(elsewhere, FILE) ?? '', /does not read/u);
 });
 
 test('does not block on a manifest that it cannot interpret', () => {
   for (const manifest of ['', 'a: [', 'kind: Pod', 'spec: {containers: []}'])
-    assert.equal(whyUnread(manifest, FILE), undefined, manifest);
+    assert.equal(whyFileIsUnused(manifest, FILE), undefined, manifest);
 });

@@ -18,7 +18,7 @@ type Pod = {
  * @param manifest the static pod's manifest
  * @returns undefined if a flag names the file, or if the manifest cannot be interpreted
  */
-export function whyUnread(manifest: string, file: string): string | undefined {
+export function whyFileIsUnused(manifest: string, file: string): string | undefined {
   const { spec } = (readYaml(manifest) ?? {}) as Pod;
   const { containers = [], volumes = [] } = spec ?? {};
   const flags = containers.flatMap((container) => {

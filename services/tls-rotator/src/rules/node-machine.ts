@@ -29,7 +29,7 @@ export type ReloadPlan = {
   otherwiseRestart: boolean;
 };
 
-export type Surroundings = {
+export type NodeContext = {
   /** Whether the node's own API server is ready, as checked through the SSH connection. */
   ready: boolean;
   /** The reason this API server must not be stopped now, or undefined if it may be. */
@@ -65,7 +65,7 @@ const MAX_PARKS = 2;
  * Chooses a node's next step based only on its observed state. If the rotator is killed between two steps, the next
  * inspection shows everything needed to resume.
  */
-export function nextAction(facts: NodeFacts, plan: NodePlan, around: Surroundings): Action {
+export function nextAction(facts: NodeFacts, plan: NodePlan, around: NodeContext): Action {
   const { journal, manifest } = facts;
   if (manifest.where === 'both') return { do: 'discard-parked' };
   if (journal === undefined) return withoutJournal(facts, plan, around);
@@ -79,7 +79,7 @@ function lost(journal: Journal | undefined): Action {
   return { do: 'fail', step: journal === undefined ? 'look' : 'unpark', reason };
 }
 
-function withoutJournal(facts: NodeFacts, plan: NodePlan, around: Surroundings): Action {
+function withoutJournal(facts: NodeFacts, plan: NodePlan, around: NodeContext): Action {
   const { manifest, ca } = facts;
   if (manifest.where === 'missing') return lost(undefined);
   if (manifest.where === 'parked') return { do: 'unpark' };
@@ -111,7 +111,7 @@ const NO_PROOF =
  * Chooses between a restart and a reload. The choice is made once, while the API server is ready, and saved in the
  * journal.
  */
-function applyOf({ reload }: NodePlan, { loaded }: Surroundings): Journal['apply'] {
+function applyOf({ reload }: NodePlan, { loaded }: NodeContext): Journal['apply'] {
   if (reload === undefined) return 'restart';
   if (loaded !== undefined) return 'reload';
   return reload.otherwiseRestart ? 'restart' : undefined;
@@ -144,7 +144,7 @@ function whileParked(facts: NodeFacts, journal: Journal, plan: NodePlan): Action
   return { do: 'unpark' };
 }
 
-function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around: Surroundings): Action {
+function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
   // The source has changed since work started. A rollback should still restore the original file.
   if (journal.phase === 'forward' && journal.target !== plan.target)
     return { do: 'begin', journal: freshJournal(facts, plan, journal) };
@@ -167,7 +167,7 @@ function whileInPlace(facts: NodeFacts, journal: Journal, plan: NodePlan, around
  * The API server reloads the file by itself and reports which version it has loaded. If it rejects the new file, it
  * keeps the old one.
  */
-function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: Surroundings): Action {
+function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: NodeContext): Action {
   const wanted = journal.phase === 'forward' ? journal.target : journal.previous;
   if (around.ready && around.loaded === wanted)
     return journal.failure === undefined ? { do: 'finish' } : { do: 'finish', failure: journal.failure };
@@ -184,7 +184,7 @@ function reloadNext(facts: NodeFacts, journal: Journal, plan: NodePlan, around: 
 const RELOAD_TIMEOUT_MS = 180_000;
 
 /** The running process has not read the file, so restart it as soon as the other API servers can cover for it. */
-function restartNext(facts: NodeFacts, journal: Journal, around: Surroundings): Action {
+function restartNext(facts: NodeFacts, journal: Journal, around: NodeContext): Action {
   if (journal.parks >= MAX_PARKS)
     return giveUp(facts, journal, { step: 'stop', output: 'the old API server did not exit' });
   // During a rollback the node is already broken, so taking it down harms no client.

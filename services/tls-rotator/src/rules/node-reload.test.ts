@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { NodeFacts } from './node-facts.ts';
-import { type Action, isUnfinished, type NodePlan, nextAction, type Surroundings } from './node-machine.ts';
+import { type Action, isUnfinished, type NodeContext, type NodePlan, nextAction } from './node-machine.ts';
 
 const PLAN: NodePlan = {
   target: 'new',
@@ -12,7 +12,7 @@ const PLAN: NodePlan = {
   file: '/etc/kubernetes/authentication.yaml',
   reload: { timeoutMs: 180_000, otherwiseRestart: false },
 };
-const AROUND: Surroundings = {
+const AROUND: NodeContext = {
   ready: true,
   gate: 'it is the only node',
   gateReload: undefined,

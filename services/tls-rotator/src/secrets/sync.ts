@@ -251,13 +251,13 @@ export function createSecretSync(client: KubeClient, watcher: SyncWatcher, write
   };
 }
 
-type One = { namespace: string; wanted: string; mine: Memory; tally: Tally };
+type DueTarget = { namespace: string; wanted: string; mine: Memory; tally: Tally };
 
 /** Returns the target if it needs a write now. Otherwise, adds it to the tally. */
 function findDue(
   job: SyncJob,
-  { namespace, wanted, memory, tally }: Omit<One, 'mine'> & { memory: Map<string, Memory> },
-): One | undefined {
+  { namespace, wanted, memory, tally }: Omit<DueTarget, 'mine'> & { memory: Map<string, Memory> },
+): DueTarget | undefined {
   const rival = job.rivalIn(namespace);
   if (rival !== undefined) return void tally.conflict(namespace, rival);
   let mine = memory.get(namespace);
@@ -270,7 +270,12 @@ function findDue(
   return isSettled(job, one) ? undefined : one;
 }
 
-async function writeOne(client: KubeClient, job: SyncJob, watcher: SyncWatcher, one: One): Promise<void> {
+async function writeOne(
+  client: KubeClient,
+  job: SyncJob,
+  watcher: SyncWatcher,
+  one: DueTarget,
+): Promise<void> {
   const { namespace, wanted, mine, tally } = one;
   const { secretName, createIfMissing, data, owner } = job;
   const seen = job.targets.get(namespace);

@@ -6,7 +6,7 @@ import type { Served } from '../status.ts';
 import { checkHosts, type HostCheck } from './hosts.ts';
 
 /** Checks ingress hosts in the background, so that an unresponsive host never delays a Secret. */
-export type Prover = Disposable & {
+export type HostChecker = Disposable & {
   /**
    * Returns the last result for this source and spec, and the delay until the next check. Starts a check if one is due.
    */
@@ -20,7 +20,11 @@ type Memory = { sign: string; served?: Served; dueAtMs: number; tries: number; s
  * @param everyMs the interval between checks. It starts out shorter while a host is not serving the source.
  * @param onResult called with the IngressTLS's name when a check finishes
  */
-export function createProver(client: KubeClient, everyMs: number, onResult: (name: string) => void): Prover {
+export function createHostChecker(
+  client: KubeClient,
+  everyMs: number,
+  onResult: (name: string) => void,
+): HostChecker {
   const memories = new Map<string, Memory>();
   const forget = (uid: string) => {
     memories.get(uid)?.stop.abort();

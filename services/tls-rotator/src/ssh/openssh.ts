@@ -51,7 +51,7 @@ export async function connectOpenSsh(target: SshTarget, program = 'ssh'): Promis
     // The master exits whenever this process does, because its input pipe closes.
     const master = start(['-M', '-i', 'key', host, 'cat']);
     const ended = new Promise((resolve) => master.once('close', resolve)).then(clean);
-    await entered(master, where, target);
+    await waitForLogin(master, where, target);
     await Promise.all(['key', 'known_hosts'].map((name) => rm(path.join(dir, name), { force: true })));
     // These commands must use the master's connection, and never open a new one.
     const through = (args: readonly string[]) => start(['-o', 'ProxyCommand=false', ...args]);
@@ -105,7 +105,7 @@ async function writeFiles(dir: string, { privateKey, knownHosts }: SshTarget): P
 }
 
 /** Waits until the login succeeds, which is when the node echoes our input. */
-async function entered(
+async function waitForLogin(
   master: ChildProcessWithoutNullStreams,
   where: string,
   { host, user }: SshTarget,

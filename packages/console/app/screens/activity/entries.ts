@@ -5,7 +5,7 @@ import { mayEverywhere } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount } from '../../lib/format.ts';
 import { describeScope, TARGET_WORDS } from '../../lib/scopes.ts';
-import { describeDeed } from './deeds.ts';
+import { describeAction } from './actions.ts';
 
 const PAGE = '50';
 const MAX_PILLARS = 500;
@@ -142,7 +142,7 @@ function fromAudit(record: AuditEntry): Entry {
     at,
     kind,
     user,
-    ...describeDeed(record),
+    ...describeAction(record),
     link: linkOf(resource, record),
     place: resource === 'pillars' ? notes?.minion || placeOfPillar(namespace) : namespace,
     reason: notes?.reason,

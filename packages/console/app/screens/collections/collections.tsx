@@ -7,7 +7,7 @@ import { go, linkTo } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { Button } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
-import { Await, describeRoles, Instead, NotCovered } from '../../parts/states.tsx';
+import { Await, describeRoles, EmptyState, NotCovered } from '../../parts/states.tsx';
 import { useCounts } from '../minions/minions.tsx';
 import { CreateCollection, mayCreate } from './create.tsx';
 import { Detail } from './detail.tsx';
@@ -90,16 +90,16 @@ function Missing({ id }: { id: string | undefined }) {
     const coversSome = mayOnCollection('estate:read') || ownCollections().length > 0;
     if (!coversSome) return <NotCovered what="collections" />;
     return (
-      <Instead title="Your role does not cover any existing collection">
+      <EmptyState title="Your role does not cover any existing collection">
         <p>{describeRoles()}.</p>
-      </Instead>
+      </EmptyState>
     );
   }
   if (seesEstate() || mayOnCollection('estate:read', id)) {
     return (
-      <Instead title={`Could not find ${showName(id)}`}>
+      <EmptyState title={`Could not find ${showName(id)}`}>
         <p>There is no such collection. It may have been deleted.</p>
-      </Instead>
+      </EmptyState>
     );
   }
   return (

@@ -15,7 +15,7 @@ import { branchOf, type Tree } from './tree.ts';
 const SAMPLE = 10;
 const PATHS_SHOWN = 5;
 
-type Supposed = NonNullable<Request<'POST /explain/preview'>['body']>;
+type PreviewRequest = NonNullable<Request<'POST /explain/preview'>['body']>;
 /** `tried` out of `total` minions were merged. `broken` lists those that would get no pillar. */
 type Trial = { total: number; tried: number; broken: { minion: string; paths: string[] }[] };
 
@@ -28,7 +28,7 @@ export async function tryRule(
   { joining, leaving }: RulePreview,
   signal: AbortSignal,
 ): Promise<Trial> {
-  const suppose = async (key: string): Promise<Supposed> => {
+  const suppose = async (key: string): Promise<PreviewRequest> => {
     const [master = '', ...rest] = key.split('/');
     const {
       id,
@@ -40,7 +40,7 @@ export async function tryRule(
     const byRule = joining.minions.includes(key) ? [...others, collection].sort() : others;
     return { master, minion_id: id, collections: [...new Set([...byRule, ...collections])] };
   };
-  const sample = await Promise.all(takeTurns([joining.minions, leaving.minions]).map(suppose));
+  const sample = await Promise.all(interleave([joining.minions, leaving.minions]).map(suppose));
   return await tryAll(sample, joining.count + leaving.count, signal);
 }
 
@@ -63,7 +63,7 @@ export async function tryMove(
     .map((one) => call('GET /minions', { query: { collection: one.id, limit: String(SAMPLE) }, signal }));
   const members = (await Promise.all(read)).map(({ items }) => items);
   const moved = { collection_id: id, parent_id: parent };
-  const sample = takeTurns(members, keyOf).map((one) => ({ master: one.master, minion_id: one.id, moved }));
+  const sample = interleave(members, keyOf).map((one) => ({ master: one.master, minion_id: one.id, moved }));
   return await tryAll(sample, below.find((one) => one.id === id)?.minions ?? 0, signal);
 }
 
@@ -72,7 +72,7 @@ function keyOf({ master, id }: Pick<Minion, 'master' | 'id'>): string {
 }
 
 /** Draws a sample without duplicates, alternating between the lists so that a long one cannot fill it. */
-function takeTurns<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => string = String): T[] {
+function interleave<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => string = String): T[] {
   const all = Array.from({ length: SAMPLE }, (_, at) =>
     lists.flatMap((list) => list.slice(at, at + 1)),
   ).flat();
@@ -83,7 +83,7 @@ function takeTurns<T>(lists: readonly (readonly T[])[], keyOfItem: (item: T) => 
  * Skips minions whose preview fails.
  * @throws ApiError if every preview fails
  */
-async function tryAll(sample: readonly Supposed[], total: number, signal: AbortSignal): Promise<Trial> {
+async function tryAll(sample: readonly PreviewRequest[], total: number, signal: AbortSignal): Promise<Trial> {
   const outcomes = await Promise.allSettled(
     sample.map((body) => call('POST /explain/preview', { body, signal })),
   );

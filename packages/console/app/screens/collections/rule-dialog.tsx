@@ -4,8 +4,8 @@ import { useMemo, useState } from 'preact/hooks';
 import { call } from '../../api/client.ts';
 import { type Collection, saveRule } from '../../api/fleet.ts';
 import { useLoad } from '../../api/load.ts';
+import { useDebounced } from '../../lib/debounced.ts';
 import { formatCount, formatNumber } from '../../lib/format.ts';
-import { useRested } from '../../lib/rested.ts';
 import { isSame } from '../../lib/values.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Button } from '../../parts/controls.tsx';
@@ -24,7 +24,7 @@ export function EditRule({ collection, onClose }: { collection: Collection; onCl
   const [draft, setDraft] = useState(() => toDraft(stored));
   const read = useMemo(() => readDraft(draft), [draft]);
   const { rule, fault } = read;
-  const rested = useRested(read);
+  const rested = useDebounced(read);
   const preview = useLoad(
     (signal) => {
       if (rested.fault !== undefined) return undefined;

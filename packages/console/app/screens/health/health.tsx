@@ -43,7 +43,7 @@ function Report({ report }: { report: HealthReport }) {
       <Figures report={report} />
       <ul class="needs">
         {problems.map((problem) => (
-          <Need key={`${problem.title} ${problem.run?.event}`} {...problem} />
+          <ProblemItem key={`${problem.title} ${problem.run?.event}`} {...problem} />
         ))}
       </ul>
       <Timeline report={report} keys={keys} />
@@ -84,7 +84,7 @@ function Report({ report }: { report: HealthReport }) {
   );
 }
 
-function Need({ kind, urgency, title, detail, run }: HealthProblem) {
+function ProblemItem({ kind, urgency, title, detail, run }: HealthProblem) {
   const [isAsking, setAsking] = useState(false);
   const action = useAction();
   const isOfGeneration = kind === 'generation' || run?.event.startsWith('policy-generation-');

@@ -66,7 +66,7 @@ export function markWaiting(rows: KeyRow[], waiting: ReadonlySet<string>): KeyRo
 }
 
 /** Builds rows for a past time or a preview. Those that differ from the current state come first. */
-export function rowsBesideNow(other: Pillars, now: Pillars, tone: 'past' | 'draft'): KeyRow[] {
+export function rowsComparedWithNow(other: Pillars, now: Pillars, tone: 'past' | 'draft'): KeyRow[] {
   const [theirs, ours] = [rowsByName(other), rowsByName(now)];
   const rows = [...new Set([...theirs.keys(), ...ours.keys()])].map((name): KeyRow => {
     const [row, present] = [theirs.get(name) ?? missingRow(name), ours.get(name)];

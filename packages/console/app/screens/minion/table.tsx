@@ -8,7 +8,7 @@ import { showBriefly } from '../../lib/values.ts';
 import { KeyName, Time } from '../../parts/controls.tsx';
 import { Icon } from '../../parts/icon.tsx';
 import { List } from '../../parts/list.tsx';
-import { Await, Instead } from '../../parts/states.tsx';
+import { Await, EmptyState } from '../../parts/states.tsx';
 import { choose, open } from './choice.ts';
 import { isDefinition, type KeyRow, roleOf } from './rows.ts';
 
@@ -75,9 +75,9 @@ export function KeyTable({ all, rows, scopes, selected, span, notice }: TablePro
 
 function NoKeys() {
   return (
-    <Instead title="This minion gets no pillar">
+    <EmptyState title="This minion gets no pillar">
       <p>Create one in base, in one of its collections, or for this minion.</p>
-    </Instead>
+    </EmptyState>
   );
 }
 

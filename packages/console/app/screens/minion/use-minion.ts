@@ -7,7 +7,7 @@ import { address } from '../../lib/address.ts';
 import { DAY_MS, HOUR_MS } from '../../lib/format.ts';
 import { targetOf } from '../../lib/scopes.ts';
 import { useGeneration } from './generation.tsx';
-import { type KeyRow, markWaiting, type Pillars, rowsBesideNow, rowsOfNow } from './rows.ts';
+import { type KeyRow, markWaiting, type Pillars, rowsComparedWithNow, rowsOfNow } from './rows.ts';
 
 /** With more pillars than this, names are shown before the values have loaded. */
 const MANY_KEYS = 1000;
@@ -22,7 +22,7 @@ export const SPANS = [
   { id: '30d', label: '30 days', ms: 30 * DAY_MS },
 ] as const;
 
-type Asked = { master: string; minion_id: string; at?: string };
+type MinionQuery = { master: string; minion_id: string; at?: string };
 /** `base` is the state that a preview starts from. It may be newer than what the screen has loaded. */
 type Compared = Pillars & { base?: Pillars };
 
@@ -63,7 +63,7 @@ export function useMinion(master: string, id: string, drafts: readonly Change[])
     if (isNow) return markWaiting(rowsOfNow(now, changes), waiting);
     return (
       other.data &&
-      rowsBesideNow(other.data, other.data.base ?? now, other.data.at === undefined ? 'draft' : 'past')
+      rowsComparedWithNow(other.data, other.data.base ?? now, other.data.at === undefined ? 'draft' : 'past')
     );
   }, [now, outline, other.data, isNow, waiting]);
   const rows: Loaded<KeyRow[]> = { ...(isNow || present.error ? present : other), data };
@@ -77,7 +77,7 @@ export function useMinion(master: string, id: string, drafts: readonly Change[])
  * Reads the changes of the last `spanMs` milliseconds. `gap` explains any that are missing because of the limit or an
  * error.
  */
-function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: AbortSignal) {
+function readChanges({ master, minion_id: id }: MinionQuery, spanMs: number, signal: AbortSignal) {
   const query = { since: new Date(Date.now() - spanMs).toISOString(), limit: CHANGES_SHOWN };
   return call('GET /masters/:master/minions/:id/changes', { params: { master, id }, query, signal }).then(
     ({ items, next_cursor }) => ({
@@ -92,7 +92,11 @@ function readChanges({ master, minion_id: id }: Asked, spanMs: number, signal: A
  * Loads the pillars with and without the unsaved changes, retrying to get both at the same clock. On a busy estate the
  * clocks may still differ.
  */
-async function preview(asked: Asked, drafts: readonly Change[], signal: AbortSignal): Promise<Compared> {
+async function preview(
+  asked: MinionQuery,
+  drafts: readonly Change[],
+  signal: AbortSignal,
+): Promise<Compared> {
   for (let tries = 1; ; tries++) {
     const [changed, base] = await Promise.all([explain(asked, drafts, signal), explain(asked, [], signal)]);
     if (changed.clock === base.clock || tries === PREVIEW_TRIES) return { ...changed, base };
@@ -100,7 +104,7 @@ async function preview(asked: Asked, drafts: readonly Change[], signal: AbortSig
 }
 
 /** Falls back to names only if the values do not fit in one response. */
-async function explain(asked: Asked, drafts: readonly Change[], signal: AbortSignal): Promise<Pillars> {
+async function explain(asked: MinionQuery, drafts: readonly Change[], signal: AbortSignal): Promise<Pillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,
     ...targetOf(pillar.pillarenv),

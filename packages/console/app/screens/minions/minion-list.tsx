@@ -3,7 +3,7 @@ import { call, may } from '../../api/client.ts';
 import { PAGE_ROWS, usePages } from '../../api/load.ts';
 import { address, go, linkTo } from '../../lib/address.ts';
 import { List } from '../../parts/list.tsx';
-import { Await, Instead } from '../../parts/states.tsx';
+import { Await, EmptyState } from '../../parts/states.tsx';
 
 /** Lists all minions, or the direct members of a collection, that match the filter in the URL. */
 export function MinionList({ collection }: { collection?: string }) {
@@ -51,7 +51,7 @@ export function MinionList({ collection }: { collection?: string }) {
 
 function NoMinions() {
   return (
-    <Instead title="No minions yet">
+    <EmptyState title="No minions yet">
       {may('master:write') ? (
         <>
           <p>Register a Salt master. Its minions appear when they first ask for their pillar.</p>
@@ -60,6 +60,6 @@ function NoMinions() {
       ) : (
         <p>The minions of a registered Salt master appear when they first ask for their pillar.</p>
       )}
-    </Instead>
+    </EmptyState>
   );
 }

@@ -18,20 +18,20 @@ const GROUPS = [
 ] as const;
 
 /** A minion and the explicit memberships that it would have. `isNew` means that it is not registered yet. */
-type Supposed = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
+type MembershipChange = { master: string; id: string; collections: readonly string[]; isNew?: boolean };
 type Found = ReturnType<typeof comparePillars> & { broken: string[]; byRule: string[]; hasValues: boolean };
 
 /** `isSettled` is true once loading has finished. A failed preview does not prevent saving. */
-export type Outlook = Loaded<Found> & { isSettled: boolean };
+export type MembershipPreview = Loaded<Found> & { isSettled: boolean };
 
 /** Previews what a minion would gain and lose with different memberships. */
-export function useOutlook(supposed: Supposed | undefined): Outlook {
+export function useOutlook(supposed: MembershipChange | undefined): MembershipPreview {
   const loaded = useLoad(
     (signal) => {
       if (supposed === undefined || !seesEstate()) return undefined;
       // The values may not fit in one response.
-      return foresee(supposed, 'show', signal).catch((thrown) =>
-        hasStatus(thrown, 422) ? foresee(supposed, 'omit', signal) : Promise.reject(thrown),
+      return loadPreview(supposed, 'show', signal).catch((thrown) =>
+        hasStatus(thrown, 422) ? loadPreview(supposed, 'omit', signal) : Promise.reject(thrown),
       );
     },
     [JSON.stringify(supposed)],
@@ -39,7 +39,11 @@ export function useOutlook(supposed: Supposed | undefined): Outlook {
   return { ...loaded, isSettled: !loaded.isStale };
 }
 
-async function foresee(supposed: Supposed, values: 'show' | 'omit', signal: AbortSignal): Promise<Found> {
+async function loadPreview(
+  supposed: MembershipChange,
+  values: 'show' | 'omit',
+  signal: AbortSignal,
+): Promise<Found> {
   const query = { master: supposed.master, minion_id: supposed.id, values };
   const body = { ...query, collections: [...supposed.collections], with_rules: true };
   const [before, after] = await Promise.all([
@@ -56,7 +60,7 @@ async function foresee(supposed: Supposed, values: 'show' | 'omit', signal: Abor
 }
 
 /** Lists the pillars that a minion would gain, lose, or get a different value for. */
-export function OutlookList({ outlook: { data, error, isStale } }: { outlook: Outlook }) {
+export function OutlookList({ outlook: { data, error, isStale } }: { outlook: MembershipPreview }) {
   if (!seesEstate())
     return <p class="faint">Your role does not let you see what this minion gains and loses.</p>;
   if (error) return <p class="alarm">Could not preview what the minion gains and loses: {error.message}.</p>;

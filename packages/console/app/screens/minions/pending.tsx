@@ -7,7 +7,7 @@ import { address } from '../../lib/address.ts';
 import { formatAgo, formatNumber } from '../../lib/format.ts';
 import { Chip } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
-import { Await, Instead } from '../../parts/states.tsx';
+import { Await, EmptyState } from '../../parts/states.tsx';
 import { Decision } from './decision.tsx';
 
 type Pending = ReturnType<typeof usePending>;
@@ -72,8 +72,8 @@ function PendingLine({ minion_id, master, facts: { os, ips }, received_at }: Inv
 function NonePending({ isFiltered }: { isFiltered: boolean }) {
   if (isFiltered) return <p class="none">No pending minions match this filter.</p>;
   return (
-    <Instead title="No pending minions">
+    <EmptyState title="No pending minions">
       <p>A minion waits here if it sends an inventory before it is registered.</p>
-    </Instead>
+    </EmptyState>
   );
 }

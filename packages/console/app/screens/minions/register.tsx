@@ -2,7 +2,7 @@ import { showName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { saveMemberships } from '../../api/fleet.ts';
 import { address } from '../../lib/address.ts';
-import { useRested } from '../../lib/rested.ts';
+import { useDebounced } from '../../lib/debounced.ts';
 import { Confirm } from '../../parts/confirm.tsx';
 import { Choice, TextField } from '../../parts/labelled.tsx';
 import { Modal } from '../../parts/modal.tsx';
@@ -18,7 +18,7 @@ export function Register({ masters, onClose }: { masters?: readonly string[]; on
   const [master, setMaster] = useState(address.value.query.master ?? masters?.[0] ?? '');
   const [collections, setCollections] = useState<string[]>([]);
   const id = typed.trim();
-  const rested = useRested(id);
+  const rested = useDebounced(id);
   const outlook = useOutlook(rested && master ? { master, id: rested, collections, isNew: true } : undefined);
   const save = async (reason: string) => {
     await saveMemberships({ master, id }, collections, reason);

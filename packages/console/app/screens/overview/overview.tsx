@@ -4,7 +4,7 @@ import { useMemo } from 'preact/hooks';
 import { call, hasStatus, seesEstate } from '../../api/client.ts';
 import { latestClock } from '../../api/live.ts';
 import { type Loaded, PAGE_ROWS, readPages, refresh, useLoad } from '../../api/load.ts';
-import { readOwnTurns } from '../../api/proposals.ts';
+import { readActionableProposals } from '../../api/proposals.ts';
 import { mayEverywhere, ownCollections } from '../../api/rights.ts';
 import { linkTo } from '../../lib/address.ts';
 import { DAY_MS, formatCount, formatDate, formatExact } from '../../lib/format.ts';
@@ -16,7 +16,7 @@ import { Card } from './card.tsx';
 const EVERY_MS = 60_000;
 const AHEAD_DAYS = 30;
 
-type Turn = { text: string; link: string; note: string };
+type PendingAction = { text: string; link: string; note: string };
 
 /** The first screen: items waiting for the user, current problems, upcoming expirations and recent changes. */
 export function Overview({ health }: { health: Loaded<HealthReport> }) {
@@ -24,7 +24,7 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   const changes = useLoad(readChanges, []);
   const shownClock = useMemo(() => latestClock.peek(), [changes.data]);
   const problems = seesEstate() ? { ...health, data: health.data?.problems } : undefined;
-  const ends = useEnds(health);
+  const ends = useExpirations(health);
   const own = ownCollections();
   return (
     <div class="page flowing">
@@ -94,8 +94,8 @@ export function Overview({ health }: { health: Loaded<HealthReport> }) {
   );
 }
 
-async function readTurns(signal: AbortSignal): Promise<Turn[]> {
-  const [proposals, pending] = await Promise.all([readOwnTurns(signal), readPending(signal)]);
+async function readTurns(signal: AbortSignal): Promise<PendingAction[]> {
+  const [proposals, pending] = await Promise.all([readActionableProposals(signal), readPending(signal)]);
   const turns = proposals.map(({ proposal, turn }) => ({
     text: `${turn}: ${proposal.reason}`,
     link: linkTo(['proposals', proposal.id]),
@@ -104,7 +104,7 @@ async function readTurns(signal: AbortSignal): Promise<Turn[]> {
   return [...pending, ...turns];
 }
 
-async function readPending(signal: AbortSignal): Promise<Turn[]> {
+async function readPending(signal: AbortSignal): Promise<PendingAction[]> {
   if (!mayEverywhere('minion:write')) return [];
   const { items, next_cursor } = await call('GET /inventories', { query: { state: 'pending' }, signal });
   if (items.length === 0) return [];
@@ -123,7 +123,7 @@ async function readChanges(signal: AbortSignal): Promise<Entry[]> {
 }
 
 /** The health report identifies tokens by ID, so this looks up each token's user if the viewer may list tokens. */
-function useEnds(health: Loaded<HealthReport>) {
+function useExpirations(health: Loaded<HealthReport>) {
   const near = health.data?.ends.filter(({ at }) => Date.parse(at) < Date.now() + AHEAD_DAYS * DAY_MS);
   const hasTokens = mayEverywhere('token:read') && near?.some(({ kind }) => kind === 'token');
   const tokens = useLoad(

@@ -1,6 +1,6 @@
 // Forms for renaming, moving, sealing and deleting a pillar.
 import { parseEnv } from '@colonnade/contracts/pillarenv';
-import { doubtName, showName } from '@colonnade/value/json';
+import { showName, warnAboutName } from '@colonnade/value/json';
 import { useState } from 'preact/hooks';
 import { relocate, restore, seal, useImpact, type Version } from '../../api/pillars.ts';
 import { mayOn } from '../../api/rights.ts';
@@ -20,7 +20,7 @@ export function Rename({ pillar: opened, onClose }: FormProps) {
   const [name, setName] = useState(pillar.name);
   const place = { pillarenv: pillar.pillarenv, name };
   const isNew = name !== '' && name !== pillar.name;
-  const doubt = doubtName(name);
+  const doubt = warnAboutName(name);
   const isCovered = mayOn('pillar:write', place);
   const done = `${showName(pillar.name)} was renamed to ${showName(name)}.`;
   return (

@@ -8,7 +8,7 @@ import { go, linkTo } from '../../lib/address.ts';
 import { formatNumber } from '../../lib/format.ts';
 import { Time } from '../../parts/controls.tsx';
 import { List } from '../../parts/list.tsx';
-import { Await, Instead } from '../../parts/states.tsx';
+import { Await, EmptyState } from '../../parts/states.tsx';
 import { describeState } from './words.ts';
 
 /** Lists the proposals that the user may see: waiting ones first, then the rest, each group newest first. */
@@ -38,9 +38,9 @@ export function Proposals() {
       </div>
       <div class="table wide">
         {hasStatus(loaded.error, 404) ? (
-          <Instead title="This pillar-api does not support proposals">
+          <EmptyState title="This pillar-api does not support proposals">
             <p>Proposals require a later release. Everything else works.</p>
-          </Instead>
+          </EmptyState>
         ) : (
           <Await loaded={{ ...loaded, retry }} what="the proposals">
             {(proposals) => <Rows proposals={proposals} more={all.more} />}
@@ -54,10 +54,10 @@ export function Proposals() {
 function Rows({ proposals, more }: { proposals: ProposalView[]; more?: () => void }) {
   if (proposals.length === 0 && more === undefined) {
     return (
-      <Instead title="No proposals yet">
+      <EmptyState title="No proposals yet">
         <p>When a protection holds a change, its author proposes it, and a second person approves it here.</p>
         <code>colonnade protection --help</code>
-      </Instead>
+      </EmptyState>
     );
   }
   return (

@@ -73,7 +73,7 @@ export type JudgeOptions = {
 export function judge(document: ForeignDocument, options: JudgeOptions): Judgement {
   const id = idText(document._id);
   const found = mapFields(document, options.fields);
-  const pid = isOfAnother(document, options) ? undefined : readPid(found.pid);
+  const pid = hasForeignPidOrTick(document, options) ? undefined : readPid(found.pid);
   const value = readValue(found.value);
   const misfits: readonly Misfit[] = [
     ...when('pid', pid === undefined),
@@ -139,7 +139,7 @@ function when(misfit: Misfit, isSo: boolean): Misfit[] {
 }
 
 /** Whether the document already has another program's `pid` or `tick` field. */
-function isOfAnother(document: ForeignDocument, { fields, inPlace }: JudgeOptions): boolean {
+function hasForeignPidOrTick(document: ForeignDocument, { fields, inPlace }: JudgeOptions): boolean {
   if (!inPlace) return false;
   return document.tick !== undefined || (document.pid !== undefined && fields.pid !== 'pid');
 }

@@ -19,17 +19,21 @@ export type MissingTargets = {
 };
 
 /** The result of comparing a record with the estate: its problems, or that it was adopted earlier. */
-export type Meeting = { misfits: readonly Misfit[]; isAdopted: boolean };
+export type Comparison = { misfits: readonly Misfit[]; isAdopted: boolean };
 
 /** Compares one chunk with the estate. Call it for each chunk of a collection in turn. */
-export type Meet = (records: readonly PillarRecord[]) => Promise<Meeting[]>;
+export type CompareChunk = (records: readonly PillarRecord[]) => Promise<Comparison[]>;
 
 /**
  * Compares valid records with the estate and with each other, checking their targets and looking for collisions. Adds
  * the missing targets of the accepted records to `missing`.
  */
-export function createMeet(connection: Connection, inPlace: boolean, missing: MissingTargets): Meet {
-  const isTwin = createTwins();
+export function createComparer(
+  connection: Connection,
+  inPlace: boolean,
+  missing: MissingTargets,
+): CompareChunk {
+  const isTwin = createDuplicateDetector();
   return async (records) => {
     const { tables } = connection;
     const owners = await readOwners(tables, records);
@@ -80,7 +84,7 @@ function noteMissing(
 }
 
 /** Detects a record whose pid or key was already seen. Such duplicates can exist until the unique index is created. */
-function createTwins(): (record: PillarRecord) => boolean {
+function createDuplicateDetector(): (record: PillarRecord) => boolean {
   const [pids, keys] = [new Set<string>(), new Set<string>()];
   return ({ pid, tgtType, tgtId, name, pillarenv }) => {
     const key = shortHash(JSON.stringify([tgtType, tgtId, name, pillarenv]));

@@ -6,7 +6,7 @@ import { kidOf } from '../../rules/key-use.ts';
 import { type Connection, openConnection } from '../connection.ts';
 import { shortHash } from './fields.ts';
 import { type Judgement, judge, type Misfit } from './judge.ts';
-import { createMeet, type MissingTargets } from './neighbours.ts';
+import { createComparer, type MissingTargets } from './neighbours.ts';
 import { type AdoptOptions, type AdoptPlace, openPlace } from './place.ts';
 
 export type AdoptionPlan = {
@@ -71,7 +71,7 @@ export async function makePlan(
 ): Promise<{ plan: AdoptionPlan; confirmed: Set<string> }> {
   await place.check();
   const missing: MissingTargets = { masters: new Set(), minions: new Set(), collections: new Map() };
-  const meet = createMeet(connection, place.inPlace, missing);
+  const meet = createComparer(connection, place.inPlace, missing);
   const count = createCount(place);
   let ofSaltBox = 0;
   for await (const chunk of place.read()) {

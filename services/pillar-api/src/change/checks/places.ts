@@ -4,7 +4,7 @@ import { ColonnadeError, durationMs, isWholeSecret, pillarAad, readOutline } fro
 import type { EstateStore, PillarDraft, PillarRecord } from '@colonnade/estate-store';
 import { canonicalText, isMapping, type Value } from '@colonnade/value';
 import {
-  type Found,
+  type FoundMarker,
   findStep,
   generatedNameOf,
   isMarker,
@@ -104,7 +104,7 @@ function generatedNamesIn(outline: Value): string[] {
 function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
   const pairings = new Map<Value, (number | undefined)[]>();
   const [earlier, later] = [before && outlineIn(before), outlineIn(after)];
-  return ({ path }: Found): Value | undefined => {
+  return ({ path }: FoundMarker): Value | undefined => {
     let [was, is] = [earlier, later];
     for (const step of path) {
       if (Array.isArray(was) && Array.isArray(is)) {
@@ -135,18 +135,18 @@ function outlineIn({ value }: Pick<PillarDraft, 'value'>): Value {
   return readOutline(value)?.value ?? null;
 }
 
-function isSameMarker(earlier: Value | undefined, { tag, marker }: Found): boolean {
+function isSameMarker(earlier: Value | undefined, { tag, marker }: FoundMarker): boolean {
   if (earlier === undefined || tagOf(earlier) !== tag) return false;
   const textOf = (one: typeof marker) => canonicalText(tag === '!generate' ? recipeOf(one) : one);
   return textOf(earlier as typeof marker) === textOf(marker);
 }
 
-function isSecretReference({ tag }: Found): boolean {
+function isSecretReference({ tag }: FoundMarker): boolean {
   return tag === '!secret-ref' || tag === '!secret-text';
 }
 
 /** A secret reference counts as moving every secret it can reach, through any chain and in any scope. */
-async function requireTargets({ store, references }: PlaceParts, principal: Principal, found: Found) {
+async function requireTargets({ store, references }: PlaceParts, principal: Principal, found: FoundMarker) {
   const isDenied = (name: string) =>
     name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
   const check = ({ name }: Reference) => {
@@ -163,7 +163,7 @@ async function requireTargets({ store, references }: PlaceParts, principal: Prin
   );
   if (![...names].some(isDenied)) return;
   // The graph tracks only names and keeps stale edges, so check the stored outlines to see which chains really exist.
-  const links: (Found & { name: string })[] = [];
+  const links: (FoundMarker & { name: string })[] = [];
   for await (const pillar of everyRow((page) => store.listOutlines(page))) {
     const own = names.has(pillar.name) ? markersIn(outlineIn(pillar)).filter(isSecretReference) : [];
     links.push(...own.map((one) => ({ ...one, name: pillar.name })));
@@ -185,7 +185,7 @@ function overlaps(path: readonly Step[], keys: readonly string[]): boolean {
   });
 }
 
-function requireRecipe(principal: Principal, { path, marker }: Found): void {
+function requireRecipe(principal: Principal, { path, marker }: FoundMarker): void {
   if (holdsEverywhere(principal, 'secret:reveal')) return;
   const { type, every } = recipeOf(marker);
   if (type === 'certificate')

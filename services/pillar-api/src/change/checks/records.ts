@@ -16,14 +16,14 @@ import { checkOwnRecipes } from './recipes.ts';
 
 export type RecordParts = PlaceParts & { schemas: Pick<Schemas, 'check' | 'faultsOf'> };
 
-type Asked = Parameters<Estate['checkPillar']>[0];
+type CheckRequest = Parameters<Estate['checkPillar']>[0];
 /** `estate` is used to look up a directive's technique. `caller` identifies the caller in the schema thread's queue. */
-type Context = Omit<Asked, 'principal'> & { caller: string };
+type Context = Omit<CheckRequest, 'principal'> & { caller: string };
 
 /** @throws ColonnadeError `forbidden` | `value_invalid` | `unprocessable` */
 export async function checkPillar(
   parts: RecordParts,
-  { principal, ...context }: Asked,
+  { principal, ...context }: CheckRequest,
   change: PillarChange,
 ): Promise<void> {
   if (context.door === 'pillar')

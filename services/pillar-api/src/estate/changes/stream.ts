@@ -11,7 +11,7 @@ export type EventStream = {
   end(code: ErrorCode): void;
 };
 
-const LAST_WORD_MS = 5000;
+const CLOSE_GRACE_MS = 5000;
 
 /** @param maxBytes how much to buffer for the client before ending the stream with `overloaded` */
 export function createEventStream(maxBytes: number): EventStream {
@@ -27,7 +27,7 @@ export function createEventStream(maxBytes: number): EventStream {
     ended = true;
     body.push(`event: end\ndata: ${JSON.stringify({ code })}\n\n`);
     body.push(null);
-    const timer = setTimeout(() => body.destroy(), LAST_WORD_MS);
+    const timer = setTimeout(() => body.destroy(), CLOSE_GRACE_MS);
     timer.unref();
     body.once('close', () => clearTimeout(timer));
   };

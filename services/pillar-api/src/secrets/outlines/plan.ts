@@ -15,7 +15,7 @@ import { objectOf, orderedText, type Value, ValueError, type ValueObject } from 
 import {
   checkOutline,
   contentOf,
-  type Found,
+  type FoundMarker,
   mapMarkers,
   markerOf,
   markersIn,
@@ -86,7 +86,7 @@ export function checkSent(sent: Value): void {
 }
 
 /** Resolves an empty `!secret` to the stored field. In a list, the position doesn't identify which secret is meant. */
-function keptField(found: Found, was: Found | undefined): Value {
+function keptField(found: FoundMarker, was: FoundMarker | undefined): Value {
   if (found.path.some((step) => typeof step === 'number'))
     throw refuse(
       found,
@@ -103,7 +103,11 @@ function keptField(found: Found, was: Found | undefined): Value {
  * A generated value is kept as long as its path, `type` and `per` are unchanged. Any state that the client sends is
  * ignored.
  */
-function planRecipe(found: Found, was: Found | undefined, plan: Omit<OutlinePlan, 'outline'>): Value {
+function planRecipe(
+  found: FoundMarker,
+  was: FoundMarker | undefined,
+  plan: Omit<OutlinePlan, 'outline'>,
+): Value {
   const options = recipeOf(found.marker);
   const recipe = readRecipe(found);
   const earlier = was?.tag === '!generate' ? was.marker : undefined;
@@ -121,7 +125,7 @@ function planRecipe(found: Found, was: Found | undefined, plan: Omit<OutlinePlan
 }
 
 /** @throws ColonnadeError `value_invalid` */
-export function readRecipe(found: Pick<Found, 'path' | 'marker'>): Recipe {
+export function readRecipe(found: Pick<FoundMarker, 'path' | 'marker'>): Recipe {
   try {
     const recipe = decodeTree(zRecipe, recipeOf(found.marker));
     fillFacts(recipe, { minion: 'm', host: 'h', master: 'm' });
@@ -160,7 +164,7 @@ export function checkStoredSize(stored: Value): void {
     throw invalidOutline(`with its secret fields it has ${bytes} bytes, more than ${LIMITS.valueBytes}`);
 }
 
-function refuse({ path }: Pick<Found, 'path'>, why: string): ColonnadeError {
+function refuse({ path }: Pick<FoundMarker, 'path'>, why: string): ColonnadeError {
   return invalidOutline(`${showPath(path)}: ${why}`);
 }
 

@@ -4,8 +4,8 @@ import { type Value, ValueError } from '@colonnade/value';
 import {
   contentOf,
   findField,
+  generatedValueOf,
   isMarker,
-  madeBy,
   mapMarkers,
   markersIn,
   parsePath,
@@ -33,7 +33,7 @@ export async function revealField(
 ): Promise<{ value: Value; ids: string[] }> {
   const delivered = mapMarkers(
     outline.value,
-    ({ tag, marker }) => (tag === '!generate' && madeBy(marker)) || marker,
+    ({ tag, marker }) => (tag === '!generate' && generatedValueOf(marker)) || marker,
   );
   const keys = readFieldPath(field);
   const found = findField(delivered, keys);

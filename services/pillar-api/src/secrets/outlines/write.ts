@@ -12,7 +12,7 @@ import { isMarker, isScalarTag, outlineOf, plainOf, sealedIn, tagOf } from '@col
 import type { Principal } from '../../auth/authenticate.ts';
 import { requireOn } from '../../auth/rights.ts';
 import type { Kms } from '../../kms/kms.ts';
-import { checkOpenValue } from '../pillar-value.ts';
+import { checkPlainValue } from '../pillar-value.ts';
 import { fillMade, recipeAt } from './made.ts';
 import { checkSent, checkStoredSize, type OutlinePlan, planOutline, requireOutlinePlace } from './plan.ts';
 
@@ -45,7 +45,7 @@ export async function prepareOutline(
 
   const plain = hidden ? undefined : plainOf(plan.outline);
   if (plain !== undefined) {
-    checkOpenValue(plain);
+    checkPlainValue(plain);
     return { value: plain, isSecret: false, purgesHistory: false };
   }
   requireOutlinePlace(place);

@@ -26,7 +26,7 @@ export function activeKid({ versions }: Key): string | undefined {
 }
 
 /** Returns the retired versions that can still decrypt and are still used by stored values. */
-export function kidsToLeave(key: Key, use: ReadonlyMap<string, number>): readonly string[] {
+export function kidsToRewrap(key: Key, use: ReadonlyMap<string, number>): readonly string[] {
   return key.versions
     .filter(
       ({ state, version, kid }) =>
@@ -35,9 +35,9 @@ export function kidsToLeave(key: Key, use: ReadonlyMap<string, number>): readonl
     .map(({ kid }) => kid);
 }
 
-/** Counts the stored values that still use the versions from `kidsToLeave`. */
+/** Counts the stored values that still use the versions from `kidsToRewrap`. */
 export function countLeft(key: Key, use: ReadonlyMap<string, number>): number {
-  return kidsToLeave(key, use).reduce((sum, kid) => sum + (use.get(kid) ?? 0), 0);
+  return kidsToRewrap(key, use).reduce((sum, kid) => sum + (use.get(kid) ?? 0), 0);
 }
 
 /** Returns the versions that may no longer decrypt anything. */

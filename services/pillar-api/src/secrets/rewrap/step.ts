@@ -2,7 +2,7 @@ import { type Call, ColonnadeError, ENC_MARKER, type ErrorCode, quantity } from 
 import type { EstateStore, SealedRow } from '@colonnade/estate-store';
 import type { Value } from '@colonnade/value';
 import type { Kms } from '../../kms/kms.ts';
-import { checkCount, findUnopenable, toWire } from '../../kms/kms-check.ts';
+import { checkCount, findUndecryptable, toWire } from '../../kms/kms-check.ts';
 
 type Wrapping = { kid: string; dek_wrap_nonce_b64: string; dek_wrapped_b64: string };
 export type Failed = { pid: string; code: ErrorCode };
@@ -37,7 +37,7 @@ export async function rewrapRows(
     failed.push({ pid: row.pid, code: item?.error.code ?? 'internal' });
     return [];
   });
-  const bad = await findUnopenable(kms, rewrapped, call);
+  const bad = await findUndecryptable(kms, rewrapped, call);
   const swaps = rewrapped
     .filter((_, i) => !bad.has(i))
     .map(({ context: { pid, value: from }, value: to }) => ({ pid, from, to }));
@@ -56,7 +56,7 @@ export async function rewrapRows(
  * @throws ColonnadeError `kms_unavailable`
  */
 async function checkStored(kms: Pick<Kms, 'check'>, rows: readonly SealedRow[], call: Call): Promise<void> {
-  const faulty = await findUnopenable(
+  const faulty = await findUndecryptable(
     kms,
     rows.map((row) => ({ context: row, value: row.value })),
     call,

@@ -11,7 +11,7 @@ import {
   findKey,
   isDue,
   type Key,
-  kidsToLeave,
+  kidsToRewrap,
   sealsValues,
 } from './plan.ts';
 import { rewrapAll } from './run.ts';
@@ -142,7 +142,7 @@ async function runDue(key: Key, last: RewrapProgress | undefined, deps: RunDeps)
   let run = begun;
   for (let before = -1; run.rewrapped > before && !signal.aborted; ) {
     before = run.rewrapped;
-    run = await rewrapAll(kidsToLeave(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
+    run = await rewrapAll(kidsToRewrap(key, await store.countKeyUse()), { ...run, failed: 0 }, deps);
   }
   if (signal.aborted) return;
   const leftNow = countLeft(key, await store.countKeyUse());

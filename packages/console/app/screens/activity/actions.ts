@@ -1,7 +1,7 @@
 // Describes audit records in plain English.
 import type { AuditEntry } from '@colonnade/contracts';
 
-type Deed = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status' | 'notes'>;
+type AuditAction = Pick<AuditEntry, 'kind' | 'verb' | 'resource' | 'name' | 'uri' | 'status' | 'notes'>;
 
 /** Everyday words for the API's verbs. */
 const VERBS = new Map([
@@ -100,7 +100,7 @@ const PHRASES = new Map(
 );
 
 /** Returns the action and its object. If there is no object, a summary may follow the action. */
-export function describeDeed(record: Deed): { deed: string; object: string; summary?: string } {
+export function describeAction(record: AuditAction): { deed: string; object: string; summary?: string } {
   const { kind, name, uri, notes } = record;
   const summary = notes?.summary || undefined;
   const phrase = phraseOf(record);
@@ -118,7 +118,7 @@ export function describeDeed(record: Deed): { deed: string; object: string; summ
 }
 
 /** Returns the action in its base form, as it would follow "failed to". */
-function phraseOf(record: Deed): string {
+function phraseOf(record: AuditAction): string {
   const { verb, name, kind, notes } = record;
   const [resource = '', part] = record.resource.split('/');
   // An import record names the minion, but a direct request has only the last path segment as its name, if any.
@@ -135,7 +135,7 @@ function phraseOf(record: Deed): string {
   return `${act} ${owned}${act === 'create' ? withArticle(singular(nounOf(resource))) : nounOf(resource)}`;
 }
 
-function actOf({ verb, resource, status }: Deed): string {
+function actOf({ verb, resource, status }: AuditAction): string {
   const [, part = ''] = resource.split('/');
   // crypto-kms puts the kind of object before its verbs: `key.rotate`.
   const asked = status === 201 ? 'create' : (verb.split('.').at(-1) ?? verb);

@@ -6,7 +6,7 @@ import type { FilesPlan, PlanParts } from './plan.ts';
 const MISFITS_NOTED = 100;
 
 /** Adds notes about existing schema violations in the plan's scopes. These do not block the plan. */
-export async function addPresentMisfits(
+export async function addExistingMisfits(
   { estate: { store }, references, schemas }: PlanParts,
   { report, estate }: FilesPlan,
   signal: AbortSignal,

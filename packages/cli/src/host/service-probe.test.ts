@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ConsumerLag, ServiceInstance } from '@colonnade/bus';
-import { findWhoWorks } from './who-works.ts';
+import { probeServices } from './service-probe.ts';
 
 /** Simulates a service that responds after a delay, and a reader with the given number of waiting requests. */
 async function look(answersAfterMs: number, readers: number, timeoutMs = 5000) {
@@ -13,7 +13,7 @@ async function look(answersAfterMs: number, readers: number, timeoutMs = 5000) {
     },
     consumers: async () => [{ stream: 'AUDIT', name: 'file', readers } as ConsumerLag],
   };
-  const { missing, unread } = await findWhoWorks(inspector, ['pillar-api'], timeoutMs);
+  const { missing, unread } = await probeServices(inspector, ['pillar-api'], timeoutMs);
   return { faults: [...missing, ...unread], waits };
 }
 

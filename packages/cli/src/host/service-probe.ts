@@ -3,7 +3,7 @@ import type { ConsumerLag, Inspector, ServiceInstance } from '@colonnade/bus';
 /** The timeout for the first attempt. A service that takes longer is reported as slow. */
 export const PROMPT_MS = 1000;
 
-export type WhoWorks = {
+export type ServiceProbe = {
   services: ServiceInstance[];
   consumers: ConsumerLag[];
   /** The required services that did not respond. */
@@ -16,11 +16,11 @@ export type WhoWorks = {
  * Finds the running services and readers. If a required service is missing, tries once more and waits up to
  * `timeoutMs`.
  */
-export async function findWhoWorks(
+export async function probeServices(
   inspector: Pick<Inspector, 'services' | 'consumers'>,
   needed: readonly string[],
   timeoutMs: number,
-): Promise<WhoWorks> {
+): Promise<ServiceProbe> {
   const missingOf = (found: readonly ServiceInstance[]) =>
     needed.filter((name) => !found.some((one) => one.name === name));
   const [prompt, consumers] = await Promise.all([inspector.services(PROMPT_MS), inspector.consumers()]);
