@@ -145,7 +145,7 @@ describe('what a minion would have received at a past clock', () => {
     await send('POST', '/history/retention');
     let oldest = 0;
     await assert.rejects(explain({ at: String(Number(often.clock)) }), (error: Error & { code: string }) => {
-      oldest = Number(/retained only since clock (\d+), 20/u.exec(error.message)?.[1]);
+      oldest = Number(/goes back only to clock (\d+), 20/u.exec(error.message)?.[1]);
       return error.code === 'conflict';
     });
     assert.equal(oldest, newest - 1);

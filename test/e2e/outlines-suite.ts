@@ -126,7 +126,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
 
     const reveal = (field: string) => world.api.send('POST', `/pillars/${pid}/reveal?field=${field}`);
     assert.equal(plain(await reveal('users:1:password')).value, 'text-of-a');
-    assertAnswer(await reveal('port'), 409, /holds no secret field/u);
+    assertAnswer(await reveal('port'), 409, /contains no secret field/u);
     const { changes } = plain(await world.api.call('GET', `/pillars/${pid}/diff`));
     assert.deepEqual(changes[0], { path: '/port', before: 1, after: 2 });
     const found = async (part: string) =>
@@ -416,8 +416,8 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.equal(keys.find(({ name }: { name: string }) => name === 'balancer').fields[0].value, 'ams-lb');
 
     for (const [name, refused, why] of [
-      ['url', `!secret-text 'https://\${colonnade:grains:site}'`, /!secret-text cannot use one/u],
-      ['schedule', 'job: !ref colonnade:grains:site', /controls Salt cannot use one/u],
+      ['url', `!secret-text 'https://\${colonnade:grains:site}'`, /!secret-text cannot use a grain/u],
+      ['schedule', 'job: !ref colonnade:grains:site', /controls Salt cannot use a grain/u],
       ['all', '!ref colonnade:grains', /name one grain/u],
       [
         'tls',

@@ -200,7 +200,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       'ce-datacontenttype': 'application/json',
       'CE-Region': 'süd',
     });
-    await assert.rejects(publish(`[${event('never')}]`), /holds one event/u);
+    await assert.rejects(publish(`[${event('never')}]`), /can hold only one event/u);
     await eventually('five events', async () => (await stateOf('digits')).waiting === 5);
     const first = await (await jetstream(nats).consumers.get('INBOX_digits', 'digits')).next();
     await first?.ackAck();
@@ -398,7 +398,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       [{ events: ['order.placed'] }, /write SERVICE:TYPE/u],
       [{ events: ['*.created'] }, /can only end a type/u],
       [{ events: ['*'], webhook: origin.replace('http', 'https') }, /WEBHOOK_ORIGINS/u],
-      [{ events: ['*'], webhook: origin.replace('//', '//a:b@') }, /user or password/u],
+      [{ events: ['*'], webhook: origin.replace('//', '//a:b@') }, /user name or password/u],
     ] as const)
       assert.match((await admin('POST /services', { id: 'never', types: [], subscription })).detail, why);
   });

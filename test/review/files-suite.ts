@@ -185,7 +185,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   test('files cannot add a secret, break a reference, or drop a generated value without asking', async () => {
     for (const [from, to, code, said] of [
       [/password: !secret/u, `password: !secret ${SECRET}`, 2, /web\.yaml:2: .*must not hold a secret/u],
-      [/password: !secret/u, 'pass_phrase: !secret', 2, /none is stored here/u],
+      [/password: !secret/u, 'pass_phrase: !secret', 2, /there is none at this path/u],
       [/password: !secret/u, `password: ${SECRET}`, 2, /nginx:password looks like a secret/u],
       ['user: www', 'user: !ref nobody:name', 7, /would break references/u],
       ['cookie:', 'session:', 7, /nginx:cookie would be dropped/u],

@@ -172,9 +172,9 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const minion = '{kind: minion, master: m1, id: web-4}';
     assert.match(await run('admin', 'import - --yes', 5, minion), /held by the protection prod.*--propose/su);
     const onFacts = await setRule('web', { any: [{ field: 'hostname', op: 'exists' }] }, '?emergency=true');
-    assert.match(String(onFacts.detail), /uses hostname, which a minion chooses itself/u);
+    assert.match(String(onFacts.detail), /uses hostname, which a minion can set to any value/u);
     const negated = await setRule('web', { not: { field: 'hostname', op: 'exists' } }, '?emergency=true');
-    assert.match(String(negated.detail), /uses hostname, which a minion chooses itself/u);
+    assert.match(String(negated.detail), /uses hostname, which a minion can set to any value/u);
     await run('admin', 'review disable', 5);
   });
 
@@ -257,7 +257,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await run('author', 'pillar create clock --collection test --as yaml', 0, '!ref ntp');
     assert.match(
       String((await apply('author', rival.id)).detail),
-      /counts only for the plan that it was given for/u,
+      /Approvals of an earlier plan no longer count/u,
     );
     assert.equal((await ask('lead', `POST /proposals/${rival.id}/approve`, { digest })).status, 412);
 
@@ -479,12 +479,15 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       path.join(cli.dir, 'whole/collections/prod.yaml'),
       'rule: {field: hostname, op: exists}\n',
     );
-    assert.match(await run('admin', 'plan whole', 2), /prod uses hostname, which a minion chooses itself/u);
+    assert.match(
+      await run('admin', 'plan whole', 2),
+      /prod uses hostname, which a minion can set to any value/u,
+    );
   });
 
   test('a collection with a rule on facts cannot be protected', async () => {
     const line = 'protection set bsd --collection bsd --approver lead';
-    assert.match(await run('admin', line, 5), /bsd uses os\.name, which a minion chooses itself/u);
+    assert.match(await run('admin', line, 5), /bsd uses os\.name, which a minion can set to any value/u);
   });
 
   test('the audit log says who approved and what was held, and no file contains the secret', async () => {

@@ -198,7 +198,7 @@ describe(`policies and shared files on Salt ${version}`, {
       /"forged": ".*signature is not from/,
       /"edited": ".*signature is not from/,
       /"unknown": ".*key has not been accepted/,
-      /"replayed": ".*is replayed/,
+      /"replayed": ".*was replayed/,
       /"expired": ".*signature has expired/,
       /"truncated": ".*0 of 1 piece arrived/,
       /"misdirected": ".*no such file with this minion/,

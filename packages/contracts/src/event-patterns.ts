@@ -41,5 +41,5 @@ export const zEventPattern = z
   .refine(
     (pattern) =>
       pattern.includes(':') || OWN_TYPES.some((type) => matchesEvent(pattern, { service: undefined, type })),
-    `Colonnade has no such event; it has ${OWN_KINDS}. For the events of a service, write SERVICE:TYPE`,
+    `Colonnade has no such event; its own events are ${OWN_KINDS}. For a service's events, write SERVICE:TYPE`,
   );

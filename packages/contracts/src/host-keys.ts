@@ -12,7 +12,7 @@ export const zHostSecret = z
   .string()
   .regex(
     /^[A-Za-z0-9_-]{32,128}$/u,
-    'must be 32–128 random characters of A–Z a–z 0–9 _ -, as from "openssl rand -hex 32"',
+    'must be 32–128 random characters from A–Z a–z 0–9 _ -, such as the output of "openssl rand -hex 32"',
   );
 
 /** Specifies which tokens from a platform such as Kubernetes can identify a host. */

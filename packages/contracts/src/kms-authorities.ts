@@ -7,7 +7,7 @@ import { defineGranted, zGrant } from './grant.ts';
 
 export const zAuthorityName = z
   .string()
-  .regex(/^[a-z][a-z0-9-]{0,31}$/u, 'must be 1 to 32 of a-z, 0-9 and -, and begin with a letter');
+  .regex(/^[a-z][a-z0-9-]{0,31}$/u, 'must be 1–32 characters from a-z, 0-9 and -, and begin with a letter');
 
 /** The names that a CA may sign. `*` matches any string. */
 export const AUTHORITY_RULES = {

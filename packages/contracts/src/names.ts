@@ -49,7 +49,7 @@ export const zMasterId = z
   .string()
   .regex(
     /^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$/u,
-    'master id must be 1–128 of A–Z a–z 0–9 . _ - and begin with a letter or digit',
+    'master id must be 1–128 characters from A–Z a–z 0–9 . _ - and begin with a letter or digit',
   );
 
 /** Names that Salt itself acts on, and that nobody may write. */

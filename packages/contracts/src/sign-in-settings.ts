@@ -63,7 +63,10 @@ export type PeopleSettings = z.infer<typeof zPeople>;
 
 export const zCiRuleName = z
   .string()
-  .regex(/^[A-Za-z0-9][\w.-]{0,63}$/u, 'must be 1–64 of A–Z a–z 0–9 . _ - and begin with a letter or digit');
+  .regex(
+    /^[A-Za-z0-9][\w.-]{0,63}$/u,
+    'must be 1–64 characters from A–Z a–z 0–9 . _ - and begin with a letter or digit',
+  );
 
 const zCiRule = z
   .strictObject({

@@ -40,7 +40,10 @@ export const JWKS_KEEP_S = 30;
 
 export const zServiceName = z
   .string()
-  .regex(/^[a-z][a-z0-9-]{0,47}$/u, 'a service name must be 1–48 of a–z 0–9 - and begin with a letter');
+  .regex(
+    /^[a-z][a-z0-9-]{0,47}$/u,
+    'a service name must be 1–48 characters from a–z 0–9 - and begin with a letter',
+  );
 
 /**
  * The subject of an identity. `owner` is the user who created the task, and the task gets only the template defaults
@@ -161,7 +164,10 @@ export const kmsIssueTask = defineGranted({
 /** An audience chosen by the operator. Colonnade's own audiences are not allowed. */
 export const zAudience = z
   .string()
-  .regex(/^[A-Za-z0-9][A-Za-z0-9._:/-]{0,255}$/u, 'audience must be 1–256 of A–Z a–z 0–9 . _ : / -');
+  .regex(
+    /^[A-Za-z0-9][A-Za-z0-9._:/-]{0,255}$/u,
+    'audience must be 1–256 characters from A–Z a–z 0–9 . _ : / -',
+  );
 
 /**
  * Renews a workload's token. With `audience`, it returns a non-renewable token for that audience. With `minion`, a

@@ -201,7 +201,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     await insert([root('later', 'y')]);
     const { confirm } = await planAdoption(options);
     const before = await dump();
-    await refuses(adopt({ ...options, confirm }), 'conflict', /has reviews.*adopt with --from/u);
+    await refuses(adopt({ ...options, confirm }), 'conflict', /reviews are enabled.*adopt with --from/u);
     assert.deepEqual(await dump(), before);
   });
 

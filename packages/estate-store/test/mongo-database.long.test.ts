@@ -159,7 +159,11 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
     await create(again, 'p0');
     await look(reader);
     await db.collection('colonnade_meta').updateOne({}, { $set: { schema_version: 99 } });
-    await refuses(openMongoStore(options), 'misconfigured', /schema 99, this program knows up to \d+:/u);
+    await refuses(
+      openMongoStore(options),
+      'misconfigured',
+      /schema 99, but this release supports only up to \d+:/u,
+    );
     await refuses(look(reader), 'misconfigured', /schema 99/u);
     await refuses(create(store, 'p1'), 'misconfigured', /schema 99/u);
   });

@@ -177,7 +177,7 @@ describe('the estate file', () => {
     await assertRefused(
       openSqliteStore({ path }),
       'misconfigured',
-      new RegExp(`schema 99, this program knows up to ${SCHEMA_VERSION + 3}`, 'u'),
+      new RegExp(`schema 99, but this release supports only up to ${SCHEMA_VERSION + 3}`, 'u'),
     );
     await assertRefused(openSqliteStore({ path, newIncarnation: true }), 'misconfigured', /schema 99/u);
     await assertRefused(look(reader), 'misconfigured', /schema 99/u);

@@ -87,13 +87,16 @@ function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
   const versions = [...new Set(uses.map(({ technique }) => technique.id))];
   if (versions.length === 1) return [{ ...merged, technique: first.technique }];
   return [
-    { ...merged, error: `${versions.join(' and ')} cannot be merged: give these directives one version` },
+    {
+      ...merged,
+      error: `${versions.join(' and ')} cannot be merged: use the same version in all of these directives`,
+    },
   ];
 }
 
 function whyItWins({ id, directive: { priority } }: Runnable, { directive: loser }: Runnable): string {
   if (priority === loser.priority) return `${id} has the same priority and comes first by name`;
-  return `${id} has the higher priority (${priority} against ${loser.priority}; 0 is the highest)`;
+  return `${id} has the higher priority (${priority} versus ${loser.priority}; 0 is the highest)`;
 }
 
 function whatIsMissing({ rule, directiveId, directive }: Use): string {

@@ -315,7 +315,7 @@ describe('import, export and search', () => {
       [37, 'unprocessable'],
       [39, 'unprocessable'],
     ]);
-    assert.match(dry.problems[0]?.detail ?? '', /a number key.*write `outline` in place of `value`/u);
+    assert.match(dry.problems[0]?.detail ?? '', /a numeric key.*write `outline` in place of `value`/u);
     for (const bad of file.slice(1)) {
       const body = `${file[0]}${bad}`;
       const answer = await send('POST', '/import', body);

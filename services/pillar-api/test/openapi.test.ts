@@ -177,7 +177,7 @@ describe('the served document', () => {
 
   test('the error for a wrong method or path suggests the right one', async () => {
     assert.equal((await stack.api.send('PATCH', '/pillars/list')).headers.get('allow'), 'POST');
-    await assert.rejects(stack.api.call('GET', '/masters/'), /404 .* the list is GET \/masters$/u);
+    await assert.rejects(stack.api.call('GET', '/masters/'), /404 .* to get the list, use GET \/masters$/u);
     await assert.rejects(stack.api.call('GET', '/nothing'), /404 .*\/docs/u);
   });
 

@@ -36,7 +36,7 @@ export const zCollectionPatch = z
   .strictObject({ name: zCollectionName.optional(), parent_id: zCollectionId.nullable().optional() })
   .refine(
     (patch) => patch.name !== undefined || patch.parent_id !== undefined,
-    'nothing to change: name or parent_id',
+    'nothing to change: specify name or parent_id',
   );
 
 export const zCollectionView = z.strictObject({

@@ -80,7 +80,7 @@ export const zFileRecord = z.discriminatedUnion(
     }),
     zSchemaRequirements.extend({ kind: z.literal('schema'), scope: zFileScope, name: zPillarName }),
   ],
-  'must be head, collection, minion, pillar or schema',
+  'must be "head", "collection", "minion", "pillar" or "schema"',
 );
 export type FileRecord = Exclude<z.output<typeof zFileRecord>, FilesHead>;
 

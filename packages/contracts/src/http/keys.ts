@@ -88,7 +88,7 @@ export const KEY_OPERATIONS = [
     example: { params: { name: 'pillars' } },
   }),
   operation('POST /keys/:name/min-version', {
-    summary: 'Bars older versions of a key, or allows them again',
+    summary: 'Bars older versions of a key from use, or allows them again',
     permission: 'key:write',
     scope: 'estate',
     body: zKeyVersionBody,

@@ -50,7 +50,7 @@ export const zMinionMove = z
   .strictObject({ master: zMasterId.optional(), id: zMinionId.optional() })
   .refine(({ master, id }) => master !== undefined || id !== undefined, {
     path: ['master'],
-    message: 'give a new master, a new id, or both',
+    message: 'specify a new master, a new id, or both',
   });
 
 /** A minion's memberships, starting at a given clock. */

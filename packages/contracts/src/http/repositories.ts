@@ -7,12 +7,18 @@ import { operation } from './operation.ts';
 
 export const zRepositoryId = z
   .string()
-  .regex(/^[a-z0-9][a-z0-9._-]{0,63}$/u, 'must be 1–64 of a–z 0–9 . _ - and begin with a letter or digit');
+  .regex(
+    /^[a-z0-9][a-z0-9._-]{0,63}$/u,
+    'must be 1–64 characters from a–z 0–9 . _ - and begin with a letter or digit',
+  );
 
 /** A part of the estate. `collection` includes all collections below it, and `master` means its minions. */
 export const zRepositoryScope = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.enum(['all', 'root']) }),
-  z.strictObject({ kind: z.literal('env'), id: zOwnEnv.refine((id) => id !== 'base', 'use the kind root') }),
+  z.strictObject({
+    kind: z.literal('env'),
+    id: zOwnEnv.refine((id) => id !== 'base', 'use the kind "root" for the base environment'),
+  }),
   z.strictObject({ kind: z.literal('collection'), id: zCollectionId }),
   z.strictObject({ kind: z.literal('master'), id: zMasterId }),
 ]);

@@ -80,7 +80,8 @@ export const zCloudEventPublish = zEventPublish
       context.addIssue({ code: 'custom', path: [name.slice(0, 64)], message });
     if (data !== undefined && data_base64 !== undefined) refuse('data', 'send data or data_base64, not both');
     for (const [name, value] of Object.entries(attributes)) {
-      if (!/^[a-z0-9]{1,64}$/u.test(name)) refuse(name, 'an attribute name must be 1–64 of a–z 0–9');
+      if (!/^[a-z0-9]{1,64}$/u.test(name))
+        refuse(name, 'an attribute name must be 1–64 characters from a–z 0–9');
       if (['clock', 'incarnation', UNSET_ATTRIBUTE].includes(name))
         refuse(name, 'Colonnade sets this attribute');
       if (!['string', 'boolean', 'bigint'].includes(typeof value))
@@ -127,7 +128,7 @@ export const SERVICE_OPERATIONS = [
     example: { query: { limit: '100' } },
   }),
   operation('GET /services/:id', {
-    summary: 'Shows one service with its enrolments',
+    summary: 'Shows one service with its enrollments',
     permission: 'estate:read',
     scope: 'estate',
     answer: zServiceView,

@@ -11,7 +11,10 @@ export const SHARED_FILES_PREFIX = 'colonnade.files.v1';
 
 const zName = z
   .string()
-  .regex(/^\w[\w.-]{0,127}$/u, 'must be 1 to 128 of A-Z a-z 0-9 . _ - (not . or - first)');
+  .regex(
+    /^\w[\w.-]{0,127}$/u,
+    'must be 1–128 characters from A-Z a-z 0-9 . _ - and must not begin with . or -',
+  );
 const zMac = z.string().regex(/^[0-9a-f]{64}$/u, 'must be 64 hex digits');
 const zFilePath = z.strictObject({ id: z.uuid() });
 const zPiecePath = zFilePath.extend({

@@ -7,7 +7,9 @@ import { operation } from './operation.ts';
 import { zTokenCreated } from './tokens.ts';
 
 /** RFC 7636. The challenge is the SHA-256 of the verifier, as base64url. */
-const zVerifier = z.string().regex(/^[\w.~-]{43,128}$/u, 'must be 43–128 of A–Z a–z 0–9 . _ ~ -');
+const zVerifier = z
+  .string()
+  .regex(/^[\w.~-]{43,128}$/u, 'must be 43–128 characters from A–Z a–z 0–9 . _ ~ -');
 const zChallenge = z.string().regex(/^[\w-]{43}$/u, 'must be a SHA-256 hash in base64url');
 const zProof = z.string().min(1, 'is empty').max(LIMITS.oidcTokenChars, 'is too long');
 

@@ -48,7 +48,7 @@ export const zScopedRole = z
   .refine(
     ({ tgt_types, collections, name_prefixes }) =>
       tgt_types !== undefined || collections !== undefined || name_prefixes !== undefined,
-    'a scope is missing: tgt_types, collections or name_prefixes',
+    'a scoped role needs tgt_types, collections or name_prefixes',
   );
 export type ScopedRole = z.infer<typeof zScopedRole>;
 

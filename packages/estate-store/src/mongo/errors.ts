@@ -17,7 +17,7 @@ const LIFETIME_EXCEEDED = 290;
 const ABORTED = [NO_SUCH_TRANSACTION, LIFETIME_EXCEEDED];
 
 export const TOO_MUCH =
-  "this is too much for one MongoDB transaction, so nothing was written: import it in smaller parts, or raise MongoDB's cache size and transactionLifetimeLimitSeconds";
+  "the change is too large for one MongoDB transaction, so nothing was written: import it in smaller parts, or raise MongoDB's cache size and transactionLifetimeLimitSeconds";
 
 /** Server error codes (from MongoDB's error_codes.yml) that a retry cannot fix, and the errors that they map to. */
 const BY_CODE = new Map<number, { code: ErrorCode; message: string }>([

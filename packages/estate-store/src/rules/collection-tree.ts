@@ -21,7 +21,7 @@ export function checkTreePlace(
     throw new ColonnadeError('not_found', 'no such parent collection', missing('collection', 'parentId'));
   }
   if (place.isBelowItself) {
-    throw new ColonnadeError('conflict', 'the collection would be below itself', { field: 'parentId' });
+    throw new ColonnadeError('conflict', 'a collection cannot be moved below itself', { field: 'parentId' });
   }
   if (place.parent?.owner !== record.owner) {
     throw new ColonnadeError('conflict', 'a collection must have the same owner as its parent', {

@@ -28,7 +28,7 @@ export function refuseClosed(kids: readonly string[], closed: readonly string[])
 export function stillUsed(kid: string): ColonnadeError {
   return new ColonnadeError(
     'conflict',
-    `values are stored under ${kid}: rewrap them first, and wait for running imports`,
+    `some values are still encrypted with ${kid}: rewrap them first, and wait for running imports to finish`,
   );
 }
 

@@ -217,7 +217,7 @@ export function checkProtectedRules(
       if (rule === undefined || !covered.has(id)) continue;
       const fact = fieldsOf(JSON.parse(rule)).find((field) => field !== 'minion_id' && field !== 'master');
       if (fact === undefined) continue;
-      const why = `the rule for collection ${id} uses ${fact}, which a minion chooses itself`;
+      const why = `the rule for collection ${id} uses ${fact}, which a minion can set to any value`;
       throw new ColonnadeError(
         'conflict',
         `${why}. Under the protection ${protection.id}, rules may use only minion_id and master`,

@@ -16,6 +16,6 @@ export function checkNotNewer(version: number, own: number): void {
   if (version <= newest) return;
   throw new ColonnadeError(
     'misconfigured',
-    `the estate has schema ${version}, this program knows up to ${newest}: run the newer program`,
+    `the estate has schema ${version}, but this release supports only up to ${newest}: run a newer release`,
   );
 }

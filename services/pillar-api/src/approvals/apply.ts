@@ -72,8 +72,7 @@ function lacksApprovals(
   { approvals: given }: Proposal,
 ): ColonnadeError {
   const needs = `the protection ${protection.id} needs ${quantity(approvals, 'approval')}, and has ${approvedBy.length}`;
-  const lapsed =
-    given.length > approvedBy.length ? '. An approval counts only for the plan that it was given for' : '';
+  const lapsed = given.length > approvedBy.length ? '. Approvals of an earlier plan no longer count' : '';
   return new ColonnadeError(
     'conflict',
     `${needs}${lapsed}. Its approvers are ${protection.approvers.join(', ')}`,

@@ -59,7 +59,7 @@ export async function notesOnProtection(
   });
   for (const name of hasSignIn ? [] : names.difference(new Set(tokens.map(({ sub }) => sub))))
     notes.push(
-      `No token is named ${name}. One that is created later counts as its creator until the protection lists it.`,
+      `No token is named ${name}. If one is created later, it counts as its creator until the protection lists it.`,
     );
   if (hasSignIn && tokens.some(({ sub }) => sub === BOOTSTRAP_SUB))
     notes.push(
@@ -67,7 +67,7 @@ export async function notesOnProtection(
     );
   if (approvals === approvers.length)
     notes.push(
-      'The protection needs every approver, so a proposal made by an approver or by CI can never be applied.',
+      'The protection requires approval from every approver, so a proposal made by an approver or by CI can never be applied.',
     );
   return notes;
 }

@@ -57,7 +57,7 @@ export async function planOutlineRecord(
   if (found !== undefined && isWholeSecret(found))
     throw refuse(
       'outline',
-      'the stored pillar is a whole secret; an import cannot change that, so unseal it first',
+      'the stored pillar is encrypted as a whole; an import cannot change that, so unseal it first',
     );
   const before = found && readOutline(found.value);
   const hidden = asked.hidden ?? before?.hidden ?? false;

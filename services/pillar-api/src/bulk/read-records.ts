@@ -188,7 +188,7 @@ function fromYaml(record: Value): Value {
     entriesOf(record).map(([field, written]) => {
       const value = field === 'outline' ? written : plainOf(written);
       if (value !== undefined) return [field, value];
-      const why = 'has a tag, a number key or an integer past signed 64 bits';
+      const why = 'contains a tag, a numeric key or an integer outside the signed 64-bit range';
       const how = field === 'value' ? ': quote it, or write `outline` in place of `value`' : ': quote it';
       throw new ColonnadeError('unprocessable', `${showPath([field])}: ${why}${how}`);
     }),
@@ -277,7 +277,7 @@ export function createTruncationCheck(): TruncationCheck {
   };
 }
 
-const REMEDY = 'export again; to import only a part, remove the records of kind estate';
+const REMEDY = 'export again, or remove the records of kind "estate" to import a partial file';
 
 function refuse(why: string): ColonnadeError {
   return new ColonnadeError('unprocessable', `${why}; ${REMEDY}`);

@@ -21,7 +21,10 @@ export function redeemCode(
 ): string {
   const isLocal = LOOPBACK.has(socket.remoteAddress) && !PROXY_HEADERS.some((name) => name in headers);
   if (!isLocal || !file || !bootstrapTokenFile || !holdsCode(file, headers.authorization ?? ''))
-    throw new ColonnadeError('unauthorized', 'the code works only once, within an hour, and from this host');
+    throw new ColonnadeError(
+      'unauthorized',
+      'the code can be used only once, within an hour, and only from this host',
+    );
   unlinkSync(file);
   return readPrivateText(bootstrapTokenFile, 'BOOTSTRAP_TOKEN_FILE');
 }

@@ -203,6 +203,6 @@ function asTooLargeToTell(
       ? ['at', `${pillar}: ask ${some}`]
       : omit_values === true
         ? ['pillarenv', `${pillar} even without values (${thrown.message}): ask ${some}, or list the pillars`]
-        : ['values', `${pillar}: ask with values=omit, or ${some}, and read large values by their pid`];
+        : ['values', `${pillar}: ask with values=omit, or ${some}, and fetch large values separately by pid`];
   return new ColonnadeError('unprocessable', `${field}: ${why}`, { field, cause: thrown });
 }

@@ -27,7 +27,7 @@ export async function describeLayers(
     const value = shownValue(pillar);
     room -= canonicalBytes(shownContent(pillar)).length;
     if (room >= 0) return { ...described, value, ...outlineFields(pillar) };
-    const why = `values: the layers hold over ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: ask with values=omit`;
+    const why = `values: the layers exceed ${LIMITS.natsPayloadBytes / 2 ** 20} MiB: retry with values=omit`;
     throw new ColonnadeError('unprocessable', why, { field: 'values' });
   };
   const keys: Explained['keys'] = [];

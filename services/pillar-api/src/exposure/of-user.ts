@@ -59,7 +59,11 @@ async function readReveals(
     throw thrown;
   });
   if (page instanceof ColonnadeError)
-    return { findings: [], limits: [`Reveals are missing: ${page.message}.`], next: PILLARS };
+    return {
+      findings: [],
+      limits: [`Revealed secrets could not be listed: ${page.message}.`],
+      next: PILLARS,
+    };
   const findings: Finding[] = [];
   const shown = page.items.filter(({ status }) => status === 200);
   for (const [pid, entries] of Map.groupBy(shown, ({ uid }) => uid)) {
@@ -71,7 +75,7 @@ async function readReveals(
     page.unverified > 0 ? ['Some lines of the audit log failed the hash chain check and were skipped.'] : [];
   if (page.next !== undefined) return { findings, limits, next: AUDIT + page.next };
   const since = page.oldest ?? 'the start of its oldest file';
-  return { findings, limits: [...limits, `The audit log reaches back to ${since}.`], next: PILLARS };
+  return { findings, limits: [...limits, `The audit log goes back to ${since}.`], next: PILLARS };
 }
 
 async function readHistories({ store }: Deps, user: string, after: string | undefined): Promise<Found> {

@@ -107,9 +107,10 @@ function checkMarkers(form: Value, stored: Value = null): void {
       throw refuse(`a file must not hold a secret. ${NEW_SECRET}`);
     if (tag === '!secret' && (isInList(path) || !kept.has(writePath(path))))
       throw refuse(
-        `!secret keeps a stored secret, and none is stored here. ${NEW_SECRET}. To move one, use "colonnade pillar move" or "pillar edit", and pull`,
+        `!secret keeps an existing secret, but there is none at this path. ${NEW_SECRET}. To move a secret, use "colonnade pillar move" or "pillar edit", and then pull`,
       );
-    if (tag === '!sealed' && !isInList(path)) throw refuse('!sealed is for lists; write !secret');
+    if (tag === '!sealed' && !isInList(path))
+      throw refuse('!sealed is allowed only in lists; use !secret here');
     if (tag === '!generate' && stateOf(marker) !== undefined)
       throw refuse('a recipe in a file must not include state');
   }

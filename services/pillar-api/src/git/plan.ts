@@ -192,5 +192,5 @@ function noteUnlistedEnvs({ estate, differences, notes }: Comparison): void {
     scope.kind === 'env' && after !== undefined ? scope.id : [],
   );
   for (const env of new Set(changed).difference(listed))
-    notes.push(`No master lists the environment ${env}, so its pillars reach nobody.`);
+    notes.push(`No master lists the environment ${env}, so no minion gets its pillars.`);
 }

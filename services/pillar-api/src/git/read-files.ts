@@ -25,12 +25,12 @@ export async function openFiles(stream: AsyncIterable<Uint8Array>): Promise<Sent
     async readRest() {
       const records: Lined[] = [];
       for await (const { line, record } of all) {
-        if (record.kind === 'head') throw refuse(`line ${line}: only the first record may be a head`);
+        if (record.kind === 'head') throw refuse(`line ${line}: only the first record may have kind "head"`);
         records.push({ line, record });
       }
       if (records.length === head.records) return records;
       throw refuse(
-        `the head announces ${quantity(head.records, 'record')}, but the request has ${records.length}`,
+        `the head record declares ${quantity(head.records, 'record')}, but the request has ${records.length}`,
       );
     },
   };

@@ -183,7 +183,7 @@ export async function arrange(
 }
 
 function tooEntangled(): ColonnadeError {
-  const why = `over ${MAX_PLACED} pillars have swapped names, and would have to be restored in one transaction`;
+  const why = `over ${MAX_PLACED} pillars have swapped names, which is too many to restore in one transaction`;
   return new ColonnadeError('unprocessable', `${why}: rename some of them first`);
 }
 

@@ -37,7 +37,7 @@ export function tickAt(
     const since = `clock ${floor.tick}, ${new Date(floor.atMs).toISOString()}`;
     throw new ColonnadeError(
       'conflict',
-      `there is no complete history of that moment: it is retained only since ${since}`,
+      `there is no complete history of that moment: the history goes back only to ${since}`,
     );
   }
   if (isTick) return at.tick;

@@ -34,7 +34,10 @@ export function refuseEmptyId(request: FastifyRequest): void {
   if (request.method !== 'GET' || !path.endsWith('/')) return;
   const list = `GET ${path.slice(0, -1)}`;
   if (NAMES.has(list))
-    throw new ColonnadeError('not_found', `the id after the last slash is empty; the list is ${list}`);
+    throw new ColonnadeError(
+      'not_found',
+      `the id after the last slash is empty; to get the list, use ${list}`,
+    );
 }
 
 function pathOf({ url }: FastifyRequest): string {

@@ -53,7 +53,7 @@ export async function tradeToken(
   if (live.filter(({ parentId }) => parentId === parent.id).length >= LIMITS.signInsPerName)
     throw new ColonnadeError(
       'rate_limited',
-      `this token has ${LIMITS.signInsPerName} sign-ins: end one first`,
+      `this token already has ${LIMITS.signInsPerName} sign-ins: sign out of one first`,
     );
   const begun = newToken(randomId(), {
     sub: parent.sub,

@@ -48,7 +48,8 @@ export function createLifecycle(
         by,
         parameters: parametersOf(minion, await factsOf(master, id)),
       } as const;
-      const advice = 'the minion stays registered; ask again now to wait for the same run';
+      const advice =
+        'the minion is still registered; repeat the request now to keep waiting for the same run';
       const result = await waitForHooks(call, advice, (longer) => bus.request(hooksRun, asked, longer));
       if (result.status === 'error') throw refusalOf(result);
     },

@@ -53,7 +53,7 @@ export function registerMinionRoute(parts: {
       return { collections: [...(await findRuled(estate.store, { master: masterId, id, facts }))] };
     }
     if (!registrations.take(masterId).allowed) {
-      const why = `the master registers more than ${quantity(perMinute, 'new minion')} a minute`;
+      const why = `the master is trying to register more than ${quantity(perMinute, 'new minion')} a minute`;
       throw new ColonnadeError('rate_limited', why);
     }
     const record = { master: masterId, id, collections: [], registeredBy: REGISTRAR };

@@ -77,7 +77,10 @@ export function estateFileRoutes(parts: Parts): readonly Route[] {
           head: { commit },
         } = ask;
         if (repository === undefined || commit === undefined)
-          throw new ColonnadeError('unprocessable', 'the head of an apply needs a repository and a commit');
+          throw new ColonnadeError(
+            'unprocessable',
+            'the head record of an apply must specify a repository and a commit',
+          );
         const report = await inTurn(async () =>
           applyFiles(bulkParts(parts, call), {
             ...ask,

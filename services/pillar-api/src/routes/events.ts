@@ -67,7 +67,8 @@ async function retryRemoved(bus: Parts['bus'], seq: number, call: Call): Promise
     // An older hook-runner keeps no copy, and rejects a request that does not include the event.
     if (!['not_found', 'bad_request'].includes(toColonnadeError(cause).code)) throw cause;
     const why = 'this event has expired or was removed to make room, and hook-runner has no copy';
-    const how = 'It drops its copy once the hooks succeed, which "colonnade events dead" shows under RETRIED';
+    const how =
+      'hook-runner discards its copy once the hooks succeed; see the RETRIED column of "colonnade events dead"';
     throw new ColonnadeError('not_found', `${why}. ${how}`, { cause });
   }
 }

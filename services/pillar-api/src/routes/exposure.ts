@@ -6,7 +6,7 @@ import { readCursor, writeCursor } from '../http/pages.ts';
 import { type InputOf, implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
-const THROUGH_MINIONS = 'An editor may have read more through a minion.';
+const THROUGH_MINIONS = 'An editor may also have read other secrets through a minion.';
 const DELETE_FIRST = 'Delete a compromised minion and its Salt key before you rotate.';
 
 /** Lists the secrets to replace after a user leaves or a minion is compromised. Nothing is decrypted. */

@@ -101,7 +101,7 @@ async function requireApprovers(
   const unknown = approvers.filter((name) => !live.some(({ sub }) => sub === name));
   if (approvers.length - unknown.length < approvals)
     throw refuse(
-      `too few could approve, because no token is named ${unknown.join(' or ')}; create their tokens first`,
+      `there would be too few approvers, because no token is named ${unknown.join(' or ')}; create their tokens first`,
     );
 }
 

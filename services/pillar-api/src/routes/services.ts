@@ -70,7 +70,7 @@ export function serviceRoutes({ estate, kms, schemas, subscriptions }: Parts): r
           return { door: 'settings', mutations: [{ kind: 'service.delete', id, expect }], events: [] };
         },
         (thrown) =>
-          asHalfDeleted(thrown, 'its enrolments were revoked, but the service still exists', 'delete it'),
+          asHalfDeleted(thrown, 'its enrollments were revoked, but the service still exists', 'delete it'),
       ),
     ),
   ];
@@ -118,7 +118,7 @@ export function enrolmentRoutes({ estate, kms }: Parts): readonly Route[] {
       const { principal, params, call } = input;
       const { id, enrolmentIds } = await services.find(input);
       if (!enrolmentIds.includes(params.sid))
-        throw new ColonnadeError('not_found', 'the service has no such enrolment');
+        throw new ColonnadeError('not_found', 'the service has no such enrollment');
       // Revoke in crypto-kms first. If the second step fails, the identity is already invalid and the call can be
       // retried.
       await kms.revokeIdentity(principal, params.sid, call);
@@ -149,5 +149,5 @@ function changeEnrolments(
 function checkRoom({ enrolmentIds }: ServiceRecord): void {
   const most = LIMITS.enrolmentsPerService;
   if (enrolmentIds.length < most) return;
-  throw new ColonnadeError('conflict', `a service can have at most ${most} enrolments: delete one first`);
+  throw new ColonnadeError('conflict', `a service can have at most ${most} enrollments: delete one first`);
 }

@@ -132,8 +132,7 @@ function questions(run: (caller: string, job: SchemaJob) => Promise<SchemaAnswer
     async putDefaults(caller: string, schema: Value, saved: Defaults) {
       const texts = [...saved].map(([name, value]): [string, string] => [name, orderedText(value)]);
       const answer = await run(caller, { kind: 'put', schema: orderedText(schema), saved: texts });
-      if (!('schema' in answer))
-        throw new ColonnadeError('internal', 'the schema thread answered with no schema');
+      if (!('schema' in answer)) throw new ColonnadeError('internal', 'the schema thread returned no schema');
       return { ...answer, schema: parseValue(answer.schema, { maxDepth: 512 }) };
     },
   };

@@ -37,7 +37,7 @@ export async function callingService(estate: Estate, { workload, rateKey }: Prin
     throw new ColonnadeError('forbidden', 'this operation needs the identity token of a service');
   const service = await estate.store.getService(identity.workload.service);
   if (identity.sid === undefined || !service?.enrolmentIds.includes(identity.sid))
-    throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
+    throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
   return { service, enrolment: identity.sid, rateKey };
 }
 

@@ -74,7 +74,7 @@ async function check(
   const { from } = publication;
   const service = await reading;
   if (!service?.enrolmentIds.includes(from.enrolment))
-    throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
+    throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
   const sender = { service, enrolment: from.enrolment, rateKey: rateKeyOf(service.id) };
   const call = startCall(budgetMs);
   const event = await acceptEvent(parts, sender, readPublication(publication), call);
@@ -92,7 +92,7 @@ function readPublication({ headers, payload }: Publication): Value {
   if (!Array.isArray(tree)) return keepNumbers(tree, body);
   throw new ColonnadeError(
     'unprocessable',
-    'a NATS message holds one event: send each by itself, or the batch to POST /events',
+    'a NATS message can hold only one event: send them separately, or send the batch to POST /events',
   );
 }
 

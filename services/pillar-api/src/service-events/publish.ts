@@ -36,7 +36,7 @@ export async function checkServiceEvent(
 ): Promise<void> {
   const own = typesOf(service).find((one) => one.type === attributes.type);
   if (own === undefined) {
-    const how = `An admin replaces them with "colonnade service set ${service.id} --type TYPE"`;
+    const how = `An admin can change the list with "colonnade service set ${service.id} --type TYPE"`;
     throw new EventRefusal(
       'type_refused',
       'forbidden',
@@ -49,7 +49,7 @@ export async function checkServiceEvent(
     throw new EventRefusal('too_large', 'too_large', what, 'data');
   }
   if (Buffer.byteLength(canonicalText(attributes as Value)) > LIMITS.eventAttributesBytes) {
-    const what = `the attributes are over ${LIMITS.eventAttributesBytes} bytes together`;
+    const what = `the attributes total more than ${LIMITS.eventAttributesBytes} bytes`;
     throw new EventRefusal('too_large', 'too_large', what, 'attributes');
   }
   if (own.schema === undefined) return;
@@ -57,7 +57,7 @@ export async function checkServiceEvent(
     throw new EventRefusal(
       'schema_refused',
       'unprocessable',
-      'data: a type with a schema needs JSON',
+      'data: must be JSON, because this event type has a schema',
       'data',
     );
   const [fault] = await faultsOf(schemas, caller, own.schema, data);

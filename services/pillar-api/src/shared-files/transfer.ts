@@ -51,7 +51,7 @@ export async function beginUpload(
   if (isFresh && kidOf(there) === kidOf(file)) return { file: there };
   await changeFiles(stream, minion, (files) => {
     if (files.some((one) => isSameFile(one, file) && one.signedAtMs >= signedAtMs))
-      throw new ColonnadeError('conflict', 'the request is replayed, or older than the stored file');
+      throw new ColonnadeError('conflict', 'the request was replayed, or is older than the stored file');
     const others = files.filter((one) => !isSameFile(one, file));
     checkQuota([...others, file]);
     // The previous version stays readable until this upload is complete.
@@ -140,7 +140,7 @@ function findUpload(files: readonly SharedFile[], id: string): SharedFile {
   if (file !== undefined) return file;
   throw new ColonnadeError(
     'not_found',
-    'this minion has no such upload: it is finished, replaced or expired',
+    'this minion has no such upload: it has finished, been replaced or expired',
   );
 }
 

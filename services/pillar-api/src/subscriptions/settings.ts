@@ -19,11 +19,11 @@ export const exchangeSettings = {
     help: 'Key of the exchange, from `colonnade bus exchange`',
   }),
   exchangeCaFile: optionalSetting('EXCHANGE_CA_FILE', filePath, {
-    help: 'CA of the servers of the exchange',
+    help: "CA certificate for the exchange's servers",
   }),
   exchangeReplicas: setting('EXCHANGE_REPLICAS', wholeNumber({ min: 1, max: 5 }), {
     default: '1',
-    help: 'Copies of each inbox: 3 if the exchange is a cluster',
+    help: 'Number of replicas of each inbox. Use 3 if the exchange is a cluster',
   }),
   inboxEvents: setting('INBOX_EVENTS', wholeNumber({ min: 1 }), {
     default: '10000',

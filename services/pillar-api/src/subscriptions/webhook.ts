@@ -16,7 +16,7 @@ export function checkWebhook(webhook: string, origins: readonly string[] = []): 
   if (url === null || !['http:', 'https:'].includes(url.protocol))
     throw refuse('must be an http or https URL');
   if (url.username !== '' || url.password !== '')
-    throw refuse('must not hold a user or password; check the signature instead');
+    throw refuse('must not contain a user name or password; have the receiver verify the signature instead');
   if (!isAllowedOrigin(webhook, origins))
     throw refuse("its origin is not allowed; add the scheme, host and port to pillar-api's WEBHOOK_ORIGINS");
 }

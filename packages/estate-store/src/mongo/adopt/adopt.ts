@@ -49,7 +49,7 @@ export async function adopt(options: ConfirmedAdoption): Promise<AdoptionReport>
   if (await connection.use(() => createRows(connection.tables, connection.limit).hasReviews()))
     throw new ColonnadeError(
       'conflict',
-      'this estate has reviews, so only pillar-api may write to it; adopt with --from',
+      'reviews are enabled for this estate, so only pillar-api may write to it; adopt with --from',
     );
   const queue = createWriteQueue(connection, {
     changeTicksKept: CHANGE_TICKS_KEPT,

@@ -15,11 +15,11 @@ export function checkGrainReferences({ name, value }: PillarDraft): void {
       throw refuse('name one grain, as in colonnade:grains:site');
     if (tag === '!secret-text')
       throw refuse(
-        'minions choose their grains, so !secret-text cannot use one. Set the value in a collection',
+        'minions control their own grains, so !secret-text cannot use a grain. Set the value in a collection',
       );
     if (isSaltControlName(name))
       throw refuse(
-        'minions choose their grains, so a pillar that controls Salt cannot use one. Set the value in a collection',
+        'minions control their own grains, so a pillar that controls Salt cannot use a grain. Set the value in a collection',
       );
   }
 }

@@ -82,7 +82,7 @@ export function fillFacts(recipe: Recipe, facts: Facts | undefined): Recipe {
   const fill = (name: string) =>
     parseText(name).map((piece) => {
       if (typeof piece === 'string') return piece;
-      if (facts === undefined) throw refuse('facts need per: minion');
+      if (facts === undefined) throw refuse('facts can be used only with "per: minion"');
       const [fact = '', ...more] = piece.keys;
       if (piece.name === 'colonnade' && more.length === 0 && Object.hasOwn(facts, fact))
         return facts[fact as keyof Facts];

@@ -161,7 +161,9 @@ export function checkStoredSize(stored: Value): void {
   const bytes =
     Buffer.byteLength(orderedText($outline)) + Buffer.byteLength($enc.ct_b64, 'base64') - TAG_BYTES;
   if (bytes > LIMITS.valueBytes)
-    throw invalidOutline(`with its secret fields it has ${bytes} bytes, more than ${LIMITS.valueBytes}`);
+    throw invalidOutline(
+      `its size including secret fields is ${bytes} bytes, more than ${LIMITS.valueBytes}`,
+    );
 }
 
 function refuse({ path }: Pick<FoundMarker, 'path'>, why: string): ColonnadeError {

@@ -86,5 +86,5 @@ function whyNoSecret(field: Value): string {
   if (tags.has('!generate')) return "is generated for each minion: reveal a minion's own value";
   if (tags.has('!secret-ref') || tags.has('!secret-text'))
     return 'only refers to a secret: reveal its target';
-  return 'holds no secret field, so reading the pillar shows it';
+  return 'contains no secret field; read the pillar to see its value';
 }

@@ -75,7 +75,10 @@ export function createRewrap(settings: RewrapSettings, deps: Deps): Rewrap {
   const status = async (name: string, call: Call): Promise<RewrapStatus> => {
     const key = findKey(await deps.kms.listKeys(call), name);
     if (!sealsValues(key))
-      throw new ColonnadeError('not_found', `the key ${name} only signs: there is nothing to rewrap`);
+      throw new ColonnadeError(
+        'not_found',
+        `the key ${name} is used only for signing: there is nothing to rewrap`,
+      );
     const left = countLeft(key, await store.countKeyUse());
     return { key, kid: activeKid(key) ?? '', left, run: await store.readRewrap() };
   };
