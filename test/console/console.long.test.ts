@@ -265,7 +265,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   test('a secret changes type only when the user confirms it, and Enter does not become part of its value', async () => {
     const { pid } = await write.pillar(ROOT, 'shop_db', { user: 'shop' }, true);
     await edit(`pillars/${pid}`, '{"user":"shop","port":5432}');
-    await tab.sees('The secret is a mapping, and would become text');
+    await tab.sees('The secret would change from a mapping to text');
     assert.ok(await tab.button(/^Save/u).isDisabled());
     await tab.page.getByLabel('JSON', { exact: true }).check();
     await save();
@@ -314,7 +314,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.go(`pillars/${pid}`);
     await row('pin').getByRole('button', { name: 'Replace' }).click();
     await field().fill('5678');
-    await tab.sees('The secret is a number, and would become text');
+    await tab.sees('The secret would change from a number to text');
     await tab.button('Discard draft').click();
     await tab.go(SHOP);
     await tab.sees('the minion gets no pillar');
@@ -532,7 +532,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       stderr: /hash chain.*: 1\. .*audit verify/u,
     });
     await tab.signIn(world.stack.secrets.adminToken, 'activity?name=greeting');
-    await tab.sees('left out 1 line');
+    await tab.sees('skipped 1 line');
   });
 
   test('with 50,000 minions and 3,000 keys, only visible rows are rendered, and the last one can be found', async () => {

@@ -45,10 +45,10 @@ test('the note for a rotation omits the unchanged recipe', () => {
   const [now, previous] = [made('2026-01-02T00:00:00.000Z'), made('2026-01-01T00:00:00.000Z')];
   const note = (isLatest: boolean) =>
     describeChange({ shown: now, layers: [now] }, { ...now, previous }, 'db', isLatest);
-  assert.equal(note(true), 'was another generated value');
-  assert.equal(note(false), 'in db, was another generated value');
+  assert.equal(note(true), 'was a different generated value');
+  assert.equal(note(false), 'in db, was a different generated value');
   const same = describeChange({ shown: now, layers: [now] }, { ...now, previous: now }, 'db', true);
-  assert.doesNotMatch(same, /another/u);
+  assert.doesNotMatch(same, /different/u);
 });
 
 test('a reference whose target changes is described by its path', () => {

@@ -127,7 +127,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(plan, /nginx:workers +8 -> 16 +m1\/Web-2, m1\/web-1/u);
     assert.doesNotMatch(await run('plan estate --no-values'), /8 -> 16/u);
     assert.match(plan, /\+ db .*secret gained.* m1\/db-1/u);
-    assert.match(await run('apply estate'), /not committed.*/su);
+    assert.match(await run('apply estate'), /uncommitted changes.*/su);
     assert.equal((await received('web-1')).nginx?.workers, 8);
     commit('More workers');
     await run(`apply estate --confirm ${'0'.repeat(64)}`, 5);
@@ -226,7 +226,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(await run('plan estate', 2), /no files besides estate\.yaml/u);
     undo();
     git('checkout', '--quiet', 'HEAD~2');
-    assert.match(await run('apply estate'), /later commit \w+ is applied already/u);
+    assert.match(await run('apply estate'), /later commit \w+ has already been applied/u);
     await run('plan estate', 5);
     git('checkout', '--quiet', 'main');
 

@@ -102,7 +102,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     assert.ok(!(stdout + stderr).includes(SECRET), line);
     return stdout + stderr;
   }
-  const idIn = (text: string) => /The proposal (\w+) waits/u.exec(text)?.[1];
+  const idIn = (text: string) => /Proposal (\w+) is pending/u.exec(text)?.[1];
   const planOf = (id: unknown) => ask('lead', `GET /proposals/${id}/effects`);
   const approve = async (user: string, id: unknown) =>
     await ask(user, `POST /proposals/${id}/approve`, { digest: (await planOf(id)).digest });

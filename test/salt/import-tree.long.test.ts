@@ -129,7 +129,7 @@ describe('moving a pillar tree', () => {
       [
         "base:\n  '*': [a]\n  'G@os:Debian and web*': [a]\n",
         'x: 1\n',
-        /top\.sls:3: the target .*name a collection/u,
+        /top\.sls:3: the target .*map it to a collection/u,
       ],
       ["base:\n  'os:Debian': [{match: grain}, a]\n", 'x: 1\n', /top\.sls:2: the target/u],
       ["base:\n  '*': [a]\n", 'x:\n  on: 1\n', /a\.sls:2: a key that is a boolean/u],
@@ -149,7 +149,7 @@ describe('moving a pillar tree', () => {
       [['--salt-tree', tree, '--master', MASTER, '--secret', '*passwrd*'], /no pillar name matches/u],
       [['--salt-tree', tree, '--master', MASTER, '--collection', 'web*'], /TARGET=ID/u],
       [['--salt-tree', path.join(tree, 'none'), '--master', MASTER], /cannot be read: ENOENT/u],
-      [['--salt-tree', tree, '--minion-yaml', tree, '--master', MASTER], /give one of/u],
+      [['--salt-tree', tree, '--minion-yaml', tree, '--master', MASTER], /specify exactly one of/u],
       [['--minion-yaml', path.join(tree, 'a.sls')], /--master/u],
       [['estate.yaml', '--secret', 'x'], /are for --salt-tree/u],
     ];

@@ -25,7 +25,7 @@ const isOfSignIn = (error: ColonnadeError) =>
   error instanceof RefusedRequest && error.path.startsWith('/sign-in');
 const seeList: Advice = (error, { hasCommand }) => {
   const kind = detailsOf(error, 'missing')?.kind;
-  return hasCommand(`${kind} list`) ? `see which there are: colonnade ${kind} list` : undefined;
+  return hasCommand(`${kind} list`) ? `list them with: colonnade ${kind} list` : undefined;
 };
 const SEE_LOG = 'for details, search the service’s log for the request ID';
 const SEE_STATUS = 'check the services with "colonnade status", then try again';

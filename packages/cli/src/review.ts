@@ -31,7 +31,7 @@ export function withReview(command: Command): Command {
  */
 export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode | undefined {
   const [way, other] = (['propose', 'emergency'] as const).filter((name) => options[name] === true);
-  if (other !== undefined) throw usageError('give either --propose or --emergency');
+  if (other !== undefined) throw usageError('use either --propose or --emergency, not both');
   // `apply` takes its reason from the commit.
   const hasReason = String(options.reason ?? '').trim() !== '' || path.join(' ') === 'apply';
   if (way !== undefined && !hasReason) throw usageError(`--${way} needs --reason`);
@@ -42,7 +42,7 @@ export function reviewWayOf({ path }: Command, { options }: Given): ReviewMode |
 export async function tellProposed({ out, json }: Session, { proposal }: ProposalCreated): Promise<number> {
   const { id, protections } = proposal;
   if (json) await out.json(proposal);
-  else await out.line(escapeLine(`Nothing was written. The proposal ${id} waits.`));
+  else await out.line(escapeLine(`Nothing was written. Proposal ${id} is pending.`));
   if (protections.length === 0)
     out.note(`No protection holds it. Write it with: colonnade proposal apply ${id}`);
   else

@@ -191,7 +191,7 @@ describe('guarantees of every command', () => {
     assert.equal((await cli.pipe(['collection', 'list'], { env })).code, 0);
     const elsewhere = await cli.pipe(['collection', 'list', '--url', `http://127.0.0.1:${port}`], { env });
     assert.equal(elsewhere.code, 2);
-    assert.match(elsewhere.stderr, /is not sent to/u);
+    assert.match(elsewhere.stderr, /will not be sent to/u);
     const file = path.join(home, 'colonnade', 'profiles.json');
     await chmod(file, 0o640);
     const open = await cli.pipe(['collection', 'list'], { env });

@@ -241,10 +241,10 @@ describe("an operator's daily work", () => {
     const broken = await run(replace, 7, '{"user":"a","password":"Xy12",}\n');
     assert.match(broken, /not valid JSON: a comma before the closing bracket \(line 1, column 30\)/u);
     assert.doesNotMatch(broken, /Xy12/u);
-    assert.match(await run(replace, 7, '[1]'), /text that reads as a list; .* --as json/u);
+    assert.match(await run(replace, 7, '[1]'), /text that looks like a list; .* --as json/u);
     assert.match(
       await notesOf(replace, 'password\n'),
-      /^warning: the secret is a mapping, and becomes text\n.*: text, 8 characters; it was a mapping\n$/u,
+      /^warning: the secret will change from a mapping to text\n.*: text, 8 characters; it was a mapping\n$/u,
     );
     await privateFile(
       cli.dir,
@@ -257,7 +257,7 @@ describe("an operator's daily work", () => {
     assert.match(stdout, /secret: number/u);
     assert.match(
       stderr,
-      /^warning: line 7: an unquoted .*\nwarning: line \d: the secret is text, and becomes a number\n/u,
+      /^warning: line 7: an unquoted .*\nwarning: line \d: the secret will change from text to a number\n/u,
     );
     assert.match(stderr, /\nwarning: line 1: the unquoted value in column 53 becomes a boolean/u);
     assert.match(stderr, /: 3 more warnings are not shown/u);

@@ -55,10 +55,10 @@ const LOSSES: readonly [line: string, says: RegExp][] = [
   ['service set shop --clear-types', /shop loses paid \(schema\), sent /u],
   ['pillar replace 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a12 --value-file rule.yaml', /new value is a mapping/u],
   ['subscription set shop task.*', /shop loses pillar\.\* /u],
-  ['collection rule set debian --file rule.yaml', /debian loses its rule \{.*"a\*"\}, and the members/u],
+  ['collection rule set debian --file rule.yaml', /debian will lose its rule \{.*"a\*"\} and any members/u],
   [
     'pillar seal 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11',
-    /the history of 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 permanently loses its plain values/u,
+    /the plain values in the history of 0198f2d4-1c57-7b1e-9d6c-0a7c1f0f8a11 will be permanently removed/u,
   ],
 ];
 

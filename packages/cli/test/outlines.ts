@@ -37,7 +37,7 @@ export function testOutlines(cli: () => Cli): void {
   test('refuses changes that would lose a secret field, and suggests the right command', async () => {
     await create('kept', '{port: 1, password: !secret one}');
     await refused('pillar set kept --field password --value x', 5, /replace --field/u);
-    await refused('pillar set kept --value 1', 5, /give --field/u);
+    await refused('pillar set kept --value 1', 5, /use --field/u);
     await refused('pillar set kept --as yaml', 2, /drop the secret at password: add --yes/u, '{a: !text b}');
     await refused('pillar set kept --as yaml --yes', 2, /at a:0 is empty.*!sealed ID/u, 'a:\n- !secret\n');
     await refused(
@@ -79,7 +79,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(await run('pillar set nginx --field workers --value 24'), /is_secret +false/u);
     assert.match(
       await run('pillar seal nginx --field auth'),
-      /warning: the history of nginx permanently loses/u,
+      /warning: the plain values in the history of nginx will be permanently removed/u,
     );
     assert.doesNotMatch(await run('history nginx'), /ann/u);
     await run('pillar unseal nginx --field auth --yes');
@@ -133,7 +133,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.equal(await run('pillar reveal users --field 0'), 'two');
     const env = { EDITOR: "sed -i '$a- !secret hunter2'", TMPDIR: cli().dir };
     const said = await run('pillar edit users', { code: 2, env });
-    assert.match(said, /^2: a secret does not belong in this file/u);
+    assert.match(said, /^2: secrets do not belong in this file/u);
     assert.doesNotMatch(
       await readFile(/your edits are saved in (\S+)/u.exec(said)?.[1] ?? '', 'utf8'),
       /hunter2/u,
@@ -207,7 +207,7 @@ export function testOutlines(cli: () => Cli): void {
     assert.match(await run('pillar replace wide --field pin', { stdin: '1234' }), /is saved: number/u);
     assert.match(
       await run('pillar replace wide --field pin', { stdin: 'abc' }),
-      /is a number, and becomes text/u,
+      /will change from a number to text/u,
     );
     assert.match(
       await run('pillar set wide --field pin --secret --yes', { stdin: '1234' }),

@@ -58,7 +58,7 @@ test('replace warns about a likely type change when an older pillar-api does not
   assert.match((await replace('a.yaml')).notes, /^warning: .*new value is a mapping, .*--as text\)\n/u);
   assert.match(
     (await replace('a.key')).notes,
-    /^warning: .* reads as JSON; if the old one was a mapping, give --as json\)\n/mu,
+    /^warning: .* looks like JSON; if the old value was a mapping, use --as json\)\n/mu,
   );
   assert.match(
     (await replace('b.key')).notes,

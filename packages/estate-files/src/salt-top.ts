@@ -74,5 +74,5 @@ function readTarget(
   if ((isPlain || matcher === 'list') && ids.every((id) => MINION_ID.test(id))) {
     return { match, names, kind: 'minions', ids };
   }
-  return 'is neither "*" nor a list of minion IDs; name a collection for it';
+  return 'is neither "*" nor a list of minion IDs; map it to a collection';
 }

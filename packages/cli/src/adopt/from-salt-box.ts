@@ -64,7 +64,7 @@ async function readSource(url: string, options: AdoptChoices): Promise<SaltBox> 
     if (!(thrown instanceof ColonnadeError)) throw thrown;
     const advice =
       thrown.code === 'unavailable'
-        ? '. Check its address and --ca-file. If you cannot reach the members of its replica set by their own names, add ?directConnection=true'
+        ? '. Check the address and --ca-file. If the replica set members cannot be reached by their own names, add ?directConnection=true'
         : '';
     // Drop the cause, because it may contain the URL.
     throw new ColonnadeError(thrown.code, `--from: ${thrown.message}${advice}`);

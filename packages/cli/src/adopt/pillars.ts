@@ -72,7 +72,7 @@ export function planPillars(
     // With `replace_secrets`, the import would let a plain value replace secret fields.
     if (secretMs !== undefined && !isSecret)
       return misfit(
-        'it is plain, and the estate has a secret in its place; to replace the secret, delete it first',
+        'it is a plain value, but the estate has a secret with that name; to replace the secret, delete it first',
       );
     // `value` is always treated as data. Markers are interpreted only in `outline`.
     return { fields: { ...target.fields, name, value, is_secret: isSecret } };

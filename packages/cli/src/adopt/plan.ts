@@ -28,7 +28,7 @@ export type PlanInputs = {
 };
 
 export const IN_PARTS =
-  'adopt a copy of the database that has only some of the pillars, then a copy with the others';
+  'adopt a copy of the database that contains some of the pillars, then a copy with the rest';
 
 /** Converts a Salt.Box database into import records, and reports what is left out. */
 export function planSaltBox(source: SaltBox, circumstances: PlanInputs = {}): Plan {

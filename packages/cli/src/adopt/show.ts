@@ -41,7 +41,9 @@ export async function showAdoption(
     );
   const { minions } = report.counts;
   if (minions.unchanged + minions.updated > 0) {
-    out.note('a later run deletes nothing: a master or task that is left out now stays active in Colonnade');
+    out.note(
+      'running this again deletes nothing: a master or task that is skipped now stays active in Colonnade',
+    );
     if (minions.created > 0)
       out.note(
         'warning: the new minions include any that you have deleted or renamed in Colonnade, with their secrets',
@@ -59,7 +61,8 @@ function* describeFindings(findings: readonly Finding[]): Generator<string> {
     for (const [why, all] of Map.groupBy(ours, (one) => one.why)) {
       for (const { kind, id, name } of all.slice(0, most))
         yield `${label}: ${kind} ${name}${id === name ? '' : ` (${id})`}: ${why}`;
-      if (all.length > most) yield `${label}: ${all.length - most} more for that reason; --json lists all`;
+      if (all.length > most)
+        yield `${label}: ${all.length - most} more for the same reason; --json lists them all`;
     }
   }
 }

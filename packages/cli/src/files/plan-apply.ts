@@ -156,13 +156,13 @@ async function warnOfEdits({ out }: Session, folder: string): Promise<void> {
   );
   if (edited.length > 0)
     out.note(
-      `warning: ${quantity(edited.length, 'file has', 'files have')} changes that are not committed, and are not applied: ${edited[0]}`,
+      `warning: ${quantity(edited.length, 'file has', 'files have')} uncommitted changes, which will not be applied: ${edited[0]}`,
     );
 }
 
 /** CI jobs for two merges can run out of order. That is harmless, because the later commit includes the earlier one. */
 async function tellOutdated({ out, json }: Session, applied: string): Promise<number> {
   if (json) await out.json(fromPlain({ outdated: true, applied }));
-  else await out.line(`Nothing to do: the later commit ${applied.slice(0, 12)} is applied already.`);
+  else await out.line(`Nothing to do: the later commit ${applied.slice(0, 12)} has already been applied.`);
   return EXIT.ok;
 }

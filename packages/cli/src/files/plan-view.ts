@@ -83,7 +83,7 @@ function summaryOf(
 }
 
 function protectionText({ id, approvals, via }: NonNullable<Plan['protections']>[number]): string {
-  const unless = via === undefined ? '' : `, unless the CI of ${via} applies`;
+  const unless = via === undefined ? '' : `, unless it is applied by the CI for ${via}`;
   return `* ${escapeLine(`Protection ${id} needs ${quantity(approvals, 'approval')}${unless}.`)}`;
 }
 

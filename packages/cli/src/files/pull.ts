@@ -157,7 +157,7 @@ async function guardEdits(
   const edited = await findChanged(folder, applied?.commit ?? 'HEAD');
   if (applied === null) {
     const unsaved = edited === undefined ? replaced : [...new Set(replaced).intersection(new Set(edited))];
-    if (unsaved.length > 0) await confirm(`replace ${nameFiles(unsaved)}, of which git has no copy`, yes);
+    if (unsaved.length > 0) await confirm(`overwrite ${nameFiles(unsaved)}, which git has no copy of`, yes);
     return;
   }
   if (edited === undefined)

@@ -66,14 +66,14 @@ export const auditImport = defineCommand({
     ['audit import cp-1.log cp-2.log --log audit.log --webhook-config webhook.yaml', 'fill the gaps'],
     [
       'audit import cp-1.log --log audit.log --until 5m --dry-run',
-      'prove that nothing older than five minutes is missing',
+      'confirm that nothing older than five minutes is missing',
     ],
   ],
   async run({ out, env, json, signal }, { args, options }) {
     const config = options['dry-run'] ? undefined : options['webhook-config'];
     if (config === undefined && !options['dry-run'])
       throw usageError(
-        'give --webhook-config with the kubeconfig that the API server uses to reach audit-sink, or use --dry-run',
+        'specify --webhook-config with the kubeconfig that the API server uses to reach audit-sink, or use --dry-run',
       );
     const waitMs = Number(secondsIfGiven('wait', options.wait) ?? 60n) * 1000;
     const isInTime = createMatcher(readQuery(options, Date.now()));
@@ -135,7 +135,7 @@ async function collectKeys(job: Import, isWanted: (event: ParsedEvent) => boolea
     if (isWanted(event)) job.missing.add(keyOf(event));
     if (job.missing.size > LIMITS.auditImportEvents)
       throw usageError(
-        `more than ${LIMITS.auditImportEvents} events: give fewer files, or --since and --until`,
+        `more than ${LIMITS.auditImportEvents} events: specify fewer files, or use --since and --until`,
       );
     job.say(`${job.missing.size} events read`);
   }
@@ -225,7 +225,7 @@ async function waitForLog(job: Import, startMs: number, waitMs: number): Promise
   }
   if (job.missing.size > 0)
     job.note(
-      `${job.missing.size} events have not reached ${job.log}: see colonnade status, colonnade audit dead, and --policy`,
+      `${job.missing.size} events have not reached ${job.log}: check "colonnade status", "colonnade audit dead" and --policy`,
     );
 }
 

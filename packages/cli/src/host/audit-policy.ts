@@ -142,7 +142,7 @@ function requestOf(event: ParsedEvent): AuditAttributes {
 function describedRequest(options: Options<typeof REQUEST_OPTIONS>): AuditAttributes {
   const { verb, path, namespace = '', name = '', user = '', group: groups } = options;
   if (verb === undefined || (path === undefined) === (options.resource === undefined))
-    throw usageError('give --verb with either --resource or --path, or give --event');
+    throw usageError('specify --verb with either --resource or --path, or use --event');
   const [qualified = '', subresource = ''] = (options.resource ?? '').toLowerCase().split('/');
   const [resource = '', ...apiGroup] = qualified.split('.');
   return {

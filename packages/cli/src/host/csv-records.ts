@@ -116,7 +116,7 @@ function whySkipped({ secret }: Cells): string {
 const APOSTROPHE_WARNING =
   'warning: a leading apostrophe was removed from the secret as a formula guard; if it is part of the secret, double it';
 const DATE_WARNING =
-  'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or put json in a "type" column';
+  'warning: the value may be a date that the spreadsheet saved as a number; write it as 2026-12-24, or put "json" in a "type" column';
 
 /** Spreadsheets store dates as days since 1900, so numbers from 30000 to 59999 could be dates from 1982 to 2064. */
 function mayBeDate({ name = '', value = '', type }: Cells): boolean {
@@ -156,7 +156,7 @@ function pillarOf(
 ): ValueObject | undefined {
   if (secret === 'outline') return undefined;
   const isSecret = /^(?:yes|y|true|1|x)$/iu.test(secret);
-  if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret)) throw invalid('secret: write yes or no');
+  if (!isSecret && !/^(?:no|n|false|0|)$/iu.test(secret)) throw invalid('secret: must be "yes" or "no"');
   if (value.trim() === SECRET_MASK) return undefined;
   return {
     kind: 'pillar',
@@ -194,9 +194,9 @@ const AMBIGUOUS_CELLS: readonly (readonly [RegExp, string])[] = [
  * cells need an explicit type.
  */
 function cellValue(cell: string, type: string, isSecret: boolean, warn: Warn): Value {
-  if (!['', 'text', 'json'].includes(type)) throw invalid('type: write text or json, or leave it empty');
+  if (!['', 'text', 'json'].includes(type)) throw invalid('type: must be "text", "json" or empty');
   if (type === 'text') return cell;
-  const doubt = (why: string) => invalid(`value: ${why}; to keep it as it is, put text in a "type" column`);
+  const doubt = (why: string) => invalid(`value: ${why}; to keep it as is, put "text" in a "type" column`);
   if (cell === '') throw doubt('is empty');
   if (type === '' && (isSecret || isPlainText(cell))) {
     if (!cell.includes('\n') && cell !== cell.trim()) throw doubt('begins or ends with a space');

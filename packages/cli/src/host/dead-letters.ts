@@ -52,7 +52,7 @@ export const DEAD_LETTERS = [
     ],
     async run(session, { options: { service, subscriber } }) {
       if (subscriber !== undefined) {
-        if (service !== undefined) throw usageError('give --service or --subscriber, not both');
+        if (service !== undefined) throw usageError('use either --service or --subscriber, not both');
         return await showEvents(
           session,
           'GET /services/:id/dead-letters',

@@ -44,7 +44,7 @@ export async function openSource(
 ): Promise<ImportSource | undefined> {
   const { 'salt-tree': tree, 'minion-yaml': minions, master, collection, secret } = options;
   if ([file, tree, minions].filter((one) => one !== undefined).length !== 1) {
-    throw usageError('give one of FILE, --salt-tree and --minion-yaml');
+    throw usageError('specify exactly one of FILE, --salt-tree or --minion-yaml');
   }
   if (file !== undefined) {
     if (master !== undefined || collection.length + secret.length > 0) {
@@ -58,7 +58,8 @@ export async function openSource(
     return await openRecords(session.out, file, format as ImportSource['format']);
   }
   if (options.format !== undefined) throw usageError('--format applies only to a file of records');
-  if (master === undefined) throw usageError('give --master: the master that these minions belong to');
+  if (master === undefined)
+    throw usageError('--master is required: name the master that these minions belong to');
   if (tree === undefined && collection.length > 0) throw usageError('--collection is for --salt-tree');
   const ask = { master, collections: collection, secrets: secret };
   const converted = await (tree === undefined

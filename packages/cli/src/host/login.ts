@@ -184,7 +184,7 @@ export const PROFILES = [
 async function addressOf({ chosen, env }: Session, before: Profile | undefined): Promise<URL> {
   const known = chosen.url ?? variable(env, 'COLONNADE_URL') ?? before?.url;
   if (known !== undefined) return checkUrl(known);
-  if (!canAsk()) throw usageError('there is no address: give --url');
+  if (!canAsk()) throw usageError('no address was specified: use --url');
   return checkUrl((await ask('Address of pillar-api: ')).trim());
 }
 
@@ -241,7 +241,9 @@ async function tokenFrom(file: string | undefined): Promise<string> {
   const trimmed = token?.trim() ?? '';
   if (trimmed === '') {
     const hint = file === undefined && !canAsk() ? '. To sign in without a terminal, use --device' : '';
-    throw usageError(`there is no token: type it, or give it on standard input or with --token-file${hint}`);
+    throw usageError(
+      `no token was provided: type it, or pass it on standard input or with --token-file${hint}`,
+    );
   }
   if (/[^\x21-\x7e]/u.test(trimmed))
     throw usageError('this is not a token: it contains spaces or other invalid characters');

@@ -96,7 +96,7 @@ export function readPrivate(file: string, what: string): string | undefined {
     if ((mode & 0o170000) === 0o100000) {
       if ((mode & 0o077) !== 0) {
         const shown = (mode & 0o777).toString(8).padStart(3, '0');
-        throw usageError(`${what} ${file} has mode 0${shown}, so others may read it: chmod 600 ${file}`);
+        throw usageError(`${what} ${file} has mode 0${shown}, so others can read it: chmod 600 ${file}`);
       }
       if (ours !== undefined && ours !== 0 && uid !== ours) {
         throw usageError(`${what} ${file} belongs to another user`);
@@ -116,7 +116,7 @@ export function readPrivate(file: string, what: string): string | undefined {
 export const ENVIRONMENT: Readonly<Record<string, string>> = {
   COLONNADE_URL: 'address of pillar-api',
   COLONNADE_URLS:
-    'comma-separated addresses of one pillar-api. If the address in use is among them and cannot be reached, the others are tried',
+    'comma-separated addresses of the same pillar-api. If the current address is listed and is unreachable, the others are tried',
   COLONNADE_TOKEN_FILE: 'file (0600) with the token; `COLONNADE_TOKEN` holds the token itself',
   COLONNADE_TOKEN: 'the token itself, if you cannot use a file; your other processes can see it',
   COLONNADE_CA_FILE: 'CA certificate (PEM) for pillar-api, if the system does not trust it',
@@ -166,7 +166,7 @@ export function apiSettings(env: NodeJS.ProcessEnv, chosen: Chosen): ApiSettings
   if (ownToken !== undefined) return { ...reach, token: ownToken };
   if (profile?.token === undefined) throw usageError(`there is no token for ${url}: ${HOW}`);
   if (new URL(profile.url).origin !== new URL(url).origin) {
-    const why = `the token in profile "${name}" is for ${profile.url} and is not sent to ${url}`;
+    const why = `the token in profile "${name}" is for ${profile.url} and will not be sent to ${url}`;
     throw usageError(`${why}: set COLONNADE_TOKEN_FILE, or log in there under another profile`);
   }
   return { ...reach, token: profile.token };

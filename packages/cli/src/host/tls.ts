@@ -124,7 +124,7 @@ function nodesOf(nodes: TlsReport['nodes']): string {
 
 async function showOne(out: Output, one: TlsReport): Promise<void> {
   const { source } = one;
-  const seen = one.observed_generation === one.generation ? '' : ', of an earlier spec';
+  const seen = one.observed_generation === one.generation ? '' : ' (for an earlier spec)';
   await out.fields([
     ['name', one.name],
     ['source', `${source.namespace}/${source.name}`],

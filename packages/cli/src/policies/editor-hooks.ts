@@ -62,7 +62,7 @@ function runHooks({ out, env, chosen }: Session, when: string, edit: Edit, ifFai
       continue;
     const file = path.join(folder, name);
     if (((statSync(file, { throwIfNoEntry: false })?.mode ?? 0) & 0o111) === 0) {
-      out.note(`warning: the hook ${name} is not executable, and does not run`);
+      out.note(`warning: the hook ${name} is not executable, so it was skipped`);
       continue;
     }
     const args = [edit.repository, path.basename(path.dirname(edit.folder))];

@@ -80,7 +80,8 @@ export const TECHNIQUE_EDITOR = [
         .map((entry) => entry.path);
       if (folder === undefined)
         throw new ColonnadeError('not_found', `${repository} has no technique ${technique}`);
-      if (twin !== undefined) throw usageError(`${folder} and ${twin} both match: give CATEGORY/ID/VERSION`);
+      if (twin !== undefined)
+        throw usageError(`${folder} and ${twin} both match: specify CATEGORY/ID/VERSION`);
       await confirm(`delete ${folder}`, options.yes);
       editWithHooks(session, { action: 'delete', repository, folder }, () =>
         rmSync(path.join(repository, folder), { recursive: true }),

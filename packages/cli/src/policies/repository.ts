@@ -50,7 +50,9 @@ export function readWorkTree(repository: string): RepositoryFiles {
  */
 export function readFolder(folder: string): RepositoryFiles {
   if (!statSync(folder, { throwIfNoEntry: false })?.isDirectory())
-    throw usageError(`${folder} is not a folder: give the folder with technique.yaml and init.sls`);
+    throw usageError(
+      `${folder} is not a folder: specify the folder that contains technique.yaml and init.sls`,
+    );
   return readFiles(folder, listFolder(folder));
 }
 

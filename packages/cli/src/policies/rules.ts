@@ -125,6 +125,8 @@ async function warnOfUnknown(session: Session, directives: readonly string[]): P
     const body = { name: `directive/${id}`, limit: 1n };
     const { items, next_cursor } = await session.api().call('POST /pillars/search', { body });
     if (items.length === 0 && next_cursor === null)
-      session.out.note(`warning: found no directive ${id}; minions that lack it will report a failure`);
+      session.out.note(
+        `warning: the directive ${id} was not found; minions that do not have it will report a failure`,
+      );
   }
 }

@@ -152,7 +152,7 @@ function keyLines(key: Key, last: boolean): string[] {
     ...(fields === undefined ? paths.map((one) => pathLine(one, origins)) : []),
   ];
   return [
-    `${branch} ${name}${fields === undefined ? ` = ${shown}` : ''}${hidden ? '  (hidden: only references get it)' : ''}`,
+    `${branch} ${name}${fields === undefined ? ` = ${shown}` : ''}${hidden ? '  (hidden: available only through references)' : ''}`,
     ...lines.map((line, i) => `${trunk} ${i === lines.length - 1 ? '└─' : '├─'} ${line}`),
   ];
 }

@@ -50,11 +50,11 @@ function queryOf(options: {
 }): Query<'GET /exposure'> {
   const { user, minion, collection } = options;
   if ((user === undefined) === (minion === undefined))
-    throw usageError('give either --user USER or --minion MASTER/ID');
+    throw usageError('specify either --user USER or --minion MASTER/ID');
   if (minion === undefined && collection.length > 0) throw usageError('--collection requires --minion');
   if (minion === undefined) return { user };
   const [, master, id] = /^([^/]+)\/(.+)$/u.exec(minion) ?? [];
-  if (id === undefined) throw usageError('give the minion as --minion MASTER/ID');
+  if (id === undefined) throw usageError('specify the minion as --minion MASTER/ID');
   return { master, minion_id: id, collections: collection.join(',') || undefined };
 }
 

@@ -69,7 +69,7 @@ export const importCommand = defineCommand({
   async run(session, { args, options }) {
     const { 'dry-run': dryRun, yes } = options;
     if (!dryRun && !yes && args.file === '-')
-      throw usageError('standard input can be read only once: give --yes, or --dry-run');
+      throw usageError('standard input can be read only once: add --yes or --dry-run');
     if (options.effects && !dryRun && args.file === '-')
       throw usageError('standard input can be read only once: --effects needs --dry-run');
     let isWriting = false;

@@ -71,7 +71,7 @@ export const KEYS = [
     },
   }),
   apiCommand('key min-version', {
-    summary: 'bar older versions of a key, or allow them again',
+    summary: 'block older versions of a key, or allow them again',
     details:
       'Fails while any stored secret uses an older version, so run "key rewrap" first. Secrets in older backups and exports cannot be decrypted until you lower the minimum again. For the "identity" key, older tokens are refused within a minute, and their hosts must enroll again.',
     args: { ...args, version: { help: 'the oldest version to allow' } },
@@ -79,7 +79,7 @@ export const KEYS = [
       ['key min-version pillars 3 --yes', 'versions 1 and 2 no longer decrypt'],
       ['key min-version identity 3 --yes', 'refuse tokens that versions 1 and 2 signed'],
     ],
-    asks: (of) => `bar the versions of ${of.name} below ${of.version}, and allow all later versions`,
+    asks: (of) => `block the versions of ${of.name} below ${of.version}, and allow all later versions`,
     calls: 'POST /keys/:name/min-version',
     body: versionBody,
     shows: (session, _, given) =>
@@ -98,7 +98,7 @@ export const KEYS = [
   }),
   apiCommand('key undestroy', {
     summary: 'restore a destroyed key version that has not been erased yet',
-    details: 'The version stays barred until you lower the minimum with "key min-version".',
+    details: 'The version stays blocked until you lower the minimum with "key min-version".',
     args: { ...args, version },
     examples: [['key undestroy pillars 1', 'before it is erased']],
     calls: 'POST /keys/:name/undestroy',

@@ -69,7 +69,7 @@ function describeLoss({ pid, name, pillarenv }: Pillar, keys: readonly Key[], is
   if (first === undefined || !keys.every(loses)) return [];
   const who = `${isAll ? 'its' : 'its first'} ${quantity(keys.length, 'minion', 'minions')}`;
   return [
-    `${name} has no effect on ${who}, because ${targetText(first.winner)} wins. Collections with a rule apply in the order of their ids. To make this one win, add the minions to it by name`,
+    `${name} has no effect on ${who}, because ${targetText(first.winner)} wins. Rule-based collections apply in ID order. To make this collection win, add the minions to it by name`,
   ];
 }
 

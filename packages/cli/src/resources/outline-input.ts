@@ -53,7 +53,7 @@ export async function readContent(out: Output, options: ContentOptions, mayBeEmp
   const name = MARKER_NAMES.find((one) => options[one] !== undefined);
   if (name === undefined) return await readValue(out, options, { isSecret: options.secret, mayBeEmpty });
   const other = contentOptionsIn(options).find((one) => one !== name);
-  if (other !== undefined) throw usageError(`give --${name} or --${other}, not both`);
+  if (other !== undefined) throw usageError(`use either --${name} or --${other}, not both`);
   const text = options[name] ?? '';
   return markerOf(`!${name}`, name === 'generate' ? readRecipe(text) : text);
 }
@@ -128,7 +128,7 @@ async function askForSecret(found: FoundMarker): Promise<string> {
   const path = showPath(found.path);
   if (!canAsk()) {
     const how = isInList(found)
-      ? 'to keep a field in a list, use the !sealed ID that "pillar get" shows, or write !secret TEXT'
+      ? 'to keep a secret field that is in a list, copy its !sealed ID from "pillar get", or write !secret TEXT'
       : 'no secret field is stored there, so write !secret TEXT';
     throw usageError(
       `the !secret at ${path} is empty, and there is no terminal to prompt on; ${how} in a file`,

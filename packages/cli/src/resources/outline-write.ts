@@ -96,7 +96,7 @@ export async function writeOutline(
 }
 
 export function historyLoss(name: string) {
-  return { text: `the history of ${name} permanently loses its plain values`, isLoss: true };
+  return { text: `the plain values in the history of ${name} will be permanently removed`, isLoss: true };
 }
 
 /** Describes each secret field that was written, without revealing it, and lists newly generated values. */

@@ -132,7 +132,7 @@ function nextSteps({ problems }: Answer<'GET /health'>): string[] {
   if (problems.length === 0) return [];
   const events = new Set(problems.flatMap(({ run }) => run?.event ?? []));
   return [
-    ...[...events].map((event) => `see the runs of the hook: colonnade hooks history --event ${event}`),
+    ...[...events].map((event) => `to see the hook's runs: colonnade hooks history --event ${event}`),
     'see docs/operate/monitoring.md for what each check means, and docs/operate/troubleshooting.md for remedies',
   ];
 }

@@ -152,7 +152,7 @@ async function removeSecrets(file: string, outline: Value): Promise<string | und
     tag === '!secret' ? markerOf(tag, null) : marker,
   );
   await writeFile(file, outlineToYaml(emptied));
-  return `${pathsText(written)}: a secret does not belong in this file, so its text was removed. An empty !secret prompts for a new field or keeps a stored one; to change a stored one, use "colonnade pillar replace --field"`;
+  return `${pathsText(written)}: secrets do not belong in this file, so the text was removed. Leave !secret empty to be prompted for a new field or to keep a stored one. To change a stored field, use "colonnade pillar replace --field"`;
 }
 
 async function runEditor(file: string, env: NodeJS.ProcessEnv): Promise<void> {

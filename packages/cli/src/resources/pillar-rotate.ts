@@ -64,6 +64,6 @@ function splitMinion(options: TargetOptions): { target: TargetOptions; minion: s
   const target = { ...options, minion: undefined, master: undefined };
   if (minion?.includes('/') && master === undefined) return { target, minion };
   if (minion === undefined || !hasTarget) return { target: options, minion: undefined };
-  if (master === undefined) throw usageError('give the minion as --minion MASTER/ID');
+  if (master === undefined) throw usageError('specify the minion as --minion MASTER/ID');
   return { target, minion: `${master}/${minion}` };
 }

@@ -139,7 +139,7 @@ export const PILLAR_VALUES = [
     async run(session, given) {
       const { options } = given;
       const { field, secret, yes } = options;
-      if (options.hidden && options.visible) throw usageError('give --hidden or --visible, not both');
+      if (options.hidden && options.visible) throw usageError('use either --hidden or --visible, not both');
       if (secret && field === undefined)
         throw usageError('--secret requires --field; to change a whole secret, use "pillar replace"');
       const hidden = options.hidden || options.visible ? options.hidden : undefined;
@@ -174,7 +174,7 @@ export const PILLAR_VALUES = [
       if (pillar.outline !== undefined && value !== undefined && plainOf(value) === undefined)
         throw new ColonnadeError(
           'conflict',
-          `the markers of ${pillar.name} would become ordinary keys: give --field, or YAML with tags`,
+          `the markers in ${pillar.name} would become ordinary keys: use --field, or YAML with tags`,
         );
       await write(content);
     },
@@ -224,6 +224,6 @@ function refuseUnsealing(before: Value, after: Value): void {
 function plainOverOutline({ name }: Pillar): ColonnadeError {
   return new ColonnadeError(
     'conflict',
-    `${name} has secret fields, and the new value has none: give --field, mark them with !secret in YAML, or use "colonnade pillar edit"`,
+    `${name} has secret fields, but the new value has none: use --field, mark them with !secret in YAML, or use "colonnade pillar edit"`,
   );
 }

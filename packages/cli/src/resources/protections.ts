@@ -47,7 +47,7 @@ export const PROTECTIONS = [
     mayBeMissing: true,
     body({ options }) {
       const { collection, base, approver, approvals, via, trust, token } = options;
-      if (base === (collection !== undefined)) throw usageError('give either --collection or --base');
+      if (base === (collection !== undefined)) throw usageError('specify either --collection or --base');
       if (approver.length === 0) throw usageError('name at least one --approver');
       return {
         collection: collection ?? null,

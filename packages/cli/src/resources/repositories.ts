@@ -167,7 +167,7 @@ function scopesOf({ all, base, env, collection, master }: Options<typeof SCOPE_O
     ...master.map((id) => ({ kind: 'master', id }) as const),
   ];
   if (all === parts.length > 0)
-    throw usageError('give either --all, or some of --base, --env, --collection and --master');
+    throw usageError('specify either --all, or any of --base, --env, --collection and --master');
   return all ? [{ kind: 'all' }] : parts;
 }
 

@@ -44,7 +44,7 @@ export const SCHEMAS = [
     mayBeMissing: true,
     find,
     async body({ options: { schema, required } }, out) {
-      if (schema === undefined && !required) throw usageError('give --schema FILE, --required, or both');
+      if (schema === undefined && !required) throw usageError('specify --schema FILE, --required, or both');
       return { required, schema: schema === undefined ? true : await readDocument(schema, out) };
     },
     fields: schemaFields,
@@ -83,7 +83,7 @@ export const SCHEMAS = [
 
 /** @throws ColonnadeError `misconfigured` */
 async function find(_: unknown, { args: { name }, options: { base, collection } }: Given): Promise<string> {
-  if (base === (collection !== undefined)) throw usageError('give either --base or --collection ID');
+  if (base === (collection !== undefined)) throw usageError('specify either --base or --collection ID');
   if (collection?.includes(':')) throw usageError('--collection: a collection ID cannot contain a colon');
   return schemaIdOf({ collectionId: collection, name });
 }

@@ -43,7 +43,7 @@ export function warnOfStringField(out: Output, value: Value, options: ValueOptio
   const type = read && typeOfValue(read.value);
   if (type === 'number' || type === 'boolean')
     out.note(
-      `warning: the field is stored as text, although it looks like ${nameType(type)}; to store that type, repeat the command with --as json`,
+      `warning: the field was stored as text, although it looks like ${nameType(type)}; to store it as that type, repeat the command with --as json`,
     );
 }
 
@@ -57,10 +57,10 @@ export function refuseJsonAsText(value: Value, old: ValueType | undefined, optio
   const refuse = (why: string, how: string) =>
     new ColonnadeError(
       'value_invalid',
-      `the secret is ${nameType(old)}, and the new value ${why}; nothing was stored: ${how}, or give --as text`,
+      `the secret is ${nameType(old)}, but the new value ${why}; nothing was stored: ${how}, or use --as text`,
     );
   try {
-    throw refuse(`is text that reads as ${nameType(typeOfValue(asJson(text).value))}`, 'give --as json');
+    throw refuse(`is text that looks like ${nameType(typeOfValue(asJson(text).value))}`, 'use --as json');
   } catch (thrown) {
     throw thrown instanceof ValueError
       ? refuse(`is not valid JSON: ${thrown.message}`, 'correct it')
@@ -80,21 +80,23 @@ export function typeWarning(
   const type = typeOfValue(value);
   if (options.as !== undefined || type === old) return undefined;
   if (old !== undefined) {
-    const change = `the secret is ${nameType(old)}, and becomes ${nameType(type)}`;
+    const change = `the secret will change from ${nameType(old)} to ${nameType(type)}`;
     if (old === 'text') return `${change} (--as text keeps the type)`;
     const json = tryJson(unparsedText(value, options) ?? '');
     return json !== undefined && typeOfValue(json.value) === old
       ? `${change} (--as json keeps the type)`
       : change;
   }
-  const doubt = (why: string) => `the secret may change its type (the new value is ${why})`;
+  const doubt = (why: string) => `the secret's type may change (the new value is ${why})`;
   if (typeof value !== 'string')
     return doubt(
-      `${nameType(type)}, because ${options['value-file']} is parsed by its extension; to store the file as text, give --as text`,
+      `${nameType(type)}, because ${options['value-file']} is parsed according to its extension; to store the file as text, use --as text`,
     );
   const read = BEGINS_AS_JSON.test(value) ? tryJson(value) : undefined;
   return (
     read &&
-    doubt(`text that reads as JSON; if the old one was ${nameType(typeOfValue(read.value))}, give --as json`)
+    doubt(
+      `text that looks like JSON; if the old value was ${nameType(typeOfValue(read.value))}, use --as json`,
+    )
   );
 }

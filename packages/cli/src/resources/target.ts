@@ -64,7 +64,7 @@ export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target
   const given = [base || env !== undefined, collection !== undefined, minion !== undefined].filter(
     Boolean,
   ).length;
-  if (given > 1) throw usageError(`give one target: ${choicesOf(names)}`);
+  if (given > 1) throw usageError(`specify only one target: ${choicesOf(names)}`);
   if (master !== undefined && minion === undefined)
     throw usageError(`${names.master} requires ${names.minion}`);
   if (env !== undefined) return { tgt_type: 'root', env };
@@ -82,7 +82,7 @@ export function readTarget(options: TargetOptions, names = TARGET_NAMES): Target
 export function requireTarget(options: TargetOptions, names = TARGET_NAMES): Target {
   const target = readTarget(options, names);
   if (target !== undefined) return target;
-  throw usageError(`give the target: ${choicesOf(names)}`);
+  throw usageError(`specify a target: ${choicesOf(names)}`);
 }
 
 function choicesOf({ base, collection, minion, master }: typeof TARGET_NAMES): string {
@@ -188,7 +188,7 @@ async function findInCollection(api: Api, id: string, name: string): Promise<str
   if (found !== undefined || !pillars_more) return found?.pid;
   throw new ColonnadeError(
     'conflict',
-    'the collection has too many pillars to look up by name: give the pid',
+    'the collection has too many pillars to look up by name: specify the pid',
   );
 }
 

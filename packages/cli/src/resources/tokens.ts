@@ -24,7 +24,7 @@ export const TOKENS = [
     ],
     calls: 'POST /revocations',
     body({ options: { user, jti } }) {
-      if ((user === undefined) === (jti === undefined)) throw usageError('give --user or --jti');
+      if ((user === undefined) === (jti === undefined)) throw usageError('specify --user or --jti');
       return { sub: user, jti };
     },
   }),

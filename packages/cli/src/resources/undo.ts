@@ -40,7 +40,7 @@ export const UNDO = [
       const present = etag ?? pillar?.etag;
       if (wanted === undefined && present !== undefined)
         throw usageError(
-          'the pillar is not deleted: give --clock, or revert its last change with "pillar undo"',
+          'the pillar is not deleted: specify --clock, or revert its last change with "pillar undo"',
         );
       const tick = wanted ?? (await api.call('GET /pillars/:pid/diff', { params })).to.clock;
       const revived = await findRevived(session, params.pid, tick);
@@ -98,7 +98,7 @@ async function findRevived({ api }: Session, pid: string, clock: bigint): Promis
     query: { from: String(clock) },
   });
   if (diff.to.clock === version.clock) return undefined;
-  const doubt = 'which may be exposed or overdue';
+  const doubt = 'which may have been exposed or be overdue for rotation';
   if (version.outline === undefined) return diff.value_changed ? `the earlier secret, ${doubt}` : undefined;
   const revived = revivedBy(version.outline, (await read(diff.to.clock))?.outline ?? null);
   return revived.length === 0 ? undefined : `the earlier secret at ${pathsText(revived)}, ${doubt}`;

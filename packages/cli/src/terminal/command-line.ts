@@ -175,7 +175,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     const options = made.opts() as Record<string, unknown>;
     const args = Object.fromEntries(Object.keys(command.args).map((name, i) => [name, all[i]]));
     const read = (name: string) => options[asOption(name, { help: '' }).attributeName()];
-    if (read('json') && read('csv')) throw usageError('give --json or --csv, not both');
+    if (read('json') && read('csv')) throw usageError('use either --json or --csv, not both');
     const values = Object.entries(command.options).map(([name, spec]) => {
       return [name, read(name) ?? (spec.repeat ? [] : spec.value === undefined ? false : undefined)];
     });

@@ -104,12 +104,12 @@ export async function readValue(
 async function takeInput({ value, 'value-file': file }: ValueOptions, isSecret: boolean) {
   if (value !== undefined) {
     if (isSecret) throw usageError(SECRET_IN_COMMAND_LINE);
-    if (file !== undefined) throw usageError('give --value or --value-file, not both');
+    if (file !== undefined) throw usageError('use either --value or --value-file, not both');
     return { input: value, where: '--value' };
   }
   if (file !== undefined || process.stdin.isTTY !== true)
     return { input: await readInput(file ?? '-'), where: nameOf(file ?? '-') };
-  if (!canAsk()) throw usageError('there is no value: use --value-file or standard input');
+  if (!canAsk()) throw usageError('no value was provided: use --value-file or standard input');
   const input = await (isSecret ? askHiddenTwice('Secret') : ask('Value (JSON or text): '));
   return { input, where: 'the typed value' };
 }
@@ -172,7 +172,7 @@ export function warnOfRespellings(
   for (const one of found.slice(0, MOST_POINTED_OUT)) {
     const place = where === '--value' ? where : `${where}, line ${one.line}`;
     const what = 'kind' in one ? describeOmission(one) : describeRespelling(one, isSecret);
-    const other = where === '--value' ? ', or give --as text' : '';
+    const other = where === '--value' ? ', or use --as text' : '';
     out.note(`warning: ${place}: ${what}${other}`);
   }
   if (found.length > MOST_POINTED_OUT)
@@ -196,7 +196,7 @@ export function warnOfOutlineRespellings(
   const [lookalike] = markersIn(plainOf(value) ?? null);
   if (lookalike !== undefined)
     out.note(
-      `warning: ${where}: the key "${lookalike.tag}" is stored as an ordinary, readable key; only a tag in YAML makes a marker`,
+      `warning: ${where}: the key "${lookalike.tag}" is stored as an ordinary, readable key; to create a marker, use a YAML tag`,
     );
 }
 

@@ -8,12 +8,12 @@ import type { Output } from './output.ts';
  */
 export function checkTagsInText(out: Pick<Output, 'note'>, where: string, text: string): void {
   const tags = tagsIn(text);
-  const how = 'give --as yaml to read its tags, or --as text to keep it as text';
+  const how = 'use --as yaml to parse its tags, or --as text to keep it as text';
   if (tags.includes('!secret'))
     throw new ColonnadeError(
       'value_invalid',
       `${where} is read as text, so its !secret would stay readable; nothing was stored: ${how}`,
     );
   if (tags.length > 0)
-    out.note(`warning: ${where} is read as text, although it has ${tags.join(', ')}: ${how}`);
+    out.note(`warning: ${where} is read as text, although it contains ${tags.join(', ')}: ${how}`);
 }

@@ -20,7 +20,7 @@ const OPTIONS: Record<string, Option[]> = {
   'ssh-key': [EVERY],
   certificate: [
     { id: 'ca', label: 'Certificate authority' },
-    { id: 'names', label: 'Names, with commas between them', hint: "the minion's id" },
+    { id: 'names', label: 'Names, separated by commas', hint: "the minion's id" },
     { id: 'valid', label: 'Valid for', hint: '30d', form: DURATION },
     EVERY,
   ],

@@ -44,7 +44,7 @@ export function Result({ minion, creation: { pillarenv, name, body }, options }:
       {after && now.data && (
         <>
           {after.winner.change === undefined && after.merge === undefined && (
-            <p class="faint">A nearer layer overrides this one.</p>
+            <p class="faint">A more specific layer overrides this one.</p>
           )}
           {after.fields
             ?.filter(({ fault }) => fault !== undefined)

@@ -53,7 +53,7 @@ function doubtOf(value: Value, old: ValueType | null): string | undefined {
   const spelled = read && typeOfValue(read.value);
   const hint = spelled && ` For ${nameType(spelled)}, choose “JSON”.`;
   if (old !== null)
-    return `The secret is ${nameType(old)}, and would become ${nameType(type)}.${spelled === old ? hint : jsonFaultOf(value)}`;
+    return `The secret would change from ${nameType(old)} to ${nameType(type)}.${spelled === old ? hint : jsonFaultOf(value)}`;
   return spelled === 'mapping' || spelled === 'list' ? `This text looks like JSON.${hint}` : undefined;
 }
 

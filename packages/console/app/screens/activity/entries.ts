@@ -59,7 +59,7 @@ export async function readEntries(
   const page = mapPage(found, fromAudit);
   if (found.unverified === 0) return page;
   const at = page.items[0]?.at ?? new Date().toISOString();
-  const deed = `left out ${formatCount(found.unverified, 'line')} that failed the hash chain check. Run`;
+  const deed = `skipped ${formatCount(found.unverified, 'line')} that failed the hash chain check. Run`;
   const warning: Entry = {
     id: `unverified ${cursor}`,
     at,

@@ -24,7 +24,7 @@ export function describeChange(
   // A deleted layer may have been merged with those that remain.
   if (op === 'delete' && before) return `${layer} had ${showBriefly(before)}`;
   if (before && isRotation(before, change))
-    return `${isMerged || !isLatest ? `in ${layer}, ` : ''}was another generated value`;
+    return `${isMerged || !isLatest ? `in ${layer}, ` : ''}was a different generated value`;
   if (isMerged || !isLatest)
     return before ? `in ${layer}, ${contrast(change, 'was', before)}` : `new in ${layer}`;
   const got = before ?? layers[1];

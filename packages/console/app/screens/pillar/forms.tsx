@@ -126,7 +126,7 @@ export function Delete({ pillar: opened, onClose }: FormProps) {
       onConfirm={save}
       onCancel={onClose}
     >
-      <Consequence pid={pillar.pid} text="They will get the value from an earlier scope, if there is one." />
+      <Consequence pid={pillar.pid} text="They will get the value from a broader scope, if there is one." />
       <p>Its history is kept, so you can restore it.</p>
     </Confirm>
   );

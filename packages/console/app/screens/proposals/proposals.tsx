@@ -32,7 +32,7 @@ export function Proposals() {
         {waiting.data && (
           <p class="facts">
             <span>{formatNumber(waiting.data.length)} waiting</span>
-            {!seesEstate() && <span>Your roles show only your own proposals.</span>}
+            {!seesEstate() && <span>Your roles let you see only your own proposals.</span>}
           </p>
         )}
       </div>
