@@ -184,7 +184,7 @@ async function printRootKeyProof(): Promise<void> {
   if (url === undefined)
     throw new ColonnadeError(
       'bad_request',
-      'specify the url from SIGN_IN_FILE, as in: root-key-proof https://pillars.example',
+      'specify the URL from SIGN_IN_FILE, for example: root-key-proof https://pillars.example',
     );
   process.stdout.write(`${await proveKey(await readRootKey(), ROOT_KEY_RULE, url)}\n`);
 }
@@ -197,7 +197,7 @@ function printMergerAcl(): void {
 async function printMongoRoles(): Promise<void> {
   const database = positionals[1];
   if (database === undefined)
-    throw new ColonnadeError('bad_request', 'specify the database, as in: mongo-roles colonnade');
+    throw new ColonnadeError('bad_request', 'specify the database, for example: mongo-roles colonnade');
   const { apiRole, mergerRole } = await import('../packages/estate-store/src/index.ts');
   process.stdout.write(`${JSON.stringify([apiRole(database), mergerRole(database)], undefined, 2)}\n`);
 }

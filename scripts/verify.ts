@@ -69,5 +69,7 @@ for (const { name, run } of checks) {
   for (const fault of faults) console.log(fault.replace(/^/gm, '  '));
   failed += faults.length === 0 ? 0 : 1;
 }
-console.log(failed === 0 ? 'verify: all is well' : `verify: ${failed} of ${checks.length} checks failed`);
+console.log(
+  failed === 0 ? 'verify: all checks passed' : `verify: ${failed} of ${checks.length} checks failed`,
+);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -6,5 +6,5 @@ import { buildOpenApi } from '../../services/pillar-api/src/openapi/build.ts';
 export function checkOpenApi(root: string): string[] {
   const file = path.join(root, 'services/pillar-api/openapi.generated.json');
   const now = `${JSON.stringify(buildOpenApi(), undefined, 2)}\n`;
-  return readFileSync(file, 'utf8') === now ? [] : [`${file} is stale: node scripts/write-openapi.ts`];
+  return readFileSync(file, 'utf8') === now ? [] : [`${file} is stale: run node scripts/write-openapi.ts`];
 }

@@ -10,7 +10,7 @@ export async function checkReference(
   for (const [file, render] of Object.entries(files)) {
     const at = path.join(root, file);
     const isFresh = existsSync(at) && readFileSync(at, 'utf8') === (await render());
-    if (!isFresh) faults.push(`${file} is stale: npm run generate`);
+    if (!isFresh) faults.push(`${file} is stale: run npm run generate`);
   }
   return faults;
 }

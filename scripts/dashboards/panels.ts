@@ -17,7 +17,7 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     highest('Tokens expire in', 'colonnade_api_token_expiry_seconds - time()', 'token', 's'),
     highest('Stream, inbox and disk usage', 'colonnade_health_used_ratio', 'about', 'percentunit'),
     highest(
-      'Internal certificates, tokens and backup expire in',
+      'Time until internal certificates, tokens and the backup expire',
       'colonnade_health_expiry_seconds - time()',
       'about',
       's',

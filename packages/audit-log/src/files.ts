@@ -93,7 +93,7 @@ export async function listReadable(logPath: string): Promise<(LogPart & { log: s
     part.log === undefined ? [] : [{ ...part, log: part.log }],
   );
   if (parts.length > 0) return parts;
-  throw new ColonnadeError('not_found', `there is no audit log ${logPath}, nor a rotated file of it`);
+  throw new ColonnadeError('not_found', `found no audit log at ${logPath}, and no rotated files`);
 }
 
 /** Whether a read failed because the file no longer exists or is a damaged .gz. */

@@ -143,7 +143,10 @@ async function findBegin(
   const named = files.findLast((file) => file.id === id || file.head === id);
   if (named !== undefined) return { journal: named.journal, offset: Number(offset) };
   if (after !== undefined && position === undefined)
-    throw new ColonnadeError('unprocessable', 'cursor: its file is not in the audit log; search again');
+    throw new ColonnadeError(
+      'unprocessable',
+      'cursor: it points to a file that is not in the audit log; start the search again',
+    );
   const journals = files.map(({ journal }) => journal);
   const journal = journals.at(-1);
   if (journal === undefined) return undefined;

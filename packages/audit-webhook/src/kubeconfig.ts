@@ -31,7 +31,7 @@ const zCluster = z.object({
   'insecure-skip-tls-verify': z.boolean().optional(),
   'proxy-url': z
     .string()
-    .regex(/^(?:https?:\/\/.+)?$/u, 'must be an http:// or https:// proxy')
+    .regex(/^(?:https?:\/\/.+)?$/u, 'must be an http:// or https:// proxy URL')
     .refine((url) => url === '' || URL.canParse(url), 'is not a URL')
     .optional(),
 });

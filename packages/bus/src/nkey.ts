@@ -42,7 +42,7 @@ function openUserSeed(seed: string): ReturnType<typeof openSeed> {
   }
   throw new ColonnadeError(
     'misconfigured',
-    'the nkey seed is not that of a NATS user, which begins with SU; "colonnade bus creds USER" creates one',
+    'the nkey seed is not a NATS user seed (those begin with SU); create one with "colonnade bus creds USER"',
   );
 }
 

@@ -40,7 +40,7 @@ export async function publishDurable(
   if (ack.duplicate && !isRepeated && message.allowDuplicate !== true) {
     throw new ColonnadeError(
       'duplicate',
-      `a message id of ${message.subject} was used twice; the message was dropped`,
+      `a message to ${message.subject} was dropped because its ID was used twice`,
     );
   }
   return { seq: ack.seq, duplicate: ack.duplicate };
@@ -53,7 +53,7 @@ async function publishWithin(
   budgetMs: number,
 ): Promise<Answered> {
   if (budgetMs < 1)
-    throw new ColonnadeError('bus_unavailable', `${message.subject}: the time budget is used up`);
+    throw new ColonnadeError('bus_unavailable', `${message.subject}: the request ran out of time`);
   try {
     const options = { msgID: message.msgId, headers: head };
     return await publishUntilAnswered(

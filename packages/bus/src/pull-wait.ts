@@ -13,7 +13,7 @@ export type PullResult<T> = { messages: T[]; end: PullEnd };
 function describePullError(what: string, code: number, description: string): string {
   const said = `${what} cannot be read: ${code} ${description}`.trim();
   if (code !== 503 && !/deleted/iu.test(description)) return said;
-  return `${said}; if JetStream runs, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
+  return `${said}; if JetStream is running, this consumer is missing: provision the streams again (node lib/provision.cjs streams)`;
 }
 
 /** A pull request in progress. */

@@ -62,7 +62,7 @@ function falseIfFull(thrown: unknown): false {
   if (thrown instanceof ColonnadeError && thrown.cause instanceof JetStreamApiError) return false;
   throw new ColonnadeError(
     'bus_unavailable',
-    'the webhook keeps its reader, because the gap record cannot be stored: load infra/nats/colonnade.conf of this version into nats-server, then try again',
+    "the webhook's reader was not removed, because the gap record cannot be stored: load this release's infra/nats/colonnade.conf into nats-server, then try again",
     { cause: thrown },
   );
 }

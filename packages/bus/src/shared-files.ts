@@ -52,6 +52,7 @@ function refuse(cause: { code?: unknown }): never {
     throw new ColonnadeError('bus_unavailable', `the stream ${SHARED_FILES_STREAM} does not answer`, {
       cause,
     });
-  const why = 'there is no space for shared files: provision the streams with (more) SHARED_FILES_MAX_MIB';
+  const why =
+    'there is no space for shared files: set or raise SHARED_FILES_MAX_MIB, then provision the streams again';
   throw new ColonnadeError('conflict', why, { cause });
 }

@@ -62,7 +62,7 @@ function faultOf(thrown: unknown, { maxAge }: TokenWording): string | undefined 
   if (thrown instanceof errors.JOSEAlgNotAllowed) return 'signed with an algorithm that is not allowed';
   if (thrown instanceof errors.JWKSNoMatchingKey) return 'signed with a key the issuer does not have';
   if (thrown instanceof errors.JWKSMultipleMatchingKeys) return 'its header does not identify a key';
-  if (thrown instanceof errors.JWSSignatureVerificationFailed) return 'its signature is wrong';
+  if (thrown instanceof errors.JWSSignatureVerificationFailed) return 'its signature is invalid';
   if (thrown instanceof errors.JWTInvalid || thrown instanceof errors.JWSInvalid) return 'not well formed';
   if (thrown instanceof errors.JOSENotSupported) return 'it uses a JWT feature that is not supported';
   return undefined;

@@ -65,7 +65,9 @@ export function createIssuerKeys(issuer: string, nowMs: () => number = () => per
 }
 
 export function unavailable(cause: unknown): ColonnadeError {
-  return new ColonnadeError('unavailable', "the keys of the token's issuer cannot be fetched", { cause });
+  return new ColonnadeError('unavailable', "cannot fetch the signing keys from the token's issuer", {
+    cause,
+  });
 }
 
 async function readJwksUri(issuer: string): Promise<string> {

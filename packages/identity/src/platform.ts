@@ -60,7 +60,9 @@ export function createPlatformVerifier(): (trust: PlatformTrust, token: string) 
         const part = 'claim' in cause ? `claim "${cause.claim}"` : 'signature';
         throw new ColonnadeError('unauthorized', `the platform's token is refused because of its ${part}`);
       }
-      throw new ColonnadeError('unavailable', "the keys of the platform's issuer cannot be read", { cause });
+      throw new ColonnadeError('unavailable', "cannot read the signing keys of the platform's issuer", {
+        cause,
+      });
     }
   };
 }

@@ -131,7 +131,7 @@ export function createSignInCheck(settings: SignInSettings | undefined): SignInC
       return { ...signedIn, tokenId: tokenIdOf(proof) };
     }
     const rule = settings?.ci.find((one) => one.name === name);
-    if (settings === undefined || rule === undefined) throw notSetUp('a CI rule of this name');
+    if (settings === undefined || rule === undefined) throw notSetUp('a CI rule with this name');
     return await checkJob({ ...rule, audience: settings.url }, keysOf(rule), proof, nowMs);
   };
 }
@@ -151,7 +151,7 @@ async function checkPerson(
     currentDate: new Date(nowMs),
   };
   const claims = await verifyIssuerToken(idToken, keys, options, OF_PERSON);
-  if ([claims.aud].flat().length > 1) throw refuseToken(OF_PERSON, 'it is also addressed to other audiences');
+  if ([claims.aud].flat().length > 1) throw refuseToken(OF_PERSON, 'it was also issued for other audiences');
   const identity = { kind: 'person', issuer, subject: subjectOf(claims, OF_PERSON) } as const;
   const sub = nameOf(claims, people.name_claim);
   const held = rolesOfClaims(people.roles, claims, people.groups_claim, OF_PERSON);
@@ -173,7 +173,10 @@ function nameOf(claims: JWTPayload, nameClaim: string): string {
   if (nameClaim === 'email' && String(claims.email_verified) !== 'true')
     throw refuseToken(OF_PERSON, 'the issuer has not verified the email address');
   if (name === BOOTSTRAP_SUB || name.startsWith(API_TOKEN_PREFIX) || name.startsWith(CI_PREFIX))
-    throw refuseToken(OF_PERSON, `its claim "${nameClaim}" has a name that is reserved for tokens and jobs`);
+    throw refuseToken(
+      OF_PERSON,
+      `its claim "${nameClaim}" contains a name that is reserved for tokens and jobs`,
+    );
   return name;
 }
 

@@ -107,7 +107,7 @@ export function createMasterVerifier(parts: {
     read: ({ sub, jti, exp }, kid) => {
       // Claims can hold any value, whatever the library's types say.
       if (typeof sub !== 'string' || typeof jti !== 'string' || exp === undefined)
-        throw new ColonnadeError('unauthorized', "the master's token lacks a claim");
+        throw new ColonnadeError('unauthorized', "the master's token is missing a claim");
       return { sub, tokenId: jti, kid, expiresAtMs: exp * 1000 };
     },
   });
@@ -116,7 +116,7 @@ export function createMasterVerifier(parts: {
     const { workload, sid } = await verifyWorkload(token);
     if (workload.kind === 'master' && sid !== undefined)
       return { sub: masterSubject(workload.master), tokenId: sid };
-    throw new ColonnadeError('unauthorized', "the master's token is the identity of another workload");
+    throw new ColonnadeError('unauthorized', "the master's token belongs to another workload");
   };
 }
 

@@ -198,7 +198,7 @@ async function readVersion(state: State, dir: string, entry: string, name: strin
   if (fits) return file;
   throw new ColonnadeError(
     'misconfigured',
-    `${state.place(path.join(dir, entry))} does not contain the version that its name indicates`,
+    `${state.place(path.join(dir, entry))} contains a version that does not match its file name`,
   );
 }
 

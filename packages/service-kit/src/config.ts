@@ -91,7 +91,7 @@ export function busSettings(user: string) {
     }),
     natsNkeySeed: secretSetting('NATS_NKEY_SEED', { help: `Key of the NATS user \`${user}\`` }),
     natsCaFile: optionalSetting('NATS_CA_FILE', filePath, {
-      help: 'CA of the NATS servers. Set it to use TLS',
+      help: 'CA certificate for the NATS servers. Setting it enables TLS',
     }),
     hostName: optionalSetting('HOST_NAME', plainText, {
       help: "The name under which `colonnade health` lists this host. `colonnade deploy` sets it. Defaults to the system's host name",

@@ -53,8 +53,8 @@ const cases: readonly [
     positiveNumber,
     [['0.5', 0.5]],
     [
-      ['0.000', /above 0/u],
-      ['-1', /above 0/u],
+      ['0.000', /greater than 0/u],
+      ['-1', /greater than 0/u],
     ],
   ],
   ['a choice', oneOf(['on', 'off']), [['on', 'on']], [['ON', /set on, or off$/u]]],

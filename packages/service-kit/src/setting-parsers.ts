@@ -44,7 +44,7 @@ export const portNumber = wholeNumber({ max: 65_535 });
 /** Parses a number greater than 0 and less than a million, with up to three decimal places. */
 export const positiveNumber: Parse<number> = (text) => {
   const value = /^\d{1,6}(\.\d{1,3})?$/u.test(text) ? Number(text) : 0;
-  if (value <= 0) throw new Error('is not a number above 0; set one such as 10 or 0.5');
+  if (value <= 0) throw new Error('must be a number greater than 0, such as 10 or 0.5');
   return value;
 };
 
@@ -85,14 +85,15 @@ export const networkAddress: Parse<string> = (text) => {
   const [address = '', bits = '0', ...rest] = text.split('/');
   const longest = { 0: -1, 4: 32, 6: 128 }[isIP(address)] ?? -1;
   if (rest.length === 0 && /^\d{1,3}$/u.test(bits) && Number(bits) <= longest) return text;
-  throw new Error('has an entry that is not an address or network; set one such as 10.0.0.7 or 10.0.0.0/24');
+  throw new Error(
+    'has an entry that is not an address or network; use a value such as 10.0.0.7 or 10.0.0.0/24',
+  );
 };
 
 /** The address of a server, `host:port`. */
 export const hostAndPort: Parse<{ host: string; port: number }> = (text) => {
   const [, host, port] = /^([\w.-]+):(\d{1,5})$/u.exec(text) ?? [];
-  if (host === undefined || port === undefined)
-    throw new Error('is not the address of a server; set host:port');
+  if (host === undefined || port === undefined) throw new Error('is not a server address; use host:port');
   return { host, port: portNumber(port) };
 };
 

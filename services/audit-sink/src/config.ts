@@ -99,7 +99,7 @@ const ingestSettings = {
   }),
   ingestToken: optionalSecretSetting('INGEST_TOKEN', { help: 'Accepted bearer token' }),
   ingestMaxBytes: setting('INGEST_MAX_BYTES', byteCount(), {
-    help: 'Maximum size of an EventList in bytes. A larger one loses request and response objects',
+    help: 'Maximum size of an EventList in bytes. Request and response objects are removed from larger lists',
     default: '33554432',
   }),
 };
@@ -161,7 +161,8 @@ export type AuditSinkConfig = ConfigOf<typeof auditSinkSettings>;
 export function readAuditSinkConfig(env: Readonly<Record<string, string | undefined>>): AuditSinkConfig {
   const config = readConfig(auditSinkSettings, env);
   const faults = [...webhookFaults(config), ...ingestFaults(config)];
-  if (config.logCopy && config.logPath === '-') faults.push('AUDIT_LOG_COPY needs a file as AUDIT_LOG_PATH');
+  if (config.logCopy && config.logPath === '-')
+    faults.push('AUDIT_LOG_COPY requires AUDIT_LOG_PATH to be a file');
   if (faults.length === 0) return config;
   throw new ColonnadeError(
     'misconfigured',

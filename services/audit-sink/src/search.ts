@@ -41,7 +41,7 @@ export function searchRoute(
 ): Route {
   return route(logCopy ? auditSearchCopy : auditSearch, async (request, call) => {
     if (logPath === '-' || logFormat !== 'json') {
-      const how = 'audit-sink needs a file as AUDIT_LOG_PATH, and AUDIT_LOG_FORMAT=json';
+      const how = 'audit-sink must write to a file (AUDIT_LOG_PATH) with AUDIT_LOG_FORMAT=json';
       throw new ColonnadeError('conflict', `the audit log cannot be searched: ${how}`);
     }
     return searchLog(logPath, request, Math.min(LIMITS.auditSearchMs, remainingMs(call) / 2), known);

@@ -22,7 +22,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     'backend',
     'outcome',
   ]);
-  const errors = metrics.counter('audit_sink_errors_total', 'Batches that failed and are retried.', [
+  const errors = metrics.counter('audit_sink_errors_total', 'Batches that failed and will be retried.', [
     'backend',
     'code',
   ]);
@@ -100,7 +100,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       failing.set({ backend: gap.backend }, 1);
       logger.error(
         { ...gap },
-        'records that this file lacks are gone from the stream; set AUDIT_LOG_ACCEPT_GAP_TO to continue',
+        'records missing from this file are no longer in the stream; set AUDIT_LOG_ACCEPT_GAP_TO to continue',
       );
     },
     deadLetter(backend: string, seq: number, reason: string, detail: string) {
@@ -117,7 +117,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
       logger.info({ file }, 'another replica is writing the file');
     },
     lockLost: (file: string) =>
-      logger.error({ file }, 'the lock file was removed; audit-sink writes nothing without it'),
+      logger.error({ file }, 'the lock file was removed; audit-sink cannot write without it'),
     rotated(file: string) {
       rotations.inc();
       logger.info({ file }, 'file rotated');

@@ -33,8 +33,7 @@ export async function answerEach<I, R>(
       await nextTurn();
       sliceMs = performance.now();
     }
-    if (remainingMs(call) === 0)
-      throw new ColonnadeError('expired', 'the time budget of the request is used up');
+    if (remainingMs(call) === 0) throw new ColonnadeError('expired', 'the request ran out of time');
     try {
       const answered = answer(item);
       // Merges use this path too, so avoid awaiting their synchronous results.

@@ -13,8 +13,7 @@ export function bundleKey(
   { tgt_type, tgt_id, pillarenv, kid, secrets, id }: BundleLabel,
 ): Buffer {
   const kek = keys.find(kid);
-  if (kek === undefined)
-    throw new ColonnadeError('kid_unknown', 'the key version of the bundle is not in use');
+  if (kek === undefined) throw new ColonnadeError('kid_unknown', "the bundle's key version is not in use");
   const label = JSON.stringify(['colonnade/bundle/v1', tgt_type, tgt_id, pillarenv, kid, secrets, id]);
   return createHmac('sha256', kek.key).update(label).digest();
 }

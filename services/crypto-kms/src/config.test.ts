@@ -12,7 +12,7 @@ test('treats an empty variable as unset, and never prints the KEK', () => {
   assert.ok(!hidden.includes('hush'));
   assert.throws(
     () => readKmsConfig({ ...env, PILLARS_KID: 'k'.repeat(129) }),
-    /PILLARS_KID: is too long; set at most 128/u,
+    /PILLARS_KID: is too long; use at most 128/u,
   );
 });
 

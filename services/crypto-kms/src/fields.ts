@@ -14,7 +14,7 @@ import type { Generate, GeneratedValue } from './generate/recipes.ts';
 export function pickFields(plaintext: Value, ids: readonly string[]): ValueObject {
   const isFields = isMapping(plaintext) && Object.keys(plaintext).every((key) => FIELD_ID.test(key));
   if (!isFields || !ids.every((id) => Object.hasOwn(plaintext, id)))
-    throw new ColonnadeError('value_invalid', 'the encrypted value does not have these secret fields');
+    throw new ColonnadeError('value_invalid', 'the encrypted value does not contain these secret fields');
   return objectOf(ids.map((id) => [id, plaintext[id] as Value]));
 }
 

@@ -147,7 +147,7 @@ describe('refuses a grant', () => {
     ['for an act nobody knows', () => sign(alice, { act: 'everything' }), /wrong or missing claim/u],
     ['for another resource', () => sign(alice, { res: `${RES}2` }), /another resource/u],
     ['for a part of the resource', () => sign(alice, { res: RES.slice(0, -1) }), /another resource/u],
-    ["under another user's name", () => sign(alice, { sub: 'root' }), /a different user/u],
+    ["under another user's name", () => sign(alice, { sub: 'root' }), /a user who does not own/u],
     ['signed with the key of another reader', () => sign(alice, {}, {}, admin.key), /not a grant/u],
     ['by a reader nobody knows', () => sign({ ...alice, id: 'ffffffff' }), /not signed by a known/u],
     [
@@ -222,7 +222,7 @@ test('a scoped token reveals only within its scopes, and a refusal does not use 
   assert.equal(await at({ tgt_type: 'root', name: 'db-password' }), 'good for sam');
   // The collection tree is only known to the estate.
   assert.equal(await at({ tgt_type: 'collection', name: 'any' }), 'good for sam');
-  const refused = /^forbidden: .*for other targets or names/u;
+  const refused = /^forbidden: .*not allowed to reveal this target or name/u;
   for (const place of [
     { tgt_type: 'root', name: 'other' },
     { tgt_type: 'minion', name: 'db-password' },

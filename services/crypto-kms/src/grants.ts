@@ -94,13 +94,13 @@ export function createGrants(readers: Holders, used: UsedGrants, nowS: () => num
 type GrantClaims = z.output<typeof zGrantClaims>;
 
 function checkPurpose(reader: Holder, claims: GrantClaims, act: GrantAct, resource: string): void {
-  if (claims.sub !== reader.sub) throw refuse("names a different user from the API token's");
+  if (claims.sub !== reader.sub) throw refuse('names a user who does not own the API token');
   if (claims.act !== act) throw refuse('is for another action');
   if (!constantTimeEqual(claims.res, resource)) throw refuse('is for another resource');
   if (act === 'reader.delete' && isOwnSignOut(reader, resource)) return;
   const rights = RIGHTS_FOR[act];
   if (rights.some((right) => reader.rights.includes(right))) return;
-  throw new ColonnadeError('forbidden', `the API token does not have the right "${rights[0]}"`);
+  throw new ColonnadeError('forbidden', `the API token does not have the "${rights[0]}" permission`);
 }
 
 /** Signing out doesn't require any right. */
@@ -115,9 +115,9 @@ function isOwnSignOut({ isSignIn, token_id }: Holder, resource: string): boolean
 function checkReveals(reader: Holder, reveals: readonly RevealPlace[]): void {
   if (reveals.length === 0) return;
   if (!reader.rights.includes('reveal'))
-    throw new ColonnadeError('forbidden', 'the API token does not have the right "reveal"');
+    throw new ColonnadeError('forbidden', 'the API token does not have the "reveal" permission');
   if (reveals.every((place) => mayReveal(reader.reveal_scopes, place))) return;
-  throw new ColonnadeError('forbidden', "the API token's right to reveal is for other targets or names");
+  throw new ColonnadeError('forbidden', 'the API token is not allowed to reveal this target or name');
 }
 
 async function verifySignature(readers: Holders, grant: string, nowS: number) {

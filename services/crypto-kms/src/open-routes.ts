@@ -82,10 +82,7 @@ export function createMergerOpenHandler(deps: MergerOpenDeps) {
  */
 export function checkRate(limit: RateLimiter, master: string, secrets: number): void {
   if (!limit.take(master, secrets).allowed) {
-    throw new ColonnadeError(
-      'rate_limited',
-      'the master asks for more items per second than its rate limit allows',
-    );
+    throw new ColonnadeError('rate_limited', 'the master has exceeded its rate limit for items per second');
   }
 }
 

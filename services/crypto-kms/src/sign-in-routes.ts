@@ -36,7 +36,7 @@ export function signInRoutes({ check, signIns, readers, guard, trail }: Parts): 
       return guard({ endpoint: kmsTradeToken, message, call, objectRef }, auditedChange, async (holder) => {
         // Otherwise a sign-in could extend itself forever.
         if ((await readers.find(holder.tokenId)) === undefined)
-          throw new ColonnadeError('forbidden', 'only an API token can be traded for a sign-in');
+          throw new ColonnadeError('forbidden', 'only an API token can be exchanged for a sign-in');
         const nowMs = Date.now();
         const parent = { kind: 'traded' as const, sub: holder.sub, parent_id: holder.tokenId, rights: [] };
         const expires_at_ms = nowMs + LIMITS.tradedSignInMs;

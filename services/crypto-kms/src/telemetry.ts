@@ -104,7 +104,7 @@ export function createTelemetry(logger: Logger, metrics: Metrics) {
     identityLoaded: (kid: string) => logger.info({ kid }, 'identity key loaded'),
     bootstrapRead({ tokenId, registered }: { tokenId: string; registered: boolean }) {
       if (registered) logger.info({ tokenId }, 'bootstrap API token registered');
-      else logger.warn({ tokenId }, 'bootstrap API token was deleted, and is not registered again');
+      else logger.warn({ tokenId }, 'bootstrap API token was deleted and will not be registered again');
     },
     recordsLost(count: number) {
       lost.inc(count);

@@ -50,7 +50,7 @@ export const hookRunnerSettings = {
     default: '5000',
   }),
   outputBytes: setting('HOOKS_OUTPUT_BYTES', byteCount({ max: 1024 * 1024 }), {
-    help: "Bytes of a hook's output that are logged per stream. Longer output keeps its start (a quarter of the limit) and its end",
+    help: "Maximum bytes of a hook's output to log per stream. If the output is longer, only its start (a quarter of the limit) and its end are logged",
     default: '65536',
   }),
   concurrency: setting('HOOKS_CONCURRENCY', wholeNumber({ min: 1, max: 64 }), {

@@ -166,7 +166,9 @@ function generationEvents(logger: Logger, metrics: Metrics) {
 function serviceEvents(logger: Logger, metrics: Metrics) {
   const leads = metrics.gauge('hook_runner_leads', '1 on the replica that runs hooks.', []);
   const taken = metrics.counter('hook_events_total', 'Events taken from the stream.', ['outcome']);
-  const failures = metrics.counter('hook_failures_total', 'Events that failed and are retried.', ['code']);
+  const failures = metrics.counter('hook_failures_total', 'Events that failed and will be retried.', [
+    'code',
+  ]);
   const refreshes = metrics.counter('refresh_minions_total', 'Minions to be refreshed.', ['outcome']);
   const requests = metrics.counter('hook_requests_total', 'Bus requests, by endpoint and result code.', [
     'endpoint',

@@ -131,7 +131,7 @@ describe('a person', () => {
     const [, , signature] = (await idTokenOf('eve', ['staff'])).split('.');
     assert.match(
       String(plain(await redeem(`${header}.${payload}.${signature}`)).detail),
-      /signature is wrong/u,
+      /signature is invalid/u,
     );
     assertProblem(await redeem(await idTokenOf('eve', ['guests'])), 403, 'forbidden');
   });

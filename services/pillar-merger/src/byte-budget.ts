@@ -23,7 +23,8 @@ export type ByteBudget = {
 
 type Waiter = { bytes: number; sinceMs: number; admit(): void; cancel(): void };
 
-const noRoom = () => new ColonnadeError('unavailable', 'the merger had no room for the pillar in time');
+const noRoom = () =>
+  new ColonnadeError('unavailable', 'the merger timed out waiting for memory to build the pillar');
 
 export function createByteBudget(maxBytes: number): ByteBudget {
   const waiting = new Set<Waiter>();

@@ -41,8 +41,8 @@ test("Salt.Box's channel needs tokens, and a Redis that is not the bridge's", ()
     });
   assert.throws(() => read('redis://box', { SALT_BOX_TOKENS_DIR: '' }), /SALT_BOX_TOKENS_DIR: is missing/u);
   assert.throws(() => read('rediss://LOCALHOST/1'), /is the bridge's Redis/u);
-  assert.throws(() => read('redis://u:p@box'), /holds a user or password/u);
-  assert.throws(() => read('redis://box', { SALT_BOX_REDIS_CA_FILE: '/ca' }), /uses no TLS/u);
+  assert.throws(() => read('redis://u:p@box'), /contains a user or password/u);
+  assert.throws(() => read('redis://box', { SALT_BOX_REDIS_CA_FILE: '/ca' }), /does not use TLS/u);
   assert.ok(read('redis://localhost:6380'));
   assert.ok(read('redis://localhost', { REDIS_SENTINELS: 'a:26379' }));
 });
@@ -53,6 +53,6 @@ test("requiring sealed requests needs a key, and excludes Salt.Box's plain chann
   assert.throws(() => readMergerConfig({ ...sealed, BRIDGE_KEY_FILES: '' }), /BRIDGE_KEY_FILES: is missing/u);
   assert.throws(
     () => readMergerConfig({ ...sealed, SALT_BOX_REDIS_URL: 'redis://box', SALT_BOX_TOKENS_DIR: '/tokens' }),
-    /excludes SALT_BOX_REDIS_URL/u,
+    /cannot be used with SALT_BOX_REDIS_URL/u,
   );
 });

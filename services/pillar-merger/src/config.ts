@@ -113,7 +113,7 @@ function findSealFault({ requireSealed, bridgeKeyFiles, saltBoxRedisUrl }: Merge
   if (bridgeKeyFiles === undefined)
     return 'BRIDGE_KEY_FILES: is missing; BRIDGE_REQUIRE_SEALED needs a key. Create one with "colonnade bridge-key FILE"';
   if (saltBoxRedisUrl !== undefined)
-    return "BRIDGE_REQUIRE_SEALED: excludes SALT_BOX_REDIS_URL, because Salt.Box's channel cannot be sealed; remove one of them";
+    return "BRIDGE_REQUIRE_SEALED: cannot be used with SALT_BOX_REDIS_URL, because Salt.Box's channel cannot be sealed; remove one of them";
   return undefined;
 }
 
@@ -121,14 +121,14 @@ function findSaltBoxFault(config: MergerConfig, bridgeUrl: string | undefined): 
   const { saltBoxRedisUrl: url, saltBoxTokensDir, saltBoxRedisCaFile } = config;
   if (url === undefined) return undefined;
   if (saltBoxTokensDir === undefined)
-    return "SALT_BOX_TOKENS_DIR: is missing; with SALT_BOX_REDIS_URL, set the folder of the masters' tokens";
+    return "SALT_BOX_TOKENS_DIR: is missing; SALT_BOX_REDIS_URL requires it. Set it to the folder that holds the masters' tokens";
   if (bridgeUrl && serverOf(bridgeUrl) === serverOf(url))
     return "SALT_BOX_REDIS_URL: is the bridge's Redis, where Salt.Box's user could read every master's token; give the bridge a Redis of its own";
   const { protocol, username, password } = new URL(url);
   if (username !== '' || password !== '')
-    return 'SALT_BOX_REDIS_URL: holds a user or password; set SALT_BOX_REDIS_USER and SALT_BOX_REDIS_PASSWORD_FILE instead';
+    return 'SALT_BOX_REDIS_URL: contains a user or password; set SALT_BOX_REDIS_USER and SALT_BOX_REDIS_PASSWORD_FILE instead';
   if (saltBoxRedisCaFile !== undefined && protocol !== 'rediss:')
-    return 'SALT_BOX_REDIS_URL: uses no TLS, but SALT_BOX_REDIS_CA_FILE is set; begin the URL with rediss://';
+    return 'SALT_BOX_REDIS_URL: does not use TLS, but SALT_BOX_REDIS_CA_FILE is set; begin the URL with rediss://';
   return undefined;
 }
 

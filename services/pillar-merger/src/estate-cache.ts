@@ -58,7 +58,7 @@ export function createEstateCache(options: EstateCacheOptions): EstateCache {
         if (last.missing || !isStillTrue(last, held.get)) last = attempt(held.get, compute);
         if (!last.missing) return { clock: held.clock(), result: last.outcome() };
       }
-      throw new ColonnadeError('unavailable', 'the estate changes faster than it can be read');
+      throw new ColonnadeError('unavailable', 'the estate is changing faster than it can be read');
     },
     async refresh(call) {
       await within(queue.join([], false), remainingMs(call), storeTimeout);

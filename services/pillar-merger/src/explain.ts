@@ -181,7 +181,7 @@ function pastScopes(past: readonly PastScope[]): EstateView['scope'] {
   return (pillarenv) => {
     const pillars = scopes.get(pillarenv);
     if (pillars === undefined) {
-      throw new ColonnadeError('unavailable', 'memberships or collections have changed meanwhile');
+      throw new ColonnadeError('unavailable', 'memberships or collections changed during the request');
     }
     return pillars.map(({ pid, tgt_type: tgtType, tgt_id: tgtId, name, is_secret: isSecret }) => {
       return { ...NOBODY, pid, tgtType, tgtId, pillarenv, name, isSecret, value: null };

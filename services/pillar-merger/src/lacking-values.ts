@@ -41,7 +41,10 @@ export async function planWithGenerated<P extends Planned>(
   if (lack === undefined) return first;
   const { fault, names } = lack;
   if (!envs.includes(BASE_ENV))
-    throw faultError({ ...fault, reason: 'a value with per: minion needs base or auto in the pillarenv' });
+    throw faultError({
+      ...fault,
+      reason: 'a value with "per: minion" needs "base" or "auto" in the pillarenv',
+    });
   const { token, master, minionId } = request;
   const { refused } = await ask({ token, master, minion_id: minionId, names }, call).catch((cause) => {
     throw new ColonnadeError('unavailable', "the minion's own values could not be generated", { cause });

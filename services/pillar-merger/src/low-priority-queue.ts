@@ -17,7 +17,7 @@ export function createLowPriorityQueue(): LowPriorityQueue {
   return (call, work) => {
     let startedMs: number | undefined;
     const mine = free.then(() => {
-      if (remainingMs(call) < 1) throw new ColonnadeError('unavailable', 'the time budget is used up');
+      if (remainingMs(call) < 1) throw new ColonnadeError('unavailable', 'the request ran out of time');
       startedMs = performance.now();
       return work();
     });

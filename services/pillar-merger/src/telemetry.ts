@@ -134,7 +134,7 @@ function saltBoxTelemetry(logger: Logger, metrics: Metrics, { requests, seconds,
   const loggerFor = (kind: string) => (limiter.take(kind).allowed ? logger : undefined);
   return {
     subscribed: () => loggerFor('subscribed')?.info({}, 'Salt.Box channel works'),
-    unusable: (reason: string) => loggerFor('unusable')?.warn({ reason }, 'Salt.Box channel does not work'),
+    unusable: (reason: string) => loggerFor('unusable')?.warn({ reason }, 'Salt.Box channel is not working'),
     dropped(why: Dropped, facts: object) {
       messages.inc({ outcome: why });
       loggerFor(`dropped ${why}`)?.warn(facts, `Salt.Box request dropped: ${DROPPED[why]}`);

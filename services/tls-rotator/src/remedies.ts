@@ -56,11 +56,11 @@ function remedyFor(reason: string, { metadata: { name }, spec }: IngressTls, nam
     case 'Contested':
       return `Stop the other writer, then run: ${retry}`;
     case 'OtherSecretType':
-      return `With createIfMissing, this is enough: kubectl -n NAMESPACE delete secret ${secretName}`;
+      return `If createIfMissing is set, just delete the Secret: kubectl -n NAMESPACE delete secret ${secretName}`;
     case 'OtherCertificate':
       return `Nodes keep the old CA until this is fixed. Check the ingress controller's log, or restart it. Then run: ${retry}`;
     case 'HostNotNamed':
-      return `Have the source issued for that host too, or give its Ingress a different Secret. Then run: ${retry}`;
+      return `Reissue the source certificate to cover that host, or give its Ingress a different Secret. Then run: ${retry}`;
     case 'HostKeyRefused':
       return `Store the verified host keys of all nodes: ${store(oidc?.ssh?.knownHostsSecretRef)}`;
     case 'SSHKeyRefused':

@@ -48,7 +48,7 @@ export async function readSource(client: KubeClient, spec: Spec): Promise<Source
 }
 
 /** The advice to give when the API server denies access to a Secret. */
-export const GRANT = "the rotator's ClusterRole (rbac.yaml) has to name that Secret";
+export const GRANT = "add that Secret to tls-rotator's ClusterRole (rbac.yaml)";
 
 function judge({ data = {} }: Secret, { apiServerOIDC }: Spec, where: string): SourceResult {
   const { enabled, caKey, writeKey } = apiServerOIDC;

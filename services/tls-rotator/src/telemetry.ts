@@ -108,7 +108,7 @@ function recordEvents(logger: Logger, metrics: Metrics) {
       away = true;
     },
     busUnreachable: (error: unknown) =>
-      logger.warn({ err: error }, 'NATS is unreachable: records and events are kept'),
+      logger.warn({ err: error }, 'NATS is unreachable: keeping records and events until it is back'),
     servingFailed: (error: unknown) => logger.error({ err: error }, 'cannot serve requests'),
     recordingFailed: (what: string, error: unknown) =>
       logger.warn({ what, err: error }, 'could not record an event or audit entry'),

@@ -18,7 +18,7 @@ function draftOf(warnings: readonly Fault[], otherType: SyncResult['otherType'])
 test('a source that only some clients or controllers accept is Ready, and Degraded gives the fix', () => {
   for (const [draft, reason] of [
     [draftOf([], []), 'AsExpected'],
-    [draftOf([{ check: 'chain', reason: 'tls.crt may lack an intermediate' }], []), 'ChainIncomplete'],
+    [draftOf([{ check: 'chain', reason: 'tls.crt may be missing an intermediate' }], []), 'ChainIncomplete'],
     [draftOf([{ check: 'dates', reason: 'certificate 1 of the CA bundle expired' }], []), 'CABundleExpired'],
     [draftOf([], [{ namespace: 'team', type: 'Opaque' }]), 'OtherSecretType'],
   ] as const) {

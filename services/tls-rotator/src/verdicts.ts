@@ -94,9 +94,7 @@ function secretsVerdict({ refused, paused, source, nodes, secrets, denied }: Pas
   if (denied !== undefined) return { status: 'False', reason: 'NotPermitted', message: denied };
   if (secrets === undefined) {
     const why =
-      nodes?.state === 'stopped'
-        ? 'the rollout of the CA has stopped'
-        : 'the nodes have to trust the new CA first';
+      nodes?.state === 'stopped' ? 'the CA rollout has stopped' : 'the nodes have to trust the new CA first';
     return { status: 'False', reason: 'WaitingForNodes', message: why };
   }
   const { failed, contested, conflict } = secrets.counts;

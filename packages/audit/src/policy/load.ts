@@ -51,7 +51,7 @@ function checkResources(entry: RawRule['resources'][number], place: string, repo
       `${quote(group)} is not an API group: use a lowercase DNS name without a version`,
     );
   if (resourceNames.length > 0 && resources.length === 0)
-    report(`${place}.resourceNames`, 'names need at least one resource');
+    report(`${place}.resourceNames`, 'resource names require at least one resource');
 }
 
 function checkStages(stages: readonly string[], place: string, report: Report): void {

@@ -45,7 +45,10 @@ export async function readOrCreate<S extends z.ZodType>(
   await state.create(name, schema, await make());
   const made = await state.read(name, schema);
   if (made !== undefined) return made;
-  throw new ColonnadeError('misconfigured', `${state.place(name)} vanished while the service started`);
+  throw new ColonnadeError(
+    'misconfigured',
+    `${state.place(name)} disappeared while the service was starting`,
+  );
 }
 
 /** Entries are removed in batches, because a stream writes only one snapshot per batch. */

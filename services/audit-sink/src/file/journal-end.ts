@@ -46,7 +46,7 @@ function readHeader(file: string, line: string): JournalHeader {
   } catch (cause) {
     throw new ColonnadeError(
       'misconfigured',
-      `${file} is not an audit log journal in the format ${JOURNAL_FORMAT}; move it and its log away`,
+      `${file} is not an audit log journal in the format ${JOURNAL_FORMAT}; move it and its log to another folder`,
       {
         cause,
       },

@@ -143,7 +143,9 @@ function readTls({ certFile, keyFile, clientCaFile }: IngestOptions) {
       rejectUnauthorized: false,
     };
   } catch (cause) {
-    throw new ColonnadeError('misconfigured', 'a TLS file of the ingest endpoint cannot be read', { cause });
+    throw new ColonnadeError('misconfigured', "cannot read one of the ingest endpoint's TLS files", {
+      cause,
+    });
   }
 }
 

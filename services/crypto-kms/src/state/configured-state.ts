@@ -35,7 +35,7 @@ export async function openConfiguredState(
   // A process that kept using the folder would create keys that no other process has.
   if (existsSync(path.join(stateDir, COPY_FILE))) {
     const fix = 'set KMS_STATE=stream, or move it back with `node scripts/kms-state.ts to-folder`';
-    throw new ColonnadeError('misconfigured', `the state of ${stateDir} lives in a stream: ${fix}`);
+    throw new ColonnadeError('misconfigured', `the state in ${stateDir} was moved to a stream: ${fix}`);
   }
   return { shared: folderState(stateDir), usedGrants: openUsedGrants(stateDir) };
 }
@@ -52,6 +52,6 @@ export function replicaOptionsOf(
   if (root !== undefined) return { bus, root, oldRoot, dir: config.stateDir };
   throw new ColonnadeError(
     'misconfigured',
-    'a state in a stream is encrypted with the root key: set KMS_ROOT_KEY_FILE or KMS_ROOT_KEY_COMMAND',
+    'state that is stored in a stream is encrypted with the root key: set KMS_ROOT_KEY_FILE or KMS_ROOT_KEY_COMMAND',
   );
 }

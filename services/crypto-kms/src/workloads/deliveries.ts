@@ -52,7 +52,7 @@ function deliverRoute({ tokens, tasks, audiences, trail, mac }: DeliveryDeps): R
       if (!timingSafeEqual(Buffer.from(message.permit), Buffer.from(permitOf(mac, message)))) {
         throw new ColonnadeError(
           'forbidden',
-          "the task's identity block was not permitted here; create the task again",
+          "the task's identity block was not authorized by crypto-kms; create the task again",
         );
       }
       await tasks.requireLive(task);

@@ -75,7 +75,7 @@ export function openHostKeys(state: State, enrolments: Enrolments): HostKeys {
     },
     async trust({ workload, sid }, proof) {
       if (await state.create(nameOf(sid), zHostKey, { format, workload, proof })) return hostKey(sid, '');
-      throw new ColonnadeError('conflict', 'an enrolment with this id already exists');
+      throw new ColonnadeError('conflict', 'an enrollment with this ID already exists');
     },
   };
 }
@@ -97,6 +97,6 @@ export function deletingHostKeys(state: State, revocations: Revocations): Revoca
 function refuse(): ColonnadeError {
   return new ColonnadeError(
     'unauthorized',
-    'the key is unknown or revoked; ask an admin for a new enrolment',
+    'the key is unknown or revoked; ask an admin for a new enrollment',
   );
 }

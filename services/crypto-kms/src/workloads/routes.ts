@@ -124,7 +124,7 @@ function makeEnrolmentRoute({ enrolments, hostKeys, guard }: IdentityDeps): Rout
   return route(kmsMakeEnrolment, (message, call) => {
     const { workload, sid, lifetime_s, trust } = message;
     if (workload.kind !== 'master' && workload.kind !== 'service')
-      throw new ColonnadeError('bad_request', 'only masters and services enrol', { field: 'workload' });
+      throw new ColonnadeError('bad_request', 'only masters and services can enroll', { field: 'workload' });
     const what = {
       endpoint: kmsMakeEnrolment,
       message,
@@ -149,7 +149,7 @@ function hostRoutes({ tokens, enrolments, hostKeys, revocations, trail }: Identi
     const { workload, sid } = await auditedVerify(begin, async () => {
       const host = await identify();
       if (await revocations.isRevoked(host.sid))
-        throw new ColonnadeError('unauthorized', 'the enrolment was revoked');
+        throw new ColonnadeError('unauthorized', 'the enrollment was revoked');
       return host;
     });
     const span = begin(userOf({ sub: workloadSubject(workload), workload }));
@@ -214,7 +214,7 @@ export function openForWorkloadRoute({
         if (!limit.take(sub, items.length).allowed)
           throw new ColonnadeError(
             'rate_limited',
-            'the workload asks for more items per second than its rate limit allows',
+            'the workload has exceeded its rate limit for items per second',
           );
         return answerEach(items, call, ({ context, enc }) => {
           checkOpenContext(context);

@@ -87,7 +87,7 @@ export function createWorkloadTokens(parts: {
     async verify(token) {
       const { content: identity, key } = await check(token);
       if (identity.sid !== undefined && (await revocations.isRevoked(identity.sid)))
-        throw new ColonnadeError('unauthorized', 'the identity is refused: its enrolment was revoked');
+        throw new ColonnadeError('unauthorized', 'the identity is refused: its enrollment was revoked');
       const gen = Math.min(identity.gen ?? key.version, key.version);
       if (gen < keys.minVersion())
         throw new ColonnadeError(
@@ -142,7 +142,7 @@ export async function openEnrolments(state: State, nowMs: () => number): Promise
         secret_sha256: hash(secret).toString('hex'),
         expires_at_ms,
       });
-      if (!made) throw new ColonnadeError('conflict', 'an enrolment with this id already exists');
+      if (!made) throw new ColonnadeError('conflict', 'an enrollment with this ID already exists');
       return { token: `cole_${sid}_${secret}`, expires_at_ms };
     },
     async use(token, first) {

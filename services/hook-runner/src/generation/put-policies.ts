@@ -47,7 +47,7 @@ type FilterMinions = (
   work: (next: NewPolicy) => Promise<boolean>,
 ) => Promise<NewPolicy[]>;
 
-const NO_ROOM = 'the copy for standbys has no room for its policies: raise streams.hook_history_mib';
+const NO_ROOM = 'its policies do not fit in the copy kept for standbys: raise streams.hook_history_mib';
 
 /**
  * How many minions have their files written or renamed at once. Node.js has four file I/O threads, and batches overlap.

@@ -40,7 +40,7 @@ export function buildEnvironment(
 
 function checkParameter(name: string, value: string): void {
   const refuse = (why: string) => new ColonnadeError('bad_request', why, { field: name.slice(0, 64) });
-  if (!isVariableName(name)) throw refuse('the name of a parameter is not a valid variable name');
+  if (!isVariableName(name)) throw refuse('a parameter name is not a valid variable name');
   if (value.includes('\0'))
     throw refuse(`${name} contains a NUL character, which is not allowed in an environment variable`);
   if (Buffer.byteLength(name) + Buffer.byteLength(value) + 1 > MAX_VARIABLE_BYTES) {

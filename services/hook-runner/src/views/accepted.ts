@@ -36,7 +36,7 @@ export function acceptedRoutes(
       if (accepted?.sources !== undefined) return accepted;
       throw new ColonnadeError(
         'not_found',
-        'no generation has been accepted for this minion since serve was set',
+        'no generation has been accepted for this minion since "serve" was set',
       );
     }),
     route(hooksMinionPolicies, async (minion, call) => {

@@ -36,11 +36,9 @@ export function viewRuns(
 function placeOf(after: string | undefined): number | undefined {
   if (after === undefined) return undefined;
   if (/^[0-9]{1,15}$/u.test(after)) return Number(after);
-  throw new ColonnadeError(
-    'bad_request',
-    'the cursor is not valid for the history: start from the first page',
-    { field: 'cursor' },
-  );
+  throw new ColonnadeError('bad_request', 'the history cursor is not valid: start from the first page', {
+    field: 'cursor',
+  });
 }
 
 function viewRun(

@@ -124,7 +124,7 @@ async function answerInTime(
   deps: HandleDeps,
 ): Promise<MergeAnswer> {
   const leftMs = leftOf(entry, ttlOf(request), deps.nowMs());
-  if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
+  if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   const budgetMs = Math.max(leftMs / 2, leftMs - ERROR_MARGIN_MS - GUARD_MS);
   const { token, master, minion_id: minionId, pillarenv, register } = request;
   const call = startCall(budgetMs);

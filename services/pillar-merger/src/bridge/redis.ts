@@ -162,15 +162,17 @@ const MIN_MAJOR = 7;
 export async function checkRedis(redis: Redis): Promise<void> {
   const faults = [...(await checkVersion(redis)), ...(await checkSettings(redis))];
   if (faults.length > 0) {
-    throw new ColonnadeError('misconfigured', `this Redis must not carry secrets: ${faults.join('; ')}`);
+    throw new ColonnadeError('misconfigured', `this Redis is not safe for secrets: ${faults.join('; ')}`);
   }
 }
 
 async function checkVersion(redis: Redis): Promise<readonly string[]> {
   const info = await redis.info('server');
   const version = /redis_version:(\d+)/u.exec(info)?.[1];
-  if (Number(version) < MIN_MAJOR) return [`it is version ${version}, 7.0 or later is needed`];
-  return /redis_mode:cluster/u.test(info) ? ['it runs as a cluster, which the bridge does not use'] : [];
+  if (Number(version) < MIN_MAJOR) return [`it is version ${version}, but 7.0 or later is required`];
+  return /redis_mode:cluster/u.test(info)
+    ? ['it runs in cluster mode, which the bridge does not support']
+    : [];
 }
 
 async function checkSettings(redis: Redis): Promise<readonly string[]> {

@@ -48,7 +48,7 @@ export function createSealOpener({ keys, requireSealed, onPlain }: SealOptions):
     if (pair === undefined)
       throw new ColonnadeError(
         'bad_request',
-        "this merger does not have the key of the request: compare the master's bridge_key with BRIDGE_KEY_FILES",
+        "this merger does not have the key that the request was sealed for: compare the master's bridge_key with BRIDGE_KEY_FILES",
       );
     return await setUpRecipient(pair, master, request).catch((cause) => Promise.reject(doesNotOpen(cause)));
   };

@@ -87,7 +87,7 @@ export function createStreamFaultRecorder(
     known.dropped += dropped;
     last.set(master, known);
     if (now() - known.atMs < RECORD_EVERY_MS) return;
-    const reason = `the request stream was written to past its limits (${kind}); entries dropped: ${known.dropped}`;
+    const reason = `the request stream exceeded its limits (${kind}); entries dropped: ${known.dropped}`;
     Object.assign(known, { atMs: now(), dropped: 0 });
     const refusal = {
       code: 'overloaded',

@@ -102,7 +102,7 @@ async function merge(
   if (!hasPlace)
     throw new ColonnadeError('overloaded', 'the mergers are busy: add one, or raise MERGER_CONCURRENCY');
   const leftMs = startedMs + BUDGET_MS - performance.now();
-  if (leftMs <= 0) throw new ColonnadeError('expired', 'the deadline of the request has passed');
+  if (leftMs <= 0) throw new ColonnadeError('expired', "the request's deadline has passed");
   // The request does not say whether the master has accepted the minion's key.
   const wanted = { ...asked, token, master, register: false, receivedAtMs };
   const answer = deps.answer(wanted, startCall(leftMs), reservation);

@@ -125,7 +125,7 @@ async function inspectNode(
     if (!isAllowedFile(begunWith, allowed))
       throw new ColonnadeError(
         'forbidden',
-        `work on ${begunWith} has begun, but ALLOWED_NODE_PATHS does not allow that path`,
+        `work on ${begunWith} has already started, but ALLOWED_NODE_PATHS does not allow that path`,
       );
     access = { ...asked, paths: { ...asked.paths, ca: begunWith } };
     facts = await session.look(access);

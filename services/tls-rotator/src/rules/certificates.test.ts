@@ -112,7 +112,7 @@ describe('the source', () => {
   });
 
   test('is accepted with a warning if an intermediate may be missing', () => {
-    const lacks = [/^tls\.crt may lack an intermediate/u];
+    const lacks = [/^tls\.crt may be missing an intermediate/u];
     const alone = { crt: leaf.cert, key: leaf.key };
     const direct = root.issue('direct');
     const itself = { crt: other.cert, key: other.key };
@@ -137,7 +137,7 @@ describe('the source', () => {
   test('is rejected when invalid, with the name of the failed check', () => {
     const stranger = other.issue('ingress');
     const table: [string, Partial<SourceMaterial>, RegExp][] = [
-      ['no PEM', { crt: 'hello' }, /^pem: tls\.crt holds no PEM block/u],
+      ['no PEM', { crt: 'hello' }, /^pem: tls\.crt contains no PEM block/u],
       ['empty', { crt: '', key: '' }, /^pem/u],
       ['cut off', { crt: good.crt.slice(0, -40) }, /^pem: tls\.crt is cut off/u],
       [
@@ -151,7 +151,7 @@ describe('the source', () => {
         /^pem: block 2 of tls\.crt is a private key/u,
       ],
       ['another key', { key: stranger.key }, /^key: tls\.key does not match/u],
-      ['no key', { key: leaf.cert }, /^key: tls\.key does not hold exactly one/u],
+      ['no key', { key: leaf.cert }, /^key: tls\.key must contain exactly one/u],
       ['two keys', { key: leaf.key + leaf.key }, /^key/u],
       ['without its intermediate', { crt: leaf.cert }, /^chain: the last certificate.*intermediate/u],
       ['in the wrong order', { crt: middle.cert + leaf.cert }, /^(key|chain)/u],
@@ -159,7 +159,7 @@ describe('the source', () => {
       ['a second leaf', { crt: leaf.cert + stranger.cert }, /^chain/u],
       ['another CA', { ca: other.cert }, /^chain/u],
       ['a bundle that is no CA', { ca: leaf.cert + root.cert }, /^ca-bundle: certificate 1/u],
-      ['an empty bundle', { ca: '' }, /^pem: the CA bundle holds no PEM block/u],
+      ['an empty bundle', { ca: '' }, /^pem: the CA bundle contains no PEM block/u],
       ['far too large', { crt: 'x'.repeat(300_000) }, /^pem: tls\.crt is larger/u],
     ];
     for (const [what, change, expected] of table)
@@ -178,8 +178,8 @@ describe('the source', () => {
     for (const key of [leaf.key, runTool('openssl', 'ecparam', '-name', 'prime256v1', '-genkey')])
       assert.deepEqual(faultsOf({ ...good, extraKey: key }), []);
     for (const [text, expected] of [
-      ['apiVersion: v1\nkind: Pod\n', /^key: the key of writeKey does not hold exactly one/u],
-      [`kind: Pod\n${leaf.key}`, /^key: the key of writeKey holds something besides/u],
+      ['apiVersion: v1\nkind: Pod\n', /^key: the key of writeKey must contain exactly one/u],
+      [`kind: Pod\n${leaf.key}`, /^key: the key of writeKey contains data other than/u],
       [leaf.cert, /^key: the key of writeKey/u],
     ] as const)
       assert.match(faultsOf({ ...good, extraKey: text })[0] ?? 'taken', expected);

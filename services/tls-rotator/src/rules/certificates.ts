@@ -123,11 +123,11 @@ function readCertificates(text: string, what: string): { certificates: X509Certi
   const fail = (reason: string) => ({ certificates: [], faults: [{ check: 'pem' as const, reason }] });
   if (text.length > MAX_BYTES) return fail(`${what} is larger than ${MAX_BYTES} bytes`);
   const blocks = [...text.matchAll(BLOCK)];
-  if (blocks.length === 0) return fail(`${what} holds no PEM block`);
+  if (blocks.length === 0) return fail(`${what} contains no PEM block`);
   // A truncated block does not match the pattern, so count the BEGIN lines to detect one.
   if ((text.match(/-----BEGIN /gu) ?? []).length !== blocks.length) return fail(`${what} is cut off`);
   if (blocks.length > MAX_CERTIFICATES)
-    return fail(`${what} holds more than ${MAX_CERTIFICATES} certificates`);
+    return fail(`${what} contains more than ${MAX_CERTIFICATES} certificates`);
   const certificates: X509Certificate[] = [];
   for (const [index, [block, label]] of blocks.entries()) {
     if (label !== 'CERTIFICATE') {
@@ -148,7 +148,7 @@ function readCertificates(text: string, what: string): { certificates: X509Certi
 function readKey(text: string, what: string): KeyObject | string {
   if (text.length > MAX_BYTES) return `${what} is larger than ${MAX_BYTES} bytes`;
   if ((text.match(/-----BEGIN [A-Z0-9 ]*PRIVATE KEY-----/gu) ?? []).length !== 1)
-    return `${what} does not hold exactly one private key in PEM`;
+    return `${what} must contain exactly one private key in PEM format`;
   if (/ENCRYPTED/u.test(text)) return `${what} is encrypted; store it without a passphrase`;
   try {
     const key = createPrivateKey(writeBlocks(text));
@@ -166,7 +166,7 @@ function extraKeyFaults(text: string | undefined): Fault[] {
   const key = readKey(text, what);
   if (typeof key === 'string') return [{ check: 'key', reason: key }];
   if (text.replaceAll(BLOCK, '').trim() === '') return [];
-  return [{ check: 'key', reason: `${what} holds something besides the key` }];
+  return [{ check: 'key', reason: `${what} contains data other than the key` }];
 }
 
 /**
@@ -191,7 +191,7 @@ function chainFaults(
   if (bundle === undefined || bundle.length === 0) return [];
   if (bundle.some((ca) => ca.fingerprint256 === last.fingerprint256 || isIssuedBy(last, ca))) return [];
   return fault(
-    'the last certificate of tls.crt is not issued by any CA of the bundle: is an intermediate missing?',
+    'the last certificate in tls.crt was not issued by any CA in the bundle: is an intermediate missing?',
   );
 }
 
@@ -206,7 +206,7 @@ function endWarnings(chain: readonly X509Certificate[], unusedCa: string | undef
       : issuers.some((ca) => ca.fingerprint256 === last.fingerprint256 || isIssuedBy(last, ca)));
   if (isComplete) return [];
   const reason =
-    'tls.crt may lack an intermediate: append it, or put the CA that issued the last certificate into ca.crt';
+    'tls.crt may be missing an intermediate: append it, or put the CA that issued the last certificate into ca.crt';
   return [{ check: 'chain', reason }];
 }
 

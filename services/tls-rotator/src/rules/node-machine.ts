@@ -87,7 +87,7 @@ function withoutJournal(facts: NodeFacts, plan: NodePlan, around: NodeContext): 
     return {
       do: 'wait',
       phase: 'Waiting',
-      reason: 'its API server is not ready, so no work starts on this node',
+      reason: 'its API server is not ready, so work on this node cannot start',
     };
   const apply = applyOf(plan, around);
   if (apply === undefined) return { do: 'fail', step: 'reload', reason: NO_PROOF };
