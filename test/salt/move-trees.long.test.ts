@@ -16,7 +16,7 @@ const here = import.meta.dirname;
 /** One master for each test of `trees/test_trees.py` that writes its own tree. */
 const WRITTEN_TREES = 13;
 
-test('exported trees are right for new minions, and fit what release 0.2 exported', {
+test('exported trees are right for new minions and compatible with earlier exports', {
   skip: await reasonToSkip(),
   timeout: 3_600_000,
 }, async (t) => {

@@ -111,7 +111,7 @@ async function giveRunning(name: string, outline: object): Promise<AsyncDisposab
   return { [Symbol.asyncDispose]: async () => void (await writeEstate(world.api).remove(pid)) };
 }
 
-/** Ciphertext under harmless names: in an SLS, in an import, below the key of an include, and for `decrypt_pillar`. */
+/** Adds ciphertext under harmless names: in an SLS, in an import, under an include's key, and for `decrypt_pillar`. */
 async function addEncryptedFiles(): Promise<void> {
   await mkdir(fileOf('etc', 'gpgkeys'), { mode: 0o700 });
   inKeyring('gpg', ['--batch', '--passphrase', '', '--quick-generate-key', 'master', 'future-default']);
@@ -163,7 +163,7 @@ async function start(): Promise<void> {
   }
 }
 
-describe(`a pillar tree moves from Salt ${version}`, {
+describe(`migrating a pillar tree from Salt ${version}`, {
   skip: await reasonToSkip(),
   timeout: 1_200_000,
 }, () => {
@@ -174,7 +174,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     await world?.[Symbol.asyncDispose]();
   });
 
-  soakTest('what cannot move as it is stops the import, with what to do', async () => {
+  soakTest('a value that cannot be exported stops the import, and the error says what to do', async () => {
     const file = fileOf('pillars', 'dmz.sls');
     const original = await readFile(file, 'utf8');
     await writeFile(
@@ -192,7 +192,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     await writeFile(file, original);
   });
 
-  test('the preview has a collection for each file, points out secrets, and writes nothing', async () => {
+  test('the preview lists a collection for each file, points out secrets, and writes nothing', async () => {
     const inventories = { inventory_grains: ['site'], inventory_token_file: fileOf('secrets', 'api') };
     await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
     const write = writeEstate(world.api);
@@ -278,7 +278,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.deepEqual([code, problems], [1, ['web-1: nginx differs']]);
   });
 
-  test('without the files, every highstate is what it was', async () => {
+  test('every highstate is unchanged after the files are removed', async () => {
     await writeFile(fileOf('pillars', 'top.sls'), '');
     await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }], minion_data_cache: false });
     await salt.restartMaster({ library: true });
@@ -289,13 +289,13 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
   });
 
-  test("pillar.items is what it was, with Python's types", async () => {
+  test('pillar.items is unchanged, including its Python types', async () => {
     for (const part of ["b'\\x8b\\xff\\x00\\x01'", "6379: {'maxmemory'", "'!mask': 18446744073709551615"])
       assert.ok(itemsFromFiles.includes(part), itemsFromFiles);
     assert.equal(await itemsOfRunning(), itemsFromFiles);
   });
 
-  test('explain masks only the secret fields, and a repeated password exists once', async () => {
+  test('explain masks only the secret fields, and a repeated password is stored once', async () => {
     const colonnade = { ...(await readConfig('master')).colonnade, api_token_file: fileOf('secrets', 'api') };
     await configureMaster({ colonnade });
     const { text } = await salt.saltRun('--out=colonnade', 'colonnade.explain', RUNNING);
@@ -311,7 +311,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.equal(orderedText(value).match(/\{"!secret-ref":"shared\/direct"\}/gu)?.length, 5);
   });
 
-  test('a reference that was broken by force makes state.apply refuse', async () => {
+  test('state.apply refuses to run after a forced write breaks a reference', async () => {
     await writeFile(fileOf('states', 'nothing.sls'), 'nothing: test.nop');
     await using _ = await giveRunning('broken', { '!ref': 'nowhere' });
     const { text } = await salt.salt('state.apply', 'nothing');
@@ -319,7 +319,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.doesNotMatch(text, /"result"/u);
   });
 
-  test('a generated SSH key and a certificate arrive', async () => {
+  test('the minion receives a generated SSH key and a certificate', async () => {
     await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*'] });
     await using _ = await giveRunning('made', {
       ssh: { '!generate': { type: 'ssh-key' } },
@@ -337,7 +337,7 @@ describe(`a pillar tree moves from Salt ${version}`, {
     assert.ok(certificate.checkHost(RUNNING) && certificate.checkPrivateKey(createPrivateKey(tls.key)));
   });
 
-  test('a new minion gets what its neighbour gets, by its id and its grains, at its first request', async () => {
+  test('on its first request, a new minion gets the same pillar as one with a similar ID and grains', async () => {
     const grains = MINIONS['web-2'];
     const pillarOf = async (id: string) => (await firstPillarOf(id, grains)).replace(/"clock":\d+/u, '');
     const first = await pillarOf('web-3');

@@ -28,6 +28,7 @@ from colonnade_salt.lib.export.stored import Stored, stored_of
 from colonnade_salt.lib.export.thresholds import numbers_in, values_around
 from colonnade_salt.lib.export.upgraded import find_outdated
 from colonnade_salt.lib.export.values import field_id, merge_all, text_of
+from colonnade_salt.lib.export.wording import format_warnings
 from colonnade_salt.lib.outline import NoOutline, from_outline, to_outline
 
 GRAINS = {
@@ -103,6 +104,25 @@ class Rules(unittest.TestCase):
         for text in (r"E@web\d+$", "E@a|b", "not G@a:1*", "S@192.0.2.0/24", "web[!1]", "N@loop", "N@globs", "web* and"):
             with self.subTest(text), self.assertRaises(rules.NoRule):
                 self.members(text)
+
+    def test_a_lowercase_grain_value_that_no_minion_confirms_is_doubtful(self):
+        for text, doubtful in {
+            "not G@os:alma*": [("os", "alma*")],
+            "not G@os:debian and G@os:Alma and G@roles:queue and mail*": [],
+        }.items():
+            rule = rules.rule_of("compound", text, {}, GRAINS.values())
+            self.assertEqual(list(rules.doubtful_spellings(rule, GRAINS.values())), doubtful)
+
+
+class Warnings(unittest.TestCase):
+    def test_long_lists_are_shortened_only_for_a_terminal(self):
+        keys = [f"app:key{number:02}" for number in range(40)]
+        found = {"check": keys, "add": [f"sls.a ({', '.join(keys)})", "sls.b (b)"], "short": ["c (d)"], "none": []}
+        self.assertEqual(format_warnings(found, is_brief=False)[0], f"check: {', '.join(keys)}")
+        *brief, hint = format_warnings(found, is_brief=True)
+        self.assertEqual(brief, [f"check: {', '.join(keys[:11])} and 29 more", "add: sls.a, sls.b", "short: c (d)"])
+        self.assertIn("--out=json", hint)
+        self.assertEqual(format_warnings({"short": ["a"]}, is_brief=True), ["short: a"])
 
 
 class Plans(unittest.TestCase):

@@ -49,6 +49,9 @@ def warned_paths(warnings, grains):
         if unknown := re.match(r"if the grain (\w+) of a new minion is not one of (.*), check", reason):
             if str(grains[unknown[1]]) in unknown[2].split(", "):
                 continue
+        # No new minion in these tests has an ID that a template mentions.
+        if reason.startswith("if a new minion has the id"):
+            continue
         if reason.endswith("keys in a different order in"):
             yield from ([name, ORDER] for name in subjects.split(", "))
             continue
@@ -470,6 +473,18 @@ vault: {port: 1 {% if grains.id != 'web11' %}, token: for-the-others {% endif %}
         self.assertIn({"field": "properties.grains.osmajorrelease", "op": "ge", "value": 13}, rule["all"])
         again = self.moved(master, replace_secrets=True)
         self.assertRegex(again["records"]["collections"], "^0 created, 0 updated")
+
+        many = {f"key{number:02}": number for number in range(12)}
+        top = "base: {'*': [tls, odd, app, but, loose], 'not G@os:rocky': [mon], web99: [gone]}"
+        gone = {"listen": {**many, "if Hq7nD4sYc1Jf6XeA": 1}, "api": {"token": "Hq7nD4sYc1Jf6XeA"}}
+        rare = "{% if grains.get('gpu') %}cuda: 1{% endif %}\nrare: {{ grains.id == 'web-9' }}"
+        master.write({"top.sls": top, "gone.sls": json.dumps(gone), "odd.sls": rare})
+        warnings = str(master.export(apply=False, replace_secrets=True)["warnings"])
+        self.assertIn("unless the grain os is spelled rocky, check: mon", warnings)
+        self.assertIn(", ".join(f"listen:{key}" for key in many), warnings)
+        self.assertNotIn("Hq7nD4s", warnings)
+        self.assertIn("if a new minion has the grain gpu, check: cuda'", warnings)
+        self.assertIn("if a new minion has the id web-9, check: rare'", warnings)
 
     def test_git_pillar_and_the_gpg_pillar_move_like_files(self):
         keys = pathlib.Path(SETTINGS["folder"], "gpg")

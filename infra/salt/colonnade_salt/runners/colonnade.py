@@ -51,10 +51,12 @@ def export(
     secret_files=None,
 ):
     """
-    Move the pillar files of this master into Colonnade. Without ``apply=True`` it only shows what it would import.
+    Import this master's pillar files into Colonnade. Without ``apply=True``, only show a preview.
+
+    On a terminal, long lists in the warnings are shortened. Use ``--out=json`` to see every key.
 
     token_file
-        A file (0600) with an API token that may import.
+        A file with mode 0600 that contains an API token with permission to import.
     keep
         Pillar names to leave in their files. Globs, separated by commas.
     secrets, plain
@@ -62,29 +64,28 @@ def export(
     secret_files
         SLS files in which every value is a secret, such as ``private.*``. Globs, separated by commas.
     pillarenv
-        The environment of minions that cannot be asked for theirs. ``'*'`` means that they set none.
+        The environment to assume for minions that cannot be queried. Use ``'*'`` if they don't set one.
     skip
         Minions to leave out. Globs, separated by commas.
     hosts
-        A JSON file with the grains of hosts that have no key, as ``salt-ssh '*' grains.items --static --out=json``
-        prints them.
+        A JSON file with the grains of salt-ssh hosts: the output of ``salt-ssh '*' grains.items --static --out=json``.
     restructure
-        Replace the collections and whole secrets of an earlier export, and delete its pillars that are not needed.
+        Replace the collections and whole secrets of an earlier export, and delete any obsolete pillars.
     replace_secrets
         Overwrite the secrets of an earlier export.
     share
         Store a repeated secret once, as a hidden pillar with references. Default: True.
     cached
-        Take grains from the master's cache, and ask no minion.
+        Read grains from the master's cache instead of querying the minions.
     workers
-        Processes that render. Default: one for each core.
+        The number of rendering processes. Default: one per core.
 
     CLI Example:
 
     .. code-block:: bash
 
         salt-run colonnade.export ~/api-token
-        salt-run colonnade.export ~/api-token apply=True keep=motd secrets='licence,snmp*'
+        salt-run colonnade.export ~/api-token apply=True keep=motd secrets='license,snmp*'
         salt-run colonnade.export ~/api-token cached=True pillarenv=base secret_files='private.*' plain=cdn:cache_token
     """
     rendering = {"keep": keep, "skip": skip, "cached": cached, "workers": workers, "hosts": hosts}
@@ -95,7 +96,7 @@ def export(
 
 def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillarenv=None):
     """
-    Check that each minion gets the same from Colonnade as from the pillar files. The arguments are those of ``export``.
+    Check that each minion gets the same pillar from Colonnade as from the files. See ``export`` for the arguments.
 
     CLI Example:
 
@@ -109,11 +110,11 @@ def compare(keep=None, skip=None, cached=False, workers=None, hosts=None, pillar
 
 def inventory(tgt="*", hosts=None):
     """
-    Send the inventories of the minions that match a glob, from their grains.
+    Send the grains of the minions that match a glob to Colonnade as their inventories.
 
     hosts
-        Send those of salt-ssh hosts instead, from a JSON file as ``salt-ssh '*' grains.items --static --out=json``
-        prints it.
+        Send the grains of salt-ssh hosts instead, from a JSON file with the output of
+        ``salt-ssh '*' grains.items --static --out=json``.
 
     CLI Example:
 
@@ -127,7 +128,7 @@ def inventory(tgt="*", hosts=None):
 
 def _move():
     if importlib.util.find_spec("colonnade_salt.lib.export") is None:
-        raise CommandExecutionError("single files cannot export: install the whole folder colonnade_salt, or use pip")
+        raise CommandExecutionError("single files cannot export: install the whole colonnade_salt folder, or use pip")
     return importlib.import_module("colonnade_salt.lib.export.move")
 
 

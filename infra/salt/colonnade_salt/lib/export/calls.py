@@ -34,7 +34,7 @@ _MOST_GRAINS = 12
 
 
 def watch_calls() -> None:
-    """From now on, the last rendering of ``under_way`` learns which execution modules its template calls."""
+    """Patch Salt so that the innermost rendering in ``under_way`` records the execution modules that it calls."""
     call = salt.loader.lazy.LoadedFunc.__call__
 
     def watched(function: salt.loader.lazy.LoadedFunc, /, *args: object, **kwargs: object) -> object:
@@ -48,7 +48,7 @@ def watch_calls() -> None:
 
 
 def calls_in(texts: Iterable[str]) -> set[str]:
-    """What reaches outside the tree without an execution module: some Jinja filters, and Python code."""
+    """Find the Jinja filters and Python code that can reach outside the tree without an execution module."""
     found = set()
     for text in texts:
         found.update(f"the filter {name}" for name in _FILTER.findall(text))
@@ -63,7 +63,7 @@ def is_python(text: str) -> bool:
 
 
 def _answer(function: salt.loader.lazy.LoadedFunc, key: str, call: Callable[[], object]) -> object:
-    """Call once for each id, unless the answer depends on grains. A runner takes a second, and reads all grains."""
+    """Cache the result per id unless it depends on grains. A runner call takes a second and reads all grains."""
     answers = under_way[-1].compiler.answers
     if key in answers:
         return copy.deepcopy(answers[key])

@@ -58,7 +58,7 @@ def _varied(layer: Layer) -> set[str]:
 
 
 def _shaped(value: object, outline: object) -> object:
-    """Only the keys that the outline has. What was a placeholder stays one, because its value belongs to a variant."""
+    """Keep only the outline's keys. A placeholder stays a placeholder, because its value belongs to a variant."""
     if is_mapping(value) and is_mapping(outline):
         return {key: _shaped(item, outline[key]) for key, item in value.items() if key in outline}
     return outline if outline is None or outline == [] else value

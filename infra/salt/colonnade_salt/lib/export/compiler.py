@@ -35,7 +35,7 @@ def prepare_salt():
     load, compile_template = salt.loader.lazy.LazyLoader._load_module, salt.pillar.compile_template
 
     def load_unwatched(*args):
-        # A module reads grains to tell whether it fits this host.
+        # Ignore the grains that a module reads to decide whether it supports this host.
         before = set(read_grains)
         try:
             return load(*args)
@@ -52,7 +52,7 @@ def prepare_salt():
 
 @functools.cache
 def compile_templates_once():
-    """A proof renders one template many times, and Jinja spends most of that time on compiling it."""
+    """Cache compiled templates. A proof renders each one many times, and compiling takes most of that time."""
     compile_source, codes = jinja2.Environment.compile, {}
 
     def compile_once(environment, source, *args, **kwargs):
@@ -65,7 +65,7 @@ def compile_templates_once():
 
 
 def _list_modules_once():
-    """Salt lists its folders of modules many times for each minion. The modules themselves are still loaded again."""
+    """Cache Salt's listing of module directories, which it repeats for each minion. Modules are still reloaded."""
     entrypoints, loader_class = salt.utils.entrypoints, salt.loader.lazy.LazyLoader
     entrypoints.iter_entry_points = functools.cache(entrypoints.iter_entry_points)
     refresh, listed = loader_class._refresh_file_mapping, {}
@@ -100,10 +100,10 @@ class Compiler(salt.pillar.Pillar):
     """
     Compiles one tree for one id. Values are returned by name, each as the JSON of its outline.
 
-    The order has the runner's arguments ``keep``, ``secrets`` and ``secret_files``.
+    ``order`` holds the runner's arguments ``keep``, ``secrets`` and ``secret_files``.
 
     Salt's modules hold the options of the compiler that loaded them last. So compilers that are in use together need
-    different ``modules``: the name below which Salt loads them.
+    different values for ``modules``, the package name under which Salt loads them.
     """
 
     def __init__(self, opts, grains, minion, tree, order, modules=_MODULES):
@@ -113,11 +113,11 @@ class Compiler(salt.pillar.Pillar):
         self._encrypted, self._decrypted_ids, self._in_secret_files = {}, set(), set()
         self._matched_globs, self._kept, self._calls = set(), set(), {}
         self._grains, self._tree, self._order, self._is_skipping = grains, tree, order, False
-        # The files that it has rendered, also as includes.
+        # The files rendered so far, including those pulled in with `include`.
         self.used = set()
-        # The numbers in the logic of the files that it renders. A proof replaces it with its own mapping.
+        # The numbers found in the logic of the rendered files. A proof substitutes its own mapping.
         self.numbers = {}
-        # The answers of Salt's functions, by call.
+        # The cached results of Salt's functions, by call.
         self.answers = {}
         self._sources, self._remembered = {}, {}
         self._whole_keys, self._opened, self._listed_fields, self._callers = {}, set(), set(), {}
@@ -131,7 +131,7 @@ class Compiler(salt.pillar.Pillar):
         super().__init__(opts, grains, minion["id"], saltenv, pillarenv=pillarenv)
 
     def notes(self):
-        """What it has learned about secrets and calls, for ``Estate.note``."""
+        """Return what the compiler has learned about secrets and calls, for ``Estate.note``."""
         return {
             "encrypted": self._encrypted,
             "decrypted": list(self._decrypted_ids),
@@ -142,11 +142,11 @@ class Compiler(salt.pillar.Pillar):
         }
 
     def tagged(self, env):
-        """The name of one of this tree's environments outside the compiler."""
+        """Return the name that one of this tree's environments has outside the compiler."""
         return tagged(self._tree, env)
 
     def files(self):
-        """The files that the minion's environments have."""
+        """List the files in the minion's environments."""
         envs = (env for env in self.avail if self.opts["pillarenv"] in (None, "", env))
         return [(self.tagged(env), sls) for env in envs for sls in self.avail[env] if sls != "top"]
 
@@ -160,7 +160,7 @@ class Compiler(salt.pillar.Pillar):
         salt.loader.lazy.LOADED_BASE_NAME = self._modules
 
     def load_other_sources(self):
-        """With ``ext_pillar_first``, the files can read what the other external pillars give."""
+        """With ``ext_pillar_first``, the files can read the values of the other external pillars."""
         if self.opts["ext_pillar"]:
             self._is_skipping = True
             self.compile_pillar()
@@ -175,7 +175,7 @@ class Compiler(salt.pillar.Pillar):
                 yield env, (self.tagged(env), text, kind), items, [(self.tagged(env), sls) for sls in names]
 
     def render_file(self, env, sls, given):
-        """The values of one SLS and its includes, except :class:`Given` ones, and the errors. Raises ``NoOutline``."""
+        """Render an SLS and its includes, except :class:`Given` ones, into values and errors. Raises ``NoOutline``."""
         self._callers.clear()
         env = next((one for one in self.avail if self.tagged(one) == env), env)
         state, _, errors = self.render_pstate(sls, env, given)
@@ -209,9 +209,9 @@ class Compiler(salt.pillar.Pillar):
         return {name: _exact_text(name, value) for name, value in pillar.items() if not matches_any(name, keep)}
 
     def describe(self, fault):
-        """The message for a ``NoOutline``, with its file and the next step. It shows no secret."""
+        """Describe a ``NoOutline`` with its file and the next step, masking any secrets."""
         file = next((f"{file}: " for file, state in self._sources.items() if _has_fault(state, fault)), "")
-        # The path may contain a secret, and the runner learns of no secrets from a failed rendering.
+        # The path may contain a secret, and a failed rendering reports no secrets for the runner to mask.
         estate, pillar = Estate(), json.loads(_loose_text(self.of_files))
         estate.note("", {"notes": [self.notes()]})
         for why, keys in self._whole_keys.items():
@@ -229,7 +229,7 @@ class Compiler(salt.pillar.Pillar):
     def remembered(self, path, arguments, render):
         """A file is rendered again only if a grain that it has read is different now."""
         known, rendering = self._remembered.setdefault((path, arguments), []), under_way[-1]
-        # One rendering covers all top files, so it cannot stand for one of them.
+        # One rendering covers all top files, so it cannot be reused for a single one.
         for seen, state, first in known if rendering.sls != "top" else ():
             if all(repr(dict.get(self._grains, name)) == value for name, value in seen.items()):
                 read_grains.update(seen)
@@ -315,7 +315,7 @@ class Compiler(salt.pillar.Pillar):
             return pillar
         plain = copy.deepcopy(pillar)
         for renderer in self._tree["decrypted_by"] if ENCRYPTED.search(repr(plain)) else ():
-            # What fails to decrypt stays as it is, and is reported with its path.
+            # A value that fails to decrypt is left unchanged, and is reported later with its path.
             with contextlib.suppress(salt.exceptions.SaltRenderError):
                 plain = self.rend[renderer](plain)
         self.decrypt_pillar(plain)
@@ -323,7 +323,7 @@ class Compiler(salt.pillar.Pillar):
 
 
 def tagged(tree, env):
-    """The name of a tree's environment among those of all trees."""
+    """Return a name for the tree's environment that is unique across all trees."""
     return env if not tree["tag"] else tree["tag"] if env == "base" else f"{tree['tag']}.{env}"
 
 
@@ -341,7 +341,7 @@ def _as_mapping(state):
 
 
 def _loose_text(value):
-    """The outline of any value, with strings for what Colonnade cannot hold."""
+    """Return the outline of any value as JSON, using strings for anything that Colonnade cannot store."""
 
     def loose(item):
         if isinstance(item, dict):
@@ -373,7 +373,7 @@ def _exact_text(name, value):
 
 
 def _has_fault(state, fault):
-    """An include with ``key`` puts more keys before a path."""
+    """Compare only the end of the path, because an include with ``key`` adds a prefix."""
     for name, value in state.items():
         try:
             _exact_text(name, value)

@@ -21,7 +21,7 @@ class Rendering:
     compiler: object
     # Its own text, and those that its Jinja has imported. Any of them may contain ciphertext.
     texts: list = dataclasses.field(default_factory=list)
-    # What its renderers decrypted: pairs of the nearest key and a plaintext.
+    # The values that its renderers decrypted, as pairs of the nearest key and the plaintext.
     opened: set = dataclasses.field(default_factory=set)
     has_renderer: bool = False
     # The names of the files that its Jinja has imported, and of the functions that it has called.
@@ -33,12 +33,12 @@ class Rendering:
     is_mixed: bool = False
 
     def is_whole_secret(self, state):
-        """Whether nobody can tell which parts of its result were encrypted."""
+        """Whether it is impossible to tell which parts of the result were encrypted."""
         if self.is_mixed or any(map(_DECRYPTING_CALL.search, self.texts)):
             return True
         if not any(map(ENCRYPTED.search, self.texts)):
             return False
-        # Ciphertext that is still there is left to the option decrypt_pillar.
+        # Any remaining ciphertext is handled by the decrypt_pillar option.
         return not (self.has_renderer or ENCRYPTED.search(repr(state)))
 
 
@@ -47,7 +47,7 @@ under_way = []
 
 
 def watch_salt():
-    """From now on, the last rendering of ``under_way`` learns of imports and of decrypted values."""
+    """Patch Salt so that the innermost rendering in ``under_way`` records its imports and decrypted values."""
     get_source, read_pipe = salt.utils.jinja.SaltCacheLoader.get_source, salt.template.check_render_pipe_str
 
     def watched_source(loader, environment, name):

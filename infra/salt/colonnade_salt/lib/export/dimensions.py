@@ -38,7 +38,7 @@ class Dimension(collections.namedtuple("Dimension", "path item")):
         return _text(value)
 
     def choose(self, grains, choice, other):
-        """Change the grains. ``other``: the value that stands for all values that have no choice of their own."""
+        """Apply a choice to the grains. ``other`` is the value to use for the choice ``OTHER``."""
         if choice == self.choice_of(grains):
             return
         if self.item:
@@ -48,7 +48,7 @@ class Dimension(collections.namedtuple("Dimension", "path item")):
             set_grain(grains, self.path, other if choice == OTHER else json.loads(choice))
 
     def condition(self, chosen, choices):
-        """A label and a rule for some of all choices."""
+        """Return a label and a rule that select ``chosen`` from ``choices``."""
         field, name = GRAINS + ".".join(self.path), "-".join(self.path)
         if self.item:
             rule = one_of(field, [item := json.loads(self.item)])
@@ -65,13 +65,13 @@ class Dimension(collections.namedtuple("Dimension", "path item")):
 
 
 def named_values(choices):
-    """The values of the choices that have one."""
+    """Return the values of all choices except ``ABSENT`` and ``OTHER``."""
     return [json.loads(one) for one in choices if one not in (ABSENT, OTHER)]
 
 
 def survey_grains(all_grains, sent):
     """
-    What today's minions have. ``sent``: the grains of inventories.
+    Summarize the grains of today's minions. ``sent`` names the grains that inventories include.
 
     ``fields``: for each grain that rules can use, its paths with their values. ``samples``: a few values of each grain.
     """
@@ -104,7 +104,7 @@ def _fields(path, all_grains):
 
 
 def dimensions_of(field, compared):
-    """The choices by dimension. ``compared``: the JSON texts with which templates have compared the grain."""
+    """Return the choices by dimension. ``compared`` has the JSON values that templates compare the grain with."""
     path, values = tuple(field["path"]), sorted({*field["values"], *compared})
     if field["is_list"]:
         return {Dimension(path, item): [HAS, LACKS] for item in values}
@@ -113,7 +113,7 @@ def dimensions_of(field, compared):
 
 
 def other_values(choices, label=""):
-    """A low and a high value of the grain's kind that no choice has. ``label`` tells grains apart in a string."""
+    """Make up a low and a high value that are not among the choices. ``label`` makes a string unique to its grain."""
     values = named_values(choices)
     if values and all(isinstance(value, (int, float)) for value in values):
         return min(0, min(values) - 1), max(values) + 1000
@@ -124,7 +124,7 @@ def other_values(choices, label=""):
 
 
 def altered(value):
-    """Another value of the same form, so that an address stays an address."""
+    """Return a different value of the same form, so that an address stays an address."""
     if isinstance(value, dict):
         return {key: altered(item) for key, item in value.items()}
     if isinstance(value, list):

@@ -10,18 +10,27 @@ from .keys import Keys
 from .plan import is_proved, names_of
 from .proof import ID, STRANGERS
 from .ranges import in_order
+from .rules import doubtful_spellings
 from .sharing import choices_of
 from .values import differing, is_mapping, text_of
 
 
-def find_doubts(layers, top_proof, plan, sent, whole_secrets):
-    """The keys or other subjects, by the text of their warning."""
+def find_doubts(estate, layers, top_proof, plan, sent, whole_secrets):
+    """Map the reason of each warning to the keys or other subjects that it names."""
     found, keys, reordered = {}, Keys(layers, whole_secrets), set(plan.by_key)
     for layer in layers:
         for text, subjects in _of_layer(layer, plan, sent, keys):
             found.setdefault(text, set()).update(subjects)
         for text, _ in _of_grains(top_proof, text_of(layer.file)) if "names" in top_proof else ():
             found.setdefault(text, set()).update(keys.of_file(layer))
+        # Such an id may belong to a real host, so its branch is never rendered.
+        named = (one for one in layer.proof.get("named_ids", ()) if one and not one.endswith(".invalid"))
+        if absent := [one for one in named if one not in estate.minions]:
+            text = f"if a new minion has the id {' or '.join(absent)}, check"
+            found.setdefault(text, set()).update(keys.of_file(layer) or [f"all of {layer.label}"])
+        for grain, spelling in doubtful_spellings(layer.rule, estate.grains.values()) if layer.rule else ():
+            text = f"Salt ignores letter case but a rule does not, so unless the grain {grain} is spelled {spelling}"
+            found.setdefault(f"{text}, check", set()).update(keys.of_file(layer))
     if idle := top_proof.get("idle"):
         text = f"the top file reads {', '.join(idle)}, but no tried value changed the result, so check"
         found[text] = ["the files of a new minion"]
@@ -44,7 +53,7 @@ def find_doubts(layers, top_proof, plan, sent, whole_secrets):
 
 
 def find_frozen(estate, plan):
-    """The keys of the files that call functions, by the text of their warning."""
+    """Map a warning for each file that calls functions to the pillars that the file provides."""
     found = {}
     exported = {name for one in plan.collections.values() for name in one.pillars}.union(*plan.own.values())
     for label, (functions, names) in sorted(estate.calls.items()):
@@ -52,7 +61,7 @@ def find_frozen(estate, plan):
         if names:
             found[f"{text}; if they can change, use keep= for"] = _whole(names & exported)
         else:
-            found[f"{text}, so it will not notice changes to"] = ["what it gives"]
+            found[f"{text}, so it will not notice changes to"] = ["the values that it provides"]
     return found
 
 
@@ -71,10 +80,10 @@ def _of_layer(layer, plan, sent, keys):
         return
     if layer.is_own:
         if layer.is_templated:
-            yield "each minion has a file of its own, so a new minion needs its own value for", everything
+            yield "each minion has its own file, so a new minion needs its own value for", everything
         return
     if not is_proved(layer):
-        yield f"{layer.label} renders for no other id, so a new minion needs its own value for", everything
+        yield f"{layer.label} does not render for any other id, so a new minion needs its own value for", everything
         return
     if layer.file in plan.of_file and not layer.rule:
         yield f"{layer.why}, so you must add new minions to", _collections(layer, plan, keys)
@@ -90,6 +99,8 @@ def _of_layer(layer, plan, sent, keys):
         yield f"{layer.label} fails for a made-up value of the grain {grain}, so for a new minion check", everything
     if idle := layer.proof.get("concise", layer.proof)["idle"]:
         yield f"{layer.label} reads {', '.join(idle)}, but no tried value changed the result, so check", everything
+    for name in sorted(layer.proof["unseen"].keys() - set(names_of(layer))):
+        yield from ((text, _whole([name])) for text, _ in _of_grains(layer.proof, name))
     for name in names_of(layer):
         proof, gaps = plan.proofs[layer.file, name], plan.gaps.get((layer.file, name), ())
         yield _why_own(layer, proof, name, sent), keys.at(layer, name, gaps)
@@ -104,7 +115,7 @@ def _of_layer(layer, plan, sent, keys):
 
 
 def _beyond(gaps: Iterable[tuple], paths: Iterable[tuple]) -> list[tuple]:
-    """The paths that no warning about a gap has named already."""
+    """Drop the paths that a warning about a gap already covers."""
     return [path for path in paths if not any(path[: len(gap)] == gap for gap in gaps)]
 
 
@@ -144,8 +155,8 @@ def _of_grains(proof, name):
         if paths := {path for line in lines.values() for path in _unexplained(proof, dimension, line)}:
             values = ", ".join(map(str, named_values(choices[dimension]))) or "absent"
             yield f"if the grain {dimension.label} of a new minion is not one of {values}, check", paths
-    for grain in proof["unseen"].get(name, ()):
-        yield f"if a new minion has the grain {grain}, check", [()]
+    for grain, pairs in proof["unseen"].get(name, {}).items():
+        yield f"if a new minion has the grain {grain}, check", {path for pair in pairs for path in _differing(*pair)}
 
 
 def _unexplained(proof: dict, dimension: Dimension, line: dict[str, str | None]) -> Iterator[tuple]:

@@ -14,10 +14,10 @@ from .values import keys_of
 
 class Earlier:
     """
-    The master's exported ``collections`` by id, and the ``pillars`` of these and of the minions by scope and name.
+    Loads the master's exported ``collections`` by id, and their and the minions' ``pillars`` by scope and name.
 
-    ``names``: for the ids of a plan. ``of_targets``: the collections to keep, from an export that made one
-    for each target. Raises ``ApiError``.
+    ``names`` chooses the ids of a plan. ``of_targets`` lists the collections to keep from an export that made one
+    per target. Raises ``ApiError``.
     """
 
     def __init__(self, options, token, pillars_of_files, restructure):
@@ -51,18 +51,18 @@ class Earlier:
 
     @property
     def replaced_whole(self) -> set[str]:
-        """The names that some minions do not merge. That option stays in effect, so they need their whole value."""
+        """The names that some minions replace instead of merging. That option stays, so they need the whole value."""
         options = (stored for (_, name), stored in self.pillars.items() if name == MERGE_OPTIONS)
         found = {read_key(path[-1]) for stored in options for path, how in stored.plain.items() if how == "whole"}
         return set() if self._restructure else found
 
     def named(self, plan, minion):
-        """The collections that are to name the minion. Those that somebody added stay, and win."""
+        """Return the minion's explicit memberships. Those added by hand are kept and take precedence."""
         added = [one for one in self._named.get(minion, ()) if self.of_targets or one not in self.collections]
         return plan.named(minion) + added
 
     def stored(self, plan, scope, name):
-        """What a planned pillar must fit. A value that moves to another scope takes its secrecy along."""
+        """Return the stored state that a planned pillar must match. A secret stays secret if it changes scope."""
         if not (found := self.pillars.get((scope, name))):
             before = [stored for _, stored in self._leaving(plan).get(name, ())]
             secret = {path: marker for stored in before for path, marker in stored.secret.items()}
@@ -82,7 +82,7 @@ class Earlier:
                 yield {"kind": "pillar", **target, "name": MERGE_OPTIONS, "value": {}}
 
     def changes(self, plan, pillars):
-        """Subjects by the text of their warning."""
+        """Map each warning about changes to the earlier export to the subjects that it names."""
         was_whole = {name for (_, name), stored in self.pillars.items() if stored.is_whole_secret}
         opened = {one.name for one in pillars if one.name in was_whole and not one.is_whole and not one.is_one_secret}
         stale = "are deleted" if self._restructure else "stay in effect, unless restructure=True deletes them"
@@ -100,13 +100,13 @@ class Earlier:
         }
 
     def problems(self, plan):
-        """Somebody may have added these pillars, or removed their file because it has moved."""
+        """Report the pillars that minions would lose. They may have been added by hand, or their file removed."""
         advice = "move it to a collection of your own, bring its file back, or drop it with restructure=True"
         lost = () if self._restructure else self._lost(plan)
         return [f"minions would lose {one}, which the files do not give: {advice}" for one in lost]
 
     def finish(self, plan, pillars, known):
-        """After the import, do what an import cannot. Raises ``ApiError``."""
+        """Unseal and delete the pillars that restructuring requires, which an import cannot do. Raises ``ApiError``."""
         if not self._restructure:
             return
         opening = [one for one in pillars if one.is_opening]
@@ -131,7 +131,7 @@ class Earlier:
         return sorted(f"{name} in {scope[1]}" for scope, name in lost)
 
     def _leaving(self, plan):
-        """By name, the scopes and pillars that the files' values leave. Other names were added by hand."""
+        """Return, by name, the stored pillars that the plan moves elsewhere. Names added by hand are ignored."""
         if self._leaving_of[0] is not plan:
             planned = {("collection", one.id): {*one.pillars, *one.untouched} for one in plan.collections.values()}
             planned.update({("minion", minion): own for minion, own in plan.own.items()})
@@ -143,7 +143,7 @@ class Earlier:
         return self._leaving_of[1]
 
     def _stale(self, plan):
-        """Pairs of a name and a pillar that would still reach a minion. A name that no file gives it is its own."""
+        """List the obsolete pillars that would still reach a minion, except those set on it by hand."""
         found = ((name, *place) for name, places in self._leaving(plan).items() for place in places)
         return [
             (name, stored)

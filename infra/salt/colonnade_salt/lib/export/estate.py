@@ -20,9 +20,9 @@ class Estate:
     pillars: dict = dataclasses.field(default_factory=dict)
     # File -> member -> name -> value.
     files: dict = dataclasses.field(default_factory=dict)
-    # File -> the SLS files that the target `*` has given its first member before.
+    # File -> the SLS files that its first member had already received from the target `*`.
     given: dict = dataclasses.field(default_factory=dict)
-    # The files that were rendered, also as includes.
+    # The files that were rendered, including those pulled in with `include`.
     used: set = dataclasses.field(default_factory=set)
     # Minion -> its files, in their order.
     order: dict = dataclasses.field(default_factory=dict)
@@ -79,12 +79,12 @@ class Estate:
         return True
 
     def values(self):
-        """Yield pairs of a name and a value: all that the files give, even if a later file overrides it."""
+        """Yield every name and value from the files, even those that a later file overrides."""
         yield from self.kept
         for by_minion in (self.pillars, *self.files.values()):
             for values in by_minion.values():
                 yield from values.items()
 
     def selected(self, rule, among=None):
-        """The minions that meet the rule."""
+        """Return the minions that match the rule."""
         return {one for one in (self.grains if among is None else among) if holds(rule, one, self.grains[one])}

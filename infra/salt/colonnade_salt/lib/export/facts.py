@@ -1,4 +1,4 @@
-"""What several minions have in common, with references to facts where only their names differ."""
+"""Finds what several minions' values have in common, using references where only their names differ."""
 
 import json
 import re
@@ -15,8 +15,8 @@ def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
     """
     Given pairs of an id and JSON text, return what all of them share and the paths at which they differ.
 
-    A key that all have with different values is null, so that it keeps its position. If lists are joined, it is an
-    empty list instead of a list, because null would remove the items of earlier collections.
+    A key whose values differ becomes null so that it keeps its position. If lists are joined, a list becomes empty
+    instead, because null would remove the items of earlier collections.
     """
 
     def common(samples, path):
@@ -44,7 +44,7 @@ def generalise(pairs, joins_lists=False, may_refer=lambda path: True):
 
 
 def filled(value, minion, grains=None):
-    """The value as the minion gets it. Without ``grains``, references to grains stay as they are."""
+    """Resolve the value's references for a minion. Without ``grains``, references to grains are left alone."""
     if isinstance(value, list):
         return [filled(item, minion, grains) for item in value]
     if is_mapping(value):
@@ -69,7 +69,7 @@ def grains_used(value: object) -> set[tuple[str, ...]]:
 
 
 def with_references(value: object, minion: str, grains: dict[tuple, object] | None = None) -> object:
-    """The value with references in place of the minion's names, and of the values that ``grains`` has by path."""
+    """Replace the minion's names, and the values in ``grains`` (keyed by path), with references."""
     if isinstance(value, list):
         return [with_references(item, minion, grains) for item in value]
     if is_mapping(value):

@@ -9,11 +9,6 @@ from .layers import Layer
 from .plan import names_of
 from .values import host_of, is_mapping
 
-# A longer list is harder to read than the name of the mapping.
-_MOST_KEYS = 5
-# A warning about a whole file names its pillars instead of more keys than this.
-_MOST_FOR_FILE = 10
-
 
 class Keys:
     """A file's mapping is named as a whole unless other files add to it. No key inside a whole secret is named."""
@@ -25,16 +20,15 @@ class Keys:
                 self._files.setdefault(name, []).append(layer)
 
     def of_file(self, layer: Layer, paths: dict[str, Iterable[tuple]] | None = None) -> list[str]:
-        """The keys at these paths by name, or all that the file gives."""
+        """Return the keys at the given paths of each name. The default is everything in the file."""
         paths = {name: [()] for name in names_of(layer)} if paths is None else paths
-        exact = [key for name, some in paths.items() for key in self.at(layer, name, some)]
-        return exact if len(exact) <= _MOST_FOR_FILE else [write_path((write_key(name),)) for name in paths]
+        return [key for name, some in paths.items() for key in self.at(layer, name, some)]
 
     def is_shared(self, name: str) -> bool:
         return len(self._files.get(name, ())) > 1
 
     def at(self, layer: Layer, name: str, paths: Iterable[tuple]) -> list[str]:
-        """The keys that the file gives at or below these paths of a name."""
+        """Return the keys that the file sets at or below these paths of a pillar."""
         if name in self._whole_secrets:
             paths = [() for _ in paths]
         else:
@@ -47,7 +41,7 @@ class Keys:
         keys = {key for _, value in found if is_mapping(value) for key in value}
         is_fixed = all(is_mapping(value) and not any(host_of(one) in key for key in value) for one, value in found)
         others = (other for other in self._files.get(name, ()) if other is not layer)
-        if is_fixed and 0 < len(keys) <= _MOST_KEYS and any(any(self._found(one, name, path)) for one in others):
+        if is_fixed and keys and any(any(self._found(one, name, path)) for one in others):
             yield from (inner for key in keys for inner in self._exact(layer, name, (*path, key)))
         else:
             yield path

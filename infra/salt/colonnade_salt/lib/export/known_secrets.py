@@ -48,7 +48,7 @@ class KnownSecrets:
             return
         # A password such as `elasticsearch` must not turn every key with that word into a secret.
         counts_in_keys = not is_words or (is_certain and not text.isalpha())
-        # Neither must a name such as `backup01` that only stands next to a password.
+        # Neither must a name such as `backup01` that merely appears next to a password.
         counts_in_keys = counts_in_keys and (is_certain or not _NUMBERED_NAME.fullmatch(text))
         for form in {text, write_step(write_key(text)), *_encodings(text)}:
             forms = self._by_start.setdefault(form[:_SHORTEST], {})
@@ -61,7 +61,7 @@ class KnownSecrets:
         return any(counts_in_keys for _, counts_in_keys in self._find(key))
 
     def masked(self, report: object) -> object:
-        """The report with a mask in place of each secret. Reports quote keys, but never values."""
+        """Mask each secret in the report. Reports quote keys, but never values."""
         if isinstance(report, dict):
             return {self.masked(key): self.masked(item) for key, item in report.items()}
         if isinstance(report, list):
@@ -89,6 +89,6 @@ def _encodings(text: str) -> Iterator[str]:
     raw = text.encode(errors="replace")
     yield from (urllib.parse.quote(raw), urllib.parse.quote(raw, safe=""), urllib.parse.quote_plus(raw))
     yield json.dumps(text)[1:-1]
-    # Inside a longer text, such as `user:password`, its Base64 depends on its offset. Neighbors change both ends.
+    # Within a longer string such as `user:password`, the Base64 depends on the offset, and both ends vary.
     for offset, start in enumerate((0, 2, 3)):
         yield base64.b64encode(bytes(offset) + raw).decode()[start : (offset + len(raw)) * 4 // 3]

@@ -32,15 +32,15 @@ class Layer:
     why: str = ""
     # The top file lists it differently for some ids or grains.
     is_templated: bool = False
-    # It is the file of one minion, or of an id that is not a minion.
+    # The file belongs to a single minion, or to an id that is not a minion.
     is_own: bool = False
-    # Release 0.3 found no rule for such a target, and named the members.
+    # Release 0.3 found no rule for such a target, and listed the members by name.
     has_newer_rule: bool = False
     proof: dict = None
 
     @property
     def included(self):
-        """The files that it includes, and that its values leave out because every minion has them before."""
+        """The included files that its values omit, because every minion has already received them."""
         return {(self.file[0], sls) for sls in self.proof.get("included", ())}
 
     @property
@@ -111,7 +111,7 @@ def find_layers(estate, top_proof, nodegroups, sent):
 
 
 def _in_order(estate, top_proof):
-    """A file that only some minions' top file lists comes after the file that is before it there."""
+    """Combine the minions' file orders. A file that only some minions get follows its predecessor in their list."""
     order = []
     for listing in estate.listings:
         files = list(dict.fromkeys(file for _, files in listing for file in files))
@@ -162,7 +162,7 @@ def _without_own_id(text: str, minion: str) -> str:
 
 
 def _find_own(layers):
-    """A role with one member is still a role. In a folder of hosts' files, each is named after its only member."""
+    """Mark per-host files. Unlike a role with one member, each file in such a folder is named after its host."""
     folders = {}
     for layer in layers:
         if layer.is_templated and not layer.rule:

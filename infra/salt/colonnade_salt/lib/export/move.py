@@ -1,9 +1,10 @@
-"""The steps of ``colonnade.export`` and ``colonnade.compare``, and their reports. No report holds a value."""
+"""The steps of ``colonnade.export`` and ``colonnade.compare``, and their reports. Reports never contain values."""
 
 import dataclasses
 import functools
 import itertools
 import os
+import sys
 import time
 
 from ..api import ApiError, call_api
@@ -33,6 +34,7 @@ from .targets import keep_targets
 from .upgraded import find_outdated
 from .values import keys_of, matches_any, text_of
 from .withholding import withhold_secrets
+from .wording import format_warnings
 
 IMPORT_LIMIT_S = 1800
 COMPARE_LIMIT_MS = 10_000
@@ -72,7 +74,7 @@ class Choices:
 
 
 def export_estate(opts, token_file, **arguments):
-    """Preview the import, and with ``apply`` make it and compare. Raises ``ApiError`` and ``ColonnadeError``."""
+    """Preview the import, and with ``apply`` run it and compare. Raises ``ApiError`` and ``ColonnadeError``."""
     choices = Choices(**arguments)
     options = required_options(opts, "master", "api_url")
     token = read_secret({"token_file": str(token_file)}, "token")
@@ -90,14 +92,14 @@ def export_estate(opts, token_file, **arguments):
     earlier = Earlier(options, token, estate.pillars, choices.restructure)
     secrecy = _secrecy_of(estate, choices, layers, earlier.sealed)
     plan, records, pillars, doubts = _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices)
-    # No report follows, because ids repeat a name in a spelling that the mask would miss.
+    # Omit the report, because collection ids repeat the name in a form that masking would miss.
     if names := {one.name for one in pillars.values() if secrecy.known.is_in_key(one.name)}:
         problem = f"{_some(names)}: the name contains a secret: rename it, or leave it in its file with keep="
         return secrecy.known.masked(_failed("Nothing was imported.", [problem]))
     if doubts is None:
         whole = {pillar.name for pillar in pillars.values() if pillar.is_whole}
         whole.update(name for layer in layers for name in names_of(layer) if secrecy.names_whole(name))
-        doubts = find_doubts(layers, top_proof, plan, sent_grains(options), whole | set(estate.encrypted))
+        doubts = find_doubts(estate, layers, top_proof, plan, sent_grains(options), whole | set(estate.encrypted))
     grains = _grains_of(plan)
     shared_id = f"{options['master']}.00-shared"
     shared = share_secrets(pillars.values(), earlier.pillars, ("collection", shared_id)) if choices.share else []
@@ -110,7 +112,8 @@ def export_estate(opts, token_file, **arguments):
     preview = send(records, dry_run="true")
     found = {**doubts, **find_frozen(estate, plan), **_risks(plan, pillars.values(), secrecy, options)}
     found.update(earlier.changes(plan, pillars.values()))
-    warnings = [f"{text}: {', '.join(sorted(names))}" for text, names in found.items() if names]
+    found = {reason: secrecy.known.masked(list(subjects)) for reason, subjects in found.items()}
+    warnings = format_warnings(found, is_brief=sys.stdout.isatty() and opts.get("output") in (None, "nested"))
     warnings.extend(sources.warnings(estate.minions.values()))
     report = {**_report(plan, preview), **_report_secrets(pillars.values(), shared), "warnings": warnings}
     # The export's own description of a problem is more specific than pillar-api's.
@@ -153,7 +156,12 @@ def _secrecy_of(estate, choices, layers=(), sealed=()):
     proofs = (one for layer in layers for one in (layer.proof, layer.proof.get("concise", {})))
     proved = ((name, one["cells"]) for proof in proofs for name, one in proof.get("names", {}).items())
     made_up = ((name, text) for name, cells in proved for _, pairs in cells for _, text in pairs if text is not None)
-    return Secrecy(estate, choices.secrets, choices.plain, itertools.chain(estate.values(), made_up), sealed)
+    # Warnings also name the keys of files and branches that no minion gets.
+    unexported = (pair for layer in layers for pair in (layer.proof.get("values") or {}).items())
+    unseen = (one for layer in layers for one in layer.proof.get("unseen", {}).items())
+    with_unseen = ((name, text) for name, some in unseen for pairs in some.values() for _, text in pairs if text)
+    values = itertools.chain(estate.values(), made_up, unexported, with_unseen)
+    return Secrecy(estate, choices.secrets, choices.plain, values, sealed)
 
 
 def _render(opts, sources, choices):
@@ -161,7 +169,7 @@ def _render(opts, sources, choices):
     minions = {host: without_key(host, grains) for host, grains in hosts.items()}
     minions.update(find_minions(opts, choices.skip, choices.cached))
     if not minions:
-        raise misconfigured("no minion is accepted, or skip= excludes them all: see salt-key --list accepted")
+        raise misconfigured("there are no accepted minions, or skip= excludes them all: see salt-key --list accepted")
     estate = Estate()
     render_minions(estate, opts, sources, minions, choices)
     if not estate.errors and not matches_any(opts["id"], choices.skip):
@@ -170,7 +178,7 @@ def _render(opts, sources, choices):
 
 
 def _prove(opts, estate, choices, sent):
-    """The layers with their proofs, and the proof of the top file."""
+    """Return the layers with their proofs, and the proof of the top file."""
     how = survey_grains(list(estate.grains.values()), sent), choices
     say("rendering the files for made-up minions")
     [top_proof] = run_proofs(estate, opts, [top_task(estate, sent)], *how)
@@ -182,14 +190,14 @@ def _prove(opts, estate, choices, sent):
 
 
 def _find_unsteady(layers):
-    """A random number or the time would be frozen. Each proof has rendered the first member once more."""
+    """Find values such as random numbers or the time, which changed when a proof rendered the first member again."""
     pairs = ((next(iter(one.members.values())), one.proof["values"]) for one in layers if one.members)
     names = {name for first, again in pairs if again is not None for name, _ in _differing(first, again)}
     return [f"{name} changes with each rendering: leave it in its file with keep={name}" for name in sorted(names)]
 
 
 def _plan(opts, options, estate, layers, top_proof, earlier, secrecy, choices):
-    """The plan, its records, its pillars by the lines of their records, and the doubts if it keeps targets."""
+    """Return the plan, its records, its pillars by record number, and warnings if it keeps per-target collections."""
     # A secret cannot hold a reference, and only a plan shows what is secret.
     limits = Limits(unreferred={()} if earlier.of_targets else set(), without_exceptions=earlier.replaced_whole)
     while True:
@@ -303,8 +311,8 @@ def _risks(plan, pillars, secrecy, options):
     referring = {name for one in plan.collections.values() for name, value in one.pillars.items() if grains_used(value)}
     with_secrets = {one.scope[1] for one in pillars if one.reasons and one.scope[0] == "collection"}
     return {
-        "as in Salt, a minion that forges its grains gets the secrets of": by_grains & with_secrets,
-        "without the option inventory_token_file, no new minion joins": (
+        "as in Salt, a minion that forges its grains can get the secrets in": by_grains & with_secrets,
+        "without the option inventory_token_file, new minions cannot join": (
             [] if "inventory_token_file" in options else by_grains
         ),
         "without the option inventory_token_file, a new minion gets an error, because grains are used in": (
@@ -318,7 +326,7 @@ def _risks(plan, pillars, secrecy, options):
 
 
 def _bridge(opts):
-    """A function that asks for a minion's pillar as the external pillar does, but registers nobody."""
+    """Return a function that fetches a minion's pillar as the external pillar does, without registering it."""
     conf = {**read_options(opts, (), given_options(opts)), "budget_ms": COMPARE_LIMIT_MS, "register": False}
     redis = import_redis()
 
@@ -337,7 +345,7 @@ def _find_strangers(estate, bridge, keep):
             names.update(name for name in bridge(estate.minions[minion]) if name not in wanted)
         except ColonnadeError as error:
             if error.code != "unknown_minion":
-                yield f"Colonnade gives no pillar for {minion}, so the comparison will fail: {error}: {error.detail}"
+                yield f"Colonnade returned no pillar for {minion}, so the comparison will fail: {error}: {error.detail}"
                 return
     if strangers := [name for name in names if not matches_any(name, keep)]:
         yield f"only Colonnade has these pillars, so the comparison will fail: {_some(strangers)}"
@@ -357,7 +365,7 @@ def _compare(opts, estate, bridge, keep):
     if found:
         is_switched = any("colonnade" in entry for entry in opts.get("ext_pillar") or [])
         advice = "Minions get Colonnade's values already" if is_switched else "Do not switch yet"
-        return _failed(f"Pillars differ. {advice}: colonnade explain shows their sources.", _listed(found))
+        return _failed(f"Pillars differ. {advice}: run colonnade explain to trace them.", _listed(found))
     who = "The minion gets" if len(estate.pillars) == 1 else f"All {len(estate.pillars)} minions get"
     return {"summary": f"{who} the same pillar from Colonnade as from the files."}
 

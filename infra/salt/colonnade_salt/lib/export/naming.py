@@ -16,7 +16,7 @@ _LONGEST_LABEL = 40
 
 @dataclasses.dataclass
 class Names:
-    """The earlier collections: the ``rules`` of all, None without one, and the ``members`` that each names."""
+    """The collections of earlier exports, with their ``rules`` (or None) and their explicit ``members``."""
 
     rules: dict[str, dict | None] = dataclasses.field(default_factory=dict)
     members: dict[str, set[str]] = dataclasses.field(default_factory=dict)
@@ -48,7 +48,7 @@ class Names:
         return released if released in self.rules else ".".join([file_id, *map(_shortened, labels)])[:MAX_ID]
 
     def of_group(self, prefix: str, minions: Sequence[str], rule: dict | None = None) -> str:
-        """Other members get another id, so that nobody gets what an earlier export left in the collection."""
+        """Choose a group's id. Different members get a new id, so they don't inherit an earlier export's values."""
         first, *others = (slug(host_of(minion)) for minion in minions)
         digest = hashlib.sha256(text_of(sorted(minions)).encode()).hexdigest()[:6]
         if (released := f"{prefix}.{first}-{digest}"[:MAX_ID]) in self.rules:
@@ -63,7 +63,7 @@ class Names:
 
 
 def _shortened(label: str) -> str:
-    """A long list of values ends after a whole word."""
+    """Shorten a long label at a word boundary."""
     text = slug(label, longest=None)
     if len(text) <= _LONGEST_LABEL:
         return text

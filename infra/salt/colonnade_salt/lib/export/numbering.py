@@ -10,7 +10,7 @@ import re
 
 
 def find_numbers(slugs, ids):
-    """The number that each of these files has in the earlier ids, such as ``01-users.os-debian``."""
+    """Find each file's number in the earlier ids, such as ``01-users.os-debian``."""
     found = {}
     for one in sorted(ids, key=len):
         if match := re.fullmatch(r"(\d+)-(.*)", one):
@@ -22,8 +22,8 @@ def find_numbers(slugs, ids):
 
 
 def number(slugs, earlier):
-    """An increasing number for each file. Files that are still in their earlier order keep their numbers."""
-    # No number lies between 01 and 010, or below 00.
+    """Assign increasing numbers to the files. Files that are still in their earlier order keep their numbers."""
+    # There is no number between 01 and 010, or below 00.
     before = sorted({digits.rstrip("0"): (digits, slug) for slug, digits in earlier.items() if int(digits)}.values())
     matcher = difflib.SequenceMatcher(None, [slug for _, slug in before], slugs, autojunk=False)
     numbers = []
@@ -34,7 +34,7 @@ def number(slugs, earlier):
 
 
 def _between(low, high, count):
-    """The shortest numbers above ``low`` and below ``high``, which is None at the end."""
+    """Return the shortest numbers between ``low`` and ``high``. A ``high`` of None means no upper limit."""
     for width in itertools.count(max(2, len(low), len(high or ""))):
         first = int(low.ljust(width, "0")) + 1
         if first + count <= (int(high.ljust(width, "0")) if high else 10**width):

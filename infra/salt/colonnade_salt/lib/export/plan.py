@@ -36,7 +36,7 @@ from .values import (
 )
 
 MERGE_OPTIONS = "colonnade_merge"
-# Colonnade allows 64 collections for a minion. The rest is left for what comes later.
+# Colonnade allows 64 collections for a minion. The rest is reserved for later additions.
 MAX_COLLECTIONS = 48
 _CONTROLS_SALT = re.compile(
     r"schedule|beacons|mine_(functions|interval)|minion_blackout(_whitelist)?|master|proxy|(master_|technique/).*", re.S
@@ -50,7 +50,7 @@ class Collection:
     id: str
     name: str
     members: frozenset
-    # Without a rule, its members are named.
+    # Without a rule, members are listed by name.
     rule: dict = None
     pillars: dict = dataclasses.field(default_factory=dict)
     # The names of the pillars from an earlier export that stay as they are.
@@ -65,21 +65,23 @@ class Limits:
     unreferred: set[tuple] = dataclasses.field(default_factory=set)
     # The names that may not refer to grains.
     without_grains: set[str] = dataclasses.field(default_factory=set)
-    # The names of which a collection may hold only what all its members get.
+    # The names for which a collection may hold only the keys that all its members get.
     without_exceptions: set[str] = dataclasses.field(default_factory=set)
 
 
 class Plan:
     """
-    ``collections`` by id, and ``own`` pillars by minion. Values are outlines.
+    Holds the planned ``collections`` by id, and each minion's ``own`` pillars. Values are outlines.
 
-    ``gaps``: by file and name, the paths that a new minion would lack. ``unused``: by file, the paths of variants
-    that nobody could join. ``left_out``: the same for variants that nobody has and that are not worth a
-    collection. ``strategies`` says how Colonnade merges a name, unless it replaces it whole.
-    ``proofs``: by file and name, the proof that was used. ``excepted``: the names for which some minion overrides or
-    removes what its collections give. ``carried``: the files that keep the collections of an earlier export.
-    ``listed``: the names that keep an earlier export's lists of values, although they could be more concise.
-    ``by_key``: the names whose keys are divided one by one.
+    - ``gaps``: by file and name, the paths that a new minion would lack.
+    - ``unused``: by file, the paths of variants that no minion could join.
+    - ``left_out``: by file, the paths of variants that have no members and are not worth a collection.
+    - ``strategies``: how Colonnade merges each name that it doesn't replace whole.
+    - ``proofs``: by file and name, the proof that was used.
+    - ``excepted``: the names for which some minion overrides or removes a value from its collections.
+    - ``carried``: the files that keep the collections of an earlier export.
+    - ``listed``: the names that keep an earlier export's lists of values, although they could be more concise.
+    - ``by_key``: the names that are split into variants key by key.
     """
 
     def __init__(self, estate, master, strategy, limits=None, names=None):
@@ -113,7 +115,7 @@ class Plan:
         self.add_merge_options()
 
     def add(self, wanted_id, name, members, rule=None):
-        """A new collection, which its members join last."""
+        """Add a collection at the end of its members' memberships."""
         new_id = wanted_id = wanted_id[:MAX_ID]
         numbers = itertools.count(2)
         while new_id in self.collections:
@@ -133,11 +135,11 @@ class Plan:
             joined[:] = sorted((one for one in joined if one.rule), key=lambda one: one.id) + named
 
     def named(self, minion):
-        """The ids of the collections that name the minion, in their order."""
+        """Return the ids of the collections that list the minion by name, in order."""
         return [one.id for one in self._joined[minion] if not one.rule]
 
     def generalise(self, name, pairs):
-        """What the pairs of an id and a value of this name have in common, and their gaps."""
+        """Given pairs of an id and a value of this pillar, return what they share and where they differ."""
 
         def may_refer(path):
             whole = (write_key(name), *path)
@@ -225,7 +227,7 @@ class Plan:
                     self.unused.setdefault(layer.file, {}).setdefault(name, set()).update(paths or [()])
                 continue
             new_id, name = self._names.of_variant(layer_id, labels), ", ".join([layer.label, *labels])
-            # A rule cannot ask for a membership by name, so the variants of a named collection name their members too.
+            # A rule cannot test membership, so if the file lists its members by name, its variants must too.
             one = self.add(new_id, name, members, layer.rule and rule)
             one.pillars = pillars
             self.of_file.setdefault(layer.file, []).append(one)
@@ -275,7 +277,7 @@ class Plan:
         return rules.for_master(self.master, *filter(None, [layer.rule]), *(rule for _, rule in conditions))
 
     def complete(self, may_order=False):
-        """Give each minion what its collections do not. Returns the minions by name and keys to put in order."""
+        """Give each minion what its collections lack. Returns the minions by pillar name and keys to reorder."""
         for one in self.collections.values():
             for name, value in one.pillars.items():
                 self._merge_deep(name, value)
@@ -336,9 +338,9 @@ class Plan:
 
     def _share_copies(self, layers):
         """
-        What is left to several minions alike goes into a collection that names them: equal values, then parts.
+        Move what several minions' own pillars have in common into a collection: first equal values, then parts.
 
-        What a host's own file gives stays together, unless an earlier export has shared it already.
+        The values of a host's own file stay together, unless an earlier export has already shared them.
         """
         made, of_hosts = {}, [layer for layer in layers if layer.is_own]
         together = {(minion, name) for one in of_hosts for minion, values in one.members.items() for name in values}

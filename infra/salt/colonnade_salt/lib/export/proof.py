@@ -71,7 +71,7 @@ class Prover:
 
     The task has the ``minion`` to start from, the sent grains of other ``members``, the ``rule`` of the file's
     collection, and ``donors``: other real ids with their grains. See ``survey_grains`` for ``survey``. ``numbers``
-    grows with each rendering: see ``numbers_in``. ``uses`` collects what spies learn, by the path of their grain.
+    grows with each rendering: see ``numbers_in``. ``uses`` collects what spies learn, by grain path.
 
     With ``is_concise``, numeric grains are ordered rather than listed, and a file with too many combinations is
     rendered for each pair of choices.
@@ -95,13 +95,17 @@ class Prover:
 
     def prove(self):
         """
-        The proof. ``values``: those of the task's minion, or None. ``names``: see ``_cells``.
+        Return the proof, which has these fields:
 
-        ``causes``: for each name, the grains that change it and that no rule can use. ``unseen``: the same for grains
-        that no minion has. ``ids``: the other ids for which the file renders. ``only_known``: the grains that no
-        rule can use, and for which the file fails with a made-up value. ``idle``: the grains that the file reads, but
-        of which no tried value changed anything. ``compared``: for each grain that the file only compares, the choices
-        that it compares it with. ``named_ids``: the ids that it compares the minion's id with.
+        - ``values``: what the task's minion gets, or None if the file fails.
+        - ``names``: see ``_cells``.
+        - ``causes``: by name, the grains that change it but that no rule can use.
+        - ``unseen``: by name and by a grain that no minion has, pairs of the values without and with that grain.
+        - ``ids``: the other ids for which the file renders.
+        - ``only_known``: the grains that no rule can use and for which a made-up value makes the file fail.
+        - ``idle``: the grains that the file reads, although no tried value changed the result.
+        - ``compared``: for each grain that the file only compares, the choices that it is compared with.
+        - ``named_ids``: the strings that the file compares the minion's id with.
         """
         values, read = self._render(self._real_id, self._grains)
         if values is None or self._task["is_own"]:
@@ -127,7 +131,7 @@ class Prover:
             "untried": [] if is_complete else sorted({one.label for one in self._choices}),
             "has_all_pairs": self._has_all_pairs,
             "causes": {name: sorted(found) for name, found in self._causes.items()},
-            "unseen": {name: sorted(found) for name, found in self._unseen.items()},
+            "unseen": self._unseen,
             "ids": self._ids,
             "only_known": sorted(self._only_known),
             "idle": self._find_idle(dimensions),
@@ -135,7 +139,7 @@ class Prover:
         }
 
     def _prove_for_real_minions(self, values, read):
-        """The file needs a real id, so no grain can be varied. What real minions have in common is all there is."""
+        """Fall back to what real minions have in common. The file needs a real id, so no grain can be varied."""
         found = {minion: self._render(minion, grains)[0] for minion, grains in self._task["donors"]}
         donors = {minion: one for minion, one in found.items() if one is not None}
         samples = {self._real_id: values, **donors}
@@ -193,7 +197,7 @@ class Prover:
         return self._rendered[key]
 
     def _explore(self):
-        """Render points until they show no further grain or value. Returns them, and whether they are all."""
+        """Render points until no new grain or value appears. Returns them, and whether they cover all combinations."""
         spied = set()
         while True:
             choices = self._choices
@@ -269,7 +273,7 @@ class Prover:
         return is_own or dimension.item or all(holds(one, self._id, grains) for one in demands)
 
     def _find_dimensions(self, points):
-        """For each name, the dimensions that changed it while all others stayed."""
+        """For each name, find the dimensions that change it while all others are held constant."""
         results = [(point, values) for point in points if (values := self._at(point)) is not None]
         found = {name: [] for _, values in results for name in values}
         failed = [point for point in points if self._at(point) is None]
@@ -307,7 +311,7 @@ class Prover:
         return [dict(zip(dimensions, choices, strict=True)) for choices in combinations]
 
     def _vary(self, points, dimensions):
-        """For each name and outcome, pairs of an id and a value: from minions that differ in what no rule can tell."""
+        """Sample ids and values for each name and outcome, from minions that no rule can tell apart."""
         examined, seen = [], set()
         for point in points:
             if (values := self._at(point)) is None:
@@ -355,7 +359,7 @@ class Prover:
                 differing = [key for key in {**values, **other} if values.get(key) != other.get(key)]
                 if name not in self._survey["samples"]:
                     for key in differing:
-                        self._unseen.setdefault(key, set()).add(name)
+                        self._unseen.setdefault(key, {}).setdefault(name, []).append((values.get(key), other.get(key)))
                     continue
                 found.append((name, self._id, other))
                 if differing or self._swaps[name] is None:
@@ -363,7 +367,7 @@ class Prover:
         return (one for one in found if one[2] is not None)
 
     def _without_alternative(self, grains, read):
-        """Yield the grains that no rule can use, and with no other value of which the file renders."""
+        """Yield the grains that no rule can use and for which every other value makes the file fail."""
         for name in sorted((read - {ID, *self._names, *self._fields}) & grains.keys()):
             if self._as(self._id, {**grains, name: altered(grains[name])}) is None:
                 others = (one for one in [self._grains.get(name), *self._alternatives(name)] if one != grains[name])
@@ -409,13 +413,13 @@ class Prover:
             if real in (self._real_id, host_of(self._real_id)):
                 names[name] = minion if real == self._real_id and name != "host" else host_of(minion)
             else:
-                # It does not repeat the id, so no reference to the id may fit it.
+                # This grain differs from the id, so its stand-in must not match a reference to the id.
                 other = f"n{hashlib.sha256(minion.encode()).hexdigest()[:5]}.name.invalid"
                 names[name] = [other] if isinstance(real, list) else other if "." in str(real) else host_of(other)
         return self._render(minion, {**grains, **names})
 
     def _cells(self, name, dimensions, grid, samples):
-        """The name's dimensions, and for each point that renders: its choices, and its pairs of an id and a value."""
+        """Return the name's dimensions, and the choices and sampled ids and values of each point that renders."""
         cells, ruled = {}, list(filter(self._is_ruled, dimensions))
         for point in grid:
             if (values := self._at(point)) is not None:
@@ -432,7 +436,7 @@ def fails_for_strangers(proof: dict) -> bool:
 
 
 def _resembling(minion, number):
-    """A made-up id of the same form, so that it takes the branches that look at parts of the id."""
+    """Make up an id of the same form, so that it takes the branches that look at parts of the id."""
     host, dot, domain = minion.partition(".")
     return f"{re.sub(r'[0-9]+$', '', host)}0{number}731{dot}{domain}.invalid"
 

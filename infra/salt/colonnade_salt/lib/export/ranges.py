@@ -19,7 +19,7 @@ def in_order(choices: list[str]) -> list[str]:
 
 def range_conditions(dimension: Dimension, groups: list[list[str]]) -> list[tuple[str, dict]] | None:
     """
-    A label and a rule for each group of choices, or None if lists of values say the same.
+    Return a label and a rule for each group of choices, or None if lists of values are equivalent.
 
     Raises :class:`UnknownBoundary`.
     """

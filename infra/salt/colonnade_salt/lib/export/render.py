@@ -24,7 +24,7 @@ from .worker import MINION_LIMIT_S
 
 # Salt's loaders leak, so a process exits after this many tasks.
 BATCH = 50
-# A new process, since a fork of salt-run can hang in a lock of one of its threads.
+# Start a new process, because a fork of salt-run can deadlock on a lock that another thread holds.
 _WORKER = "import runpy, sys; runpy.run_path(sys.argv[1]); from colonnade_salt.lib.export.worker import main; main()"
 _running = set()
 
@@ -53,7 +53,7 @@ def find_minions(opts, skip, cached):
 
 
 def without_key(host, grains):
-    """A host that the master cannot ask."""
+    """Describe a host that has no minion key, so the master cannot query it."""
     return {"id": host, "grains": {**grains, "id": host}, "saltenv": None}
 
 
@@ -68,7 +68,7 @@ def render_minions(estate, opts, sources, minions, choices):
     if unasked and sources.has_several_environments and choices.pillarenv is None:
         reason = f"the pillarenv is unknown, and this master has the environments {', '.join(sources.environments)}"
         advice = f"state it with pillarenv=NAME, or pillarenv='{ALL_ENVIRONMENTS}' for minions that set none"
-        estate.errors[f"{reason}: {advice}. Running minions are asked, unless you give cached=True"] = unasked
+        estate.errors[f"{reason}: {advice}. Running minions are asked, unless you pass cached=True"] = unasked
         return
     stated = None if choices.pillarenv == ALL_ENVIRONMENTS else choices.pillarenv
     known = [sources.place({"pillarenv": stated, **minion}) for minion in known]
@@ -78,7 +78,7 @@ def render_minions(estate, opts, sources, minions, choices):
 
 
 def render_master(estate, opts, sources, choices):
-    """Add the master's own id, whose pillar runners and orchestrations get, if a target is only for it."""
+    """Add the master's own id if a target matches nothing else. Runners and orchestrations use its pillar."""
     unmatched = [text for (_, text, _), members in estate.targets.items() if not members]
     if opts["id"] not in estate.minions and matches_any(opts["id"], unmatched):
         master = without_key(opts["id"], opts.get("grains") or salt.loader.grains(opts))
@@ -97,7 +97,7 @@ def _order(opts, choices):
 
 
 def run_proofs(estate, opts, tasks, survey, choices):
-    """The proof of each task. The estate learns of the secrets in branches that no minion takes."""
+    """Return each task's proof, and record the secrets found in branches that no minion takes."""
     noun = "file" if all(task["file"] for task in tasks) else "top file"
     proofs = _run_all({**_order(opts, choices), "survey": survey}, tasks, choices.workers, "proved", noun)
     for task, proof in zip(tasks, proofs, strict=True):

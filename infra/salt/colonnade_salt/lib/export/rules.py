@@ -1,14 +1,15 @@
-"""Targets of the top file as membership rules."""
+"""Converts the top file's targets to membership rules."""
 
 import fnmatch
 import operator
 import re
+from collections.abc import Collection, Iterator
 
 from ..inventory import as_list
 from .values import text_of
 
 GRAINS = "properties.grains."
-# Colonnade's limits of a rule.
+# Colonnade's limits on a rule.
 MAX_DEPTH, MAX_CONDITIONS = 4, 64
 # This many ids fit into one rule, alongside the condition on the master.
 MOST_LISTED = (MAX_CONDITIONS - 1) * MAX_CONDITIONS
@@ -45,25 +46,25 @@ def rule_of(matcher, text, nodegroups, all_grains):
 
 
 def joined(kind, rules):
-    """``all`` or ``any`` of the rules, as flat as possible."""
+    """Combine the rules with ``all`` or ``any``, with as little nesting as possible."""
     parts = [part for rule in rules for part in rule.get(kind, [rule])]
     return parts[0] if len(parts) == 1 else {kind: parts}
 
 
 def for_master(master, *rules):
-    """The rule that a minion of this master meets all the rules."""
+    """Build a rule for the minions of this master that match all the given rules."""
     parts = joined("all", [{"field": "master", "op": "eq", "value": master}, *rules])
     return joined("all", {repr(part): part for part in parts.get("all", [parts])}.values())
 
 
 def one_of(field, values):
-    """The rule that the field has one of the values."""
+    """Build a rule that matches if the field has one of the values."""
     chunks = [values[at : at + MAX_CONDITIONS] for at in range(0, len(values), MAX_CONDITIONS)]
     return joined("any", [{"field": field, "op": "in", "values": chunk} for chunk in chunks])
 
 
 def negated(rule):
-    """The opposite of a rule that a target gave. Raises :class:`NoRule`."""
+    """Negate a rule that was built from a target. Raises :class:`NoRule`."""
     if "not" in rule:
         return rule["not"]
     if "field" not in rule:
@@ -113,6 +114,25 @@ def is_newer(rule: dict) -> bool:
 def grains_in(rule):
     """The names of the grains that the rule reads."""
     return {one["field"].split(".")[2] for one in _conditions(rule) if one["field"].startswith(GRAINS)}
+
+
+def doubtful_spellings(rule: dict, all_grains: Collection[dict]) -> Iterator[tuple[str, str]]:
+    """
+    Yield each grain and lowercase value of the rule that minions probably spell with capitals, such as ``debian``.
+
+    A rule learns the real spelling from today's minions, which is impossible if none of them has the value.
+    """
+    for one in _conditions(rule):
+        if not one["field"].startswith(GRAINS):
+            continue
+        path = one["field"].split(".")[2:]
+        seen = {str(item) for grains in all_grains for item in as_list(grain_at(grains, path))}
+        if all(item == item.lower() for item in seen):
+            continue
+        for wanted in one.get("values") or [one.get("pattern", one.get("value"))]:
+            is_lowercase = isinstance(wanted, str) and wanted.islower()
+            if is_lowercase and not any(fnmatch.fnmatchcase(item.lower(), wanted) for item in seen):
+                yield ":".join(path), wanted
 
 
 def grain_at(grains, path):
@@ -189,7 +209,7 @@ def _any_glob(field, globs, values):
 
 
 def _expand_classes(glob):
-    """``web[12]`` as ``web1`` and ``web2``."""
+    """Expand ``web[12]`` to ``web1`` and ``web2``."""
     return _combinations(_choices(part) if part[1:] else [part] for part in re.findall(r"\[.+?\]|.", glob))
 
 
@@ -198,7 +218,7 @@ def _globs_of_regex(regex):
     options = []
     body = regex.removeprefix("^")
     body = body[:-1] if body.endswith("$") else body.removesuffix(".*") + ".*"
-    # Before anything at all, one repetition matches whatever several match.
+    # Before a trailing `.*`, one repetition matches the same strings as several.
     body = re.sub(r"(\\d|\])\+\.\*$", r"\1.*", body)
     for part in re.findall(r"\.[*+]?|\\.|\[.+?\]|\([\w|-]+\)|.", body):
         if part in (".", ".*", ".+"):

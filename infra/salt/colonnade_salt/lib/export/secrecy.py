@@ -17,8 +17,8 @@ class Secrecy:
     """
     ``secrets`` and ``plain`` are globs of names or of paths. A path begins with the pillar's name.
 
-    ``values`` are pairs of a name and JSON text: all that any rendering gave. ``sealed`` has the keys of the fields
-    that are secret in Colonnade already.
+    ``values`` are pairs of a name and JSON text: everything that any rendering produced. ``sealed`` has the keys of
+    the fields that are secret in Colonnade already.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class Secrecy:
         if (why := self._why(path, scalar)) or self.is_plain(path):
             return why
         if is_reference(scalar):
-            # A reference differs from each string that it stands for, so only its path can tell.
+            # A reference doesn't contain the strings that it resolves to, so decide by its path.
             return "contains a secret" if keys_of(path) in self._secret_paths else None
         return "contains a secret" if self.known.is_in_value(readable(scalar)) else None
 

@@ -1,4 +1,4 @@
-"""Which parts of a planned pillar are secret, and the record that says so."""
+"""Marks the secret parts of a planned pillar, and builds its import record."""
 
 import shlex
 
@@ -21,7 +21,7 @@ class Pillar:
     def __init__(self, record, stored):
         self.name, self.scope, self.stored = record["name"], scope_of(record), stored
         self.is_whole, self.fields, self.references = False, {}, {}
-        # It is a whole secret in the estate. The import keeps that, and a later request makes it an outline.
+        # The stored pillar is a whole secret. The import keeps it so, and a later request converts it to an outline.
         self.is_opening = False
         self.reasons, self.problems = set(), []
         # The paths that plain= leaves readable, although they look like a secret or contain one.
@@ -101,7 +101,7 @@ class Pillar:
                 self.fields[path] = scalar
 
     def _find_exposed(self):
-        """An import cannot purge the history, so the user seals what was plain."""
+        """Report stored plain fields that are now secret. The user must seal them, as an import can't purge history."""
         if self.is_whole and is_plain(self._outline) and not self.stored.has_outline:
             # pillar-api refuses a whole secret over a plain value, and says so.
             return

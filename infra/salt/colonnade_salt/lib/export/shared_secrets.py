@@ -28,7 +28,7 @@ def share_secrets(pillars, stored, collection):
     """
     Set the ``references`` of the pillars, and return the shared secrets.
 
-    ``stored``: the estate's pillars by scope and name. ``collection``: the scope of what several minions may need.
+    ``stored`` has the estate's pillars by scope and name. ``collection`` holds the secrets that several minions use.
     """
     places = {}
     for pillar in pillars:
@@ -46,7 +46,7 @@ def share_secrets(pillars, stored, collection):
     for pillar in pillars:
         in_export.setdefault(pillar.name, set()).add(pillar.scope)
     for one in sorted(shared, key=lambda one: one.scope != collection):
-        # A name of the estate is reused only for the places that refer to it. Others would get a wrong value.
+        # Reuse a stored name only for the places that already refer to it, or others would get a wrong value.
         earlier = (name for name in _earlier_names(one) if _rivals(one, in_estate.get(name)) == {one.scope})
         fresh = (name for name in _new_names(one) if not _rivals(one, in_estate.get(name)))
         one.name = next(name for name in itertools.chain(earlier, fresh) if not _rivals(one, in_export.get(name)))
@@ -77,7 +77,7 @@ def _earlier_names(secret):
 
 
 def _new_names(secret):
-    """The first path, with slashes and without what a reference or a shell would have to escape."""
+    """Yield names based on the first path, without characters that a reference or a shell would have to escape."""
     keys = (re.sub(r"[^\w.@/-]+", "_", str(read_key(key))) for key in keys_of(secret.places[0][1]))
     name = PREFIX + "/".join(keys).encode()[:_NAME_BYTES].decode(errors="ignore")
     yield name

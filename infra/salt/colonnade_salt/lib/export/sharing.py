@@ -22,7 +22,7 @@ class Share:
 
 def find_shares(proof, name, members, generalise):
     """
-    The shares of a name, the paths that they cannot give, and whether each member gets a share.
+    Return a name's shares, the paths that they cannot provide, and whether every member gets a share.
 
     ``members``: triples of an id, grains and a value. ``generalise``: from pairs of an id and a value to what they
     have in common and the paths at which they differ. A value is JSON text, or None if the minion lacks the name.
@@ -101,7 +101,7 @@ def choices_of(proof):
 
 
 def _divide(texts, dimensions, all_choices, ordered):
-    """Pairs of conditions and a value. A dimension divides only where it makes a difference."""
+    """Return pairs of conditions and a value, splitting on a dimension only where it makes a difference."""
     if len(set(texts.values())) == 1:
         return [([], next(iter(texts.values())))]
     dimension, *others = dimensions
@@ -123,7 +123,7 @@ def _divide(texts, dimensions, all_choices, ordered):
 
 
 def with_base(shares, strategy):
-    """For shares of which each member gets one: what all have moves into a share without conditions."""
+    """Move what all shares have in common into an unconditional one. Every member must get one of the shares."""
     values = [share.value for share in shares]
     if len(shares) < 2 or strategy == "whole" or not all(map(is_mapping, values)):
         return shares

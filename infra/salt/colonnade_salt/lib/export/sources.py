@@ -1,4 +1,4 @@
-"""The trees that a master renders, from ``pillar_roots`` and ``git_pillar``, and what else it has beside them."""
+"""Finds the master's trees in ``pillar_roots`` and ``git_pillar``, and its other pillar sources."""
 
 import dataclasses
 import pathlib
@@ -23,7 +23,7 @@ class Tree:
     is_git: bool
     # The external pillars that decrypt its values afterwards.
     decrypted_by: list[str]
-    # Tells its files from those of an earlier tree for the same environment.
+    # Distinguishes its files from those of an earlier tree for the same environment.
     tag: str = ""
 
 
@@ -66,7 +66,7 @@ class Sources:
         return {**minion, "pillarenv": pillarenv, "trees": self._trees[saltenv, pillarenv]}
 
     def warnings(self, minions: Iterable[dict]) -> Iterator[str]:
-        """What happens to the other environments and external pillars after the switch."""
+        """Explain what happens to the other environments and external pillars after the switch."""
         yield from self._of_environments({minion["pillarenv"] for minion in minions})
         names = [name for name, _ in self._entries]
         others = ", ".join(dict.fromkeys(name for name in names if name not in ("git", *_DECRYPTING)))

@@ -34,7 +34,7 @@ def read_stored(options, token, collections, minions):
     """The pillars of these collections and minions, by scope and name. Raises ``ApiError``."""
     envs = [f"minion_id:{minion};master:{options['master']}" for minion in minions]
     searches = [{"scopes": envs[at : at + _MOST_SCOPES]} for at in range(0, len(envs), _MOST_SCOPES)]
-    # A collection's environment names its owner, whom the export does not know.
+    # A collection's environment includes its owner, which the export does not know, so search all collections.
     searches.append({"tgt_type": "collection"})
     return {
         ((pillar["tgt_type"], pillar["tgt_id"]), pillar["name"]): stored_of(pillar)

@@ -49,7 +49,7 @@ def _varies(plan, layer, name):
 
 
 def _ids_of(target_id, label, master, collections):
-    """A new target before this one changes its number."""
+    """Find the target's collections. Fall back to its label, because inserting a target changes later numbers."""
     patterns = (re.escape(target_id), rf"{re.escape(master)}\.\d+-{re.escape(label)}")
     found = ([one for one in collections if re.match(rf"{pattern}(\.|$)", one)] for pattern in patterns)
     return next(filter(None, found), [])

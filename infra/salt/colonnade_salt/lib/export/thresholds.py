@@ -1,4 +1,4 @@
-"""The numbers at which a template may change its mind about a numeric grain, such as ``osmajorrelease >= 13``."""
+"""Finds the thresholds that a template may compare a numeric grain with, as in ``osmajorrelease >= 13``."""
 
 import re
 from collections.abc import Iterable, Sequence

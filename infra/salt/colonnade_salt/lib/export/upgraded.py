@@ -10,7 +10,7 @@ from .values import REMOVE, leaves
 
 
 def find_outdated(plan: Plan, preview: Callable[[list[dict]], dict]) -> list[str]:
-    """The problem, if there is one. ``preview`` makes a dry run of some records, and raises ``ApiError``."""
+    """Return a problem if a service is too old. ``preview`` does a dry run of records, and raises ``ApiError``."""
     scopes = [*(one.pillars for one in plan.collections.values()), *plan.own.values()]
     values = [value for pillars in scopes for value in pillars.values()]
     needs = {

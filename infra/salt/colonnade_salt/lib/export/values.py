@@ -13,7 +13,7 @@ ENCRYPTED = re.compile(r"-----BEGIN PGP MESSAGE-----|NACL\[")
 
 
 def text_of(value):
-    """JSON with the keys in their order. Raises TypeError or ValueError for what JSON cannot hold."""
+    """Serialize to JSON, preserving key order. Raises TypeError or ValueError for unsupported values."""
     return json.dumps(value, allow_nan=False, separators=(",", ":"))
 
 
@@ -54,7 +54,7 @@ def all_keys(value: object) -> Iterator[str]:
 
 
 def replaced(value, by_path, path):
-    """The value with other scalars at some paths."""
+    """Return a copy of the value with the scalars at some paths replaced."""
     if is_mapping(value):
         return {key: replaced(item, by_path, (*path, key)) for key, item in value.items()}
     if isinstance(value, list):
@@ -91,7 +91,7 @@ def merge_all(values, strategy):
 
 
 def difference(given, wanted, strategy="deep"):
-    """The part of ``wanted`` that ``given`` lacks or has with another value. The order of keys does not count."""
+    """Return the part of ``wanted`` that is missing or different in ``given``, ignoring key order."""
     if strategy == "deep_unique" and isinstance(given, list) and isinstance(wanted, list):
         return wanted[len(given) :] if text_of(wanted[: len(given)]) == text_of(given) else wanted
     if strategy == "whole" or not (is_mapping(given) and is_mapping(wanted)):
@@ -112,7 +112,7 @@ def with_removals(rest: object, given: object, wanted: object) -> object:
 
 
 def differing(one: object, other: object, path: tuple = ()) -> Iterator[tuple]:
-    """Yield the paths at which two values differ. The order of keys does not count."""
+    """Yield the paths at which two values differ, ignoring key order."""
     if is_mapping(one) and is_mapping(other):
         for key in {**one, **other}:
             inner = (*path, key)
@@ -122,7 +122,7 @@ def differing(one: object, other: object, path: tuple = ()) -> Iterator[tuple]:
 
 
 def keys_to_order(given, wanted):
-    """The fewest keys, without values, that put ``given`` into the order of ``wanted`` if they are merged first."""
+    """Find the fewest placeholder keys that, if merged first, put ``given`` in the order of ``wanted``."""
     if not (is_mapping(given) and is_mapping(wanted)) or given.keys() != wanted.keys():
         return None
     inner, keys = {key: keys_to_order(given[key], wanted[key]) for key in wanted}, list(wanted)

@@ -13,7 +13,7 @@ def withhold_secrets(
     layers: list[Layer], top_proof: dict, plan: Plan, pillars: Iterable[Pillar], earlier: Earlier
 ) -> bool:
     """
-    Take the rule from each file that would give secrets to minions for which nothing was proved.
+    Remove the rule from each file that would give secrets to minions for which nothing was proved.
 
     Returns whether any file lost its rule, in which case the plan is outdated.
     """

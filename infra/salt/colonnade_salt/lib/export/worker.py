@@ -33,7 +33,7 @@ def work(order):
     numbers, compilers = itertools.count(), {}
 
     def compiler_of(minion, tree):
-        """The made-up ids are the same for most files, so their compilers serve many proofs."""
+        """The made-up ids are the same for most files, so their compilers are reused across proofs."""
         key = text_of([minion["id"], minion["saltenv"], minion["pillarenv"], tree])
         if not (compiler := compilers.pop(key, None)):
             grains = WatchedGrains(minion["grains"])
@@ -117,7 +117,7 @@ def _prove(task, survey, compiler_of):
 
 
 def _render_top(compiler):
-    """The top file as if it were an SLS: each file is a name, and its value are the targets that list it."""
+    """Render the top file like an SLS, with each file as a name and the targets that list it as its value."""
     top, errors = compiler.get_top()
     listings = {}
     for _, (env, text, kind), _, files in compiler.listed(top):
@@ -127,7 +127,7 @@ def _render_top(compiler):
 
 
 def _exit_with_runner(lifeline):
-    """The runner holds the pipe open, so it closes however the runner ends."""
+    """Exit when the runner's pipe closes, which happens however the runner ends."""
     os.read(lifeline, 1)
     os._exit(1)
 
