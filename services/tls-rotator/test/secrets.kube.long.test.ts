@@ -289,7 +289,7 @@ describe('Secrets on a real API server, with the service account from rbac.yaml'
     await until('unnamed', 'SecretsSynced', 'False NotPermitted');
     assert.equal(await cluster.condition('unnamed', 'Degraded'), 'True NotPermitted');
     const { conditions } = await cluster.status('unnamed');
-    assert.match(conditions.find((c) => c.type === 'Ready')?.message ?? '', /unnamed .*rbac\.yaml/u);
+    assert.match(conditions.find((c) => c.type === 'Ready')?.message ?? '', /unnamed: .*rbac\.yaml/u);
     await cluster.change('unnamed', { sourceSecretRef: { namespace: 'ingress', name: 'unnamed' } });
     await until('unnamed', 'SecretsSynced', 'False SourceForbidden');
     await cluster.removeIngress('unnamed');
