@@ -254,8 +254,8 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
     return state;
   }
 
-  /** A restore preview reports the current clock. */
-  const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true };
+  /** A restore preview reports the current clock and ETag. With an unknown pid, it has nothing to refuse. */
+  const anyRestore = { pillarenv: scopes[1], at: firsts[0]?.clock, dry_run: true, pids: [randomUUID()] };
   const readClock = async () => Number((await ask('POST', '/scopes/restore', anyRestore)).clock);
   let clock = await readClock();
   /** Makes one final write and returns its clock. */
@@ -347,7 +347,7 @@ async function openScene(admin: ApiClient, masters: readonly [string, string]) {
           pillarenv: last.pillarenv,
           at: [...clocks].at(-Math.min(clocks.size, 1 + (pick % 4))),
         };
-        const { etag } = await ask('POST', '/scopes/restore', { ...body, dry_run: true });
+        const { etag } = await ask('POST', '/scopes/restore', { ...anyRestore, ...body });
         return await send('POST', '/scopes/restore', body, { 'if-match': String(etag) });
       }
       case 'join':

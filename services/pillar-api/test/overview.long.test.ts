@@ -123,7 +123,7 @@ test('the audit log can be searched by user, kind, object and time', async () =>
   const { api } = await tokenOf({ sub: 'audited', roles: ['editor', 'secret-reader'] });
   const { pid } = await writeEstate(api).pillar(ROOT, 'pin', 'hidden', true);
   await api.call('POST', `/pillars/${pid}/reveal`);
-  await api.call('POST', '/scopes/restore', { pillarenv: 'base', at: 1n, dry_run: true });
+  await api.call('POST', '/scopes/restore', { pillarenv: 'base', at: 1n, pids: [pid], dry_run: true });
   assertProblem(await api.send('GET', '/audit'), 403, 'forbidden');
   const kinds = async (query: string) => (await list<AuditEntry>(`/audit?${query}`)).map(({ kind }) => kind);
   await waitFor('the refusal', async () => (await kinds('user=audited&kind=refused')).length, PATIENT);

@@ -86,6 +86,8 @@ const edit = (pillar: Row, outline: unknown, client = editor) =>
   send('PUT', `/pillars/${pillar.pid}/outline`, { outline }, client);
 const undo = (pillar: Row, client = editor, headers?: Record<string, string>) =>
   send('POST', `/pillars/${pillar.pid}/restore`, { tick: pillar.clock }, client, headers);
+const previewRestore = (body: object, query = '', client = world.admin) =>
+  send('POST', `/scopes/restore${query}`, { ...body, dry_run: true }, client, {});
 const ruledOf = async (url: string) => ok(await send('GET', url)).rule_collections;
 const byId = (id: string) => ({ field: 'minion_id', op: 'eq', value: id });
 const protect = async (collection: string) =>
@@ -140,6 +142,25 @@ describe('an editor cannot relocate a secret', () => {
     assert.equal((await sendLines('/import', [record], editor)).code, 'forbidden');
     ok(await edit(files, [motd, db]));
     ok(await edit(files, [motd, { ...db, mode: '0600' }]));
+  });
+
+  test('by giving its item the plain fields of another item', async () => {
+    const motd = { path: '/etc/motd', mode: '0644', contents: 'Welcome' };
+    const other = { path: '/etc/issue', contents: 'Hello' };
+    const outline = [{ path: '/etc/db.pw', mode: '0600', contents: { '!secret': 'hunter2' } }, motd, other];
+    const files = await addPillar('banners', 'more_files', { outline });
+    const [db = {}] = files.outline as Row[];
+    const leak = { ...motd, contents: db.contents };
+    for (const leaked of [
+      [leak, other],
+      [leak, { ...db, contents: 'Welcome' }, other],
+      [leak, motd, other],
+      [{ ...leak, user: 'root' }, other],
+      [{ path: motd.path, contents: db.contents }, other],
+    ])
+      assertDenied(await edit(files, leaked), /to move a secret field/u);
+    ok(await edit(files, [{ ...db, mode: motd.mode }, motd, other, { path: '/etc/new' }]));
+    ok(await edit(files, [other, motd, { ...db, path: '/etc/db.secret' }]));
   });
 
   test('by restoring a reference that was removed or deleted', async () => {
@@ -219,11 +240,60 @@ describe('an editor cannot relocate a secret', () => {
       clock: at,
     } = await addPillar('banners', 'issue_text', { value: 'x', is_secret: true });
     ok(await send('POST', `/pillars/${pid}/rename`, { name: 'db_root' }));
-    const { etag } = ok(await send('POST', '/scopes/restore', { pillarenv, at, dry_run: true }, editor, {}));
+    assertDenied(await previewRestore({ pillarenv, at }, '', editor), /reveal/u);
+    const { etag } = ok(await previewRestore({ pillarenv, at }));
     assertDenied(
       await send('POST', '/scopes/restore', { pillarenv, at }, editor, { 'if-match': `${etag}` }),
       /reveal/u,
     );
+  });
+});
+
+describe('the dry run of a scope restore', () => {
+  test('is refused if any batch would be, unless it is forced', async () => {
+    await addCollection('past');
+    const link = await addPillar('past', 'link', { outline: { '!ref': 'nowhere' } });
+    ok(await edit(link, 1));
+    await addPillar('past', 'later', { value: 1 });
+    await addMinion('past-1', ['past']);
+    // With a limit of 1, the first batch only deletes `later`.
+    for (const limit of [200, 1]) {
+      const body = { pillarenv: link.pillarenv, at: link.clock, limit };
+      assert.equal(plain(await previewRestore(body)).reason, 'breaks_references');
+      ok(await previewRestore(body, '?force=true'));
+    }
+  });
+
+  test('is refused if a reference would break between two batches', async () => {
+    await addCollection('steps');
+    await addMinion('steps-1', ['steps']);
+    const link = await addPillar('steps', 'link', { value: 1 });
+    await addPillar('steps', 'target', { value: 2 });
+    ok(await edit(link, { '!ref': 'target' }));
+    const body = { pillarenv: link.pillarenv, at: link.clock };
+    ok(await previewRestore(body));
+    assert.equal(plain(await previewRestore({ ...body, limit: 1 })).reason, 'breaks_references');
+  });
+
+  test('accepts collection:ID, as the restore and a search do, and rejects an unknown scope', async () => {
+    await addCollection('short');
+    const pillarenv = 'collection:short';
+    ok(await previewRestore({ pillarenv, at: 0 }));
+    const pillar = await addPillar('short', 'size', { value: 1 });
+    ok(await edit(pillar, 2));
+    const body = { pillarenv, at: pillar.clock };
+    const { etag } = ok(await previewRestore(body));
+    ok(await send('POST', '/scopes/restore', body, editor, { 'if-match': `${etag}` }));
+    assert.equal(ok(await send('GET', `/pillars/${pillar.pid}`)).value, 1);
+    const { items } = ok(await send('POST', '/pillars/search', { scopes: [pillarenv] }, editor, {}));
+    assert.equal((items as Row[]).length, 1);
+    for (const unknown of [
+      'collection:nosuch',
+      `${pillarenv};user:nobody`,
+      'minion_id:no;master:east',
+      'bsae',
+    ])
+      assertProblem(await previewRestore({ ...body, pillarenv: unknown }), 404, 'not_found');
   });
 });
 
@@ -266,7 +336,10 @@ describe('narrow roles', () => {
   test('moving a minion to another master needs permission on its collections', async () => {
     await addMinion('db-2', ['db']);
     const ofMinions = await world.scoped([{ role: 'editor', tgt_types: ['minion'] }]);
-    assertDenied(await send('POST', `${urlOf('db-2')}/move`, { master: 'west' }, ofMinions), /minion:write/u);
+    assertDenied(
+      await send('POST', `${urlOf('db-2')}/move`, { master: 'west' }, ofMinions),
+      /minion:write.*the collection db/u,
+    );
     ok(await send('DELETE', urlOf('db-2')));
   });
 

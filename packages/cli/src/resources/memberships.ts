@@ -18,7 +18,7 @@ const ARGS = {
 } as const;
 const OPTIONS = {
   collection: { value: 'ID', repeat: true, required: true, help: 'a collection; repeatable' },
-  'dry-run': { help: 'only show what would change' },
+  'dry-run': { help: 'only list the changes, without checking them' },
   ...LOSS_OPTION,
 } as const;
 const MANY =

@@ -17,7 +17,7 @@ export const scopeRestore = defineCommand({
   summary: 'preview and restore a whole scope to a point in time',
   details:
     'If any pillar cannot be restored, nothing is restored and the exit code is 8; use --pid to restore only the others. Each transaction restores up to 200 pillars. If the command is interrupted, run it again with the clock that it printed.',
-  args: { pillarenv: { help: 'the scope: base, or a pillarenv as shown by "pillar get"' } },
+  args: { pillarenv: { help: 'the scope: base, collection:ID, or a pillarenv as shown by "pillar get"' } },
   options: {
     at: {
       value: 'WHEN',
@@ -25,12 +25,12 @@ export const scopeRestore = defineCommand({
       help: 'a clock, or a time: RFC 3339, or a span such as 90m, 12h, 7d',
     },
     pid: { value: 'PID', repeat: true, help: 'only this pillar; repeatable' },
-    'dry-run': { help: 'only show what would change' },
+    'dry-run': { help: 'only run the checks and show what would change' },
     ...YES_OPTION,
   },
   examples: [
     ['scope restore base --at 42 --dry-run', 'preview restoring base to clock 42'],
-    ['scope restore "collection:shop;user:ann" --at 12h', 'as it was twelve hours ago'],
+    ['scope restore collection:shop --at 12h', 'as it was twelve hours ago'],
   ],
   async run(session, { args, options }) {
     const at = momentOf('at', options.at);

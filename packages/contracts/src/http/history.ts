@@ -234,7 +234,7 @@ export const HISTORY_OPERATIONS = [
   }),
   operation('POST /scopes/restore', {
     summary:
-      'Restores a whole scope to an earlier state. A dry run shows the changes and returns the ETag that the restore requires',
+      'Restores a whole scope to an earlier state. A dry run checks and shows the changes, and returns the ETag that the restore requires',
     permission: 'pillar:write',
     scope: 'estate',
     reviewable: true,
@@ -244,7 +244,7 @@ export const HISTORY_OPERATIONS = [
     answer: zScopeRestored,
     fields: {
       pids: 'Only these pillars.',
-      pillarenv: 'The scope, as shown in the `pillarenv` of its pillars.',
+      pillarenv: 'The scope, as shown in the `pillarenv` of its pillars, or `collection:ID`.',
       limit: 'Maximum number of changes in one transaction.',
     },
     example: { body: { pillarenv: 'base', at: '2026-01-31T12:00:00.000Z', dry_run: true } },

@@ -56,6 +56,9 @@ export async function requireOn(
   { access }: { access: Access },
   permission: Permission,
   target: ScopeTarget,
+  hint = access.scoped.length === 0
+    ? undefined
+    : "the caller's roles are for other targets, collections or names",
 ): Promise<void> {
   access.checks.count += 1;
   if (access.whole.has(permission)) return;
@@ -64,8 +67,8 @@ export async function requireOn(
     const branch = needsBranch(roles, target) ? await access.tree.getBranch(target.tgtId) : [];
     if (roles.some((role) => isInScope(role, permission, target, idsOf(target, branch)))) return;
   }
-  const why = `this needs the permission ${permission} here (roles: ${rolesWith(permission)}); the caller's roles are for other targets, collections or names`;
-  throw new ColonnadeError('forbidden', why, {
+  const why = `this needs the permission ${permission} here (roles: ${rolesWith(permission)})`;
+  throw new ColonnadeError('forbidden', hint === undefined ? why : `${why}; ${hint}`, {
     reason: 'needs_right',
     details: { permission, place: 'target' },
   });

@@ -7,10 +7,15 @@ import {
 } from '@colonnade/contracts';
 import type { Mutation } from '@colonnade/estate-store';
 import type { z } from 'zod';
+import { pidOf } from '../effects/mutated.ts';
+import type { Actor } from '../estate/change.ts';
+import type { Estate } from '../estate/estate.ts';
 import { summarise } from '../estate/reasons.ts';
+import { findScope } from '../history/find-scope.ts';
 import {
   arrange,
   checkFree,
+  type Deps,
   loadPart,
   type ScopeChange,
   type ScopeChanges,
@@ -20,6 +25,12 @@ import { type Conditions, checkIfMatch, etagOf, requireIfMatch } from '../http/e
 import { implement, type Route } from '../http/route.ts';
 import type { Parts } from './parts.ts';
 
+type Asked = z.output<typeof zScopeRestore>;
+
+/** A dry run must fit in one request, so it checks at most this many parts, and stops checking after this long. */
+const CHECKED_PARTS = 25;
+const CHECK_MS = 5000;
+
 /**
  * Restores a whole scope to a clock or a time. A dry run shows what would be created, changed and deleted. The restore
  * itself sends the dry run's ETag as If-Match, and fails if the scope has changed since. A large scope is restored in
@@ -27,22 +38,19 @@ import type { Parts } from './parts.ts';
  */
 export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
   return [
-    implement('POST /scopes/restore', async ({ actor, body, conditions, call }) => {
-      const { pillarenv, dry_run: dryRun = false } = body;
+    implement('POST /scopes/restore', async ({ actor, body: asked, conditions, call }) => {
+      const { dry_run: dryRun = false } = asked;
       if (!dryRun) requirePreview(conditions);
+      const pillarenv = await findScope(estate.store, asked.pillarenv);
+      const body = { ...asked, pillarenv };
       const deps = { store: estate.store, kms, call };
       const part = await loadPart(deps, body);
       const { clock, changes, at } = part;
+      if (dryRun && body.cursor === undefined) await checkParts(estate, actor, deps, body, part);
       if (dryRun) return answerWith(body, part, { ...clock, tick: part.since ?? clock.tick });
       const since = previewTick(conditions, pillarenv, clock);
       if (countOf(changes) === 0) return answerWith(body, part, { ...clock, tick: since });
-      if (part.next !== null && actor.way === 'propose') {
-        const how = 'restore single pillars with "colonnade pillar restore"';
-        throw new ColonnadeError(
-          'too_large',
-          `this scope must be restored in several parts, but a proposal can hold only one: ${how}`,
-        );
-      }
+      checkProposable(actor, part);
       checkFree(changes);
       const puts = await arrange(deps, { pillarenv, at }, changes);
       const { remove } = changes;
@@ -61,6 +69,49 @@ export function scopeRestoreRoutes({ estate, kms }: Parts): readonly Route[] {
 }
 
 type Clock = { incarnation: string; tick: number };
+
+/**
+ * Previews the whole restore, so that it is refused before its first part is written. Conflicts are left to the answer.
+ * @throws ColonnadeError as the restore would
+ */
+async function checkParts(estate: Estate, actor: Actor, deps: Deps, asked: Asked, first: ScopePart) {
+  const endMs = performance.now() + CHECK_MS;
+  const { pillarenv } = asked;
+  const { at } = first;
+  // A pillar that frees a name early appears again in its own part.
+  const byPid = new Map<string | undefined, Mutation>();
+  /** For each part, the mutations up to its end. */
+  const states: Mutation[][] = [];
+  for (let part = first; ; part = await loadPart(deps, { ...asked, at, cursor: part.next as string })) {
+    const { changes } = part;
+    if (changes.conflicts.length > 0) return;
+    if (countOf(changes) > 0) {
+      checkProposable(actor, part);
+      const puts = await arrange(deps, { pillarenv, at }, changes);
+      for (const one of mutationsOf(changes.remove, puts)) byPid.set(pidOf(one), one);
+      states.push([...byPid.values()]);
+    }
+    if (part.next === null || states.length === CHECKED_PARTS) break;
+    if (states.length > 1 && performance.now() > endMs) break;
+  }
+  // The last state comes first. The others only matter if a reference or a schema depends on the pillars.
+  for (const [i, mutations] of [...states.splice(-1), ...states].entries()) {
+    const { faults, effects } = await estate.preview({ door: 'pillar', actor, mutations });
+    const refusal = faults.find(({ isRefused }) => isRefused);
+    if (refusal !== undefined) throw refusal.error;
+    if (i === 0 ? effects === undefined : performance.now() > endMs) return;
+  }
+}
+
+/** @throws ColonnadeError `too_large` */
+function checkProposable({ way }: Actor, { next }: ScopePart): void {
+  if (next === null || way !== 'propose') return;
+  const how = 'restore single pillars with "colonnade pillar restore"';
+  throw new ColonnadeError(
+    'too_large',
+    `this scope must be restored in several parts, but a proposal can hold only one: ${how}`,
+  );
+}
 
 /** @throws ColonnadeError `precondition_required` */
 function requirePreview(conditions: Conditions): void {
@@ -101,7 +152,7 @@ function mutationsOf(remove: ScopeChanges['remove'], puts: readonly ScopeChange[
 
 /** `clock` is the clock of the first preview, or of the restore itself. */
 function answerWith(
-  { pillarenv, dry_run: dryRun = false }: z.output<typeof zScopeRestore>,
+  { pillarenv, dry_run: dryRun = false }: Asked,
   { at, changes, next }: ScopePart,
   clock: Clock,
 ) {

@@ -8,6 +8,7 @@ import {
 } from '@colonnade/contracts';
 import type { PillarFilter, PillarSearch } from '@colonnade/estate-store';
 import { selectOn } from '../auth/rights.ts';
+import { completeScope } from '../history/find-scope.ts';
 import { fillPage, pageOptions, writeCursor } from '../http/pages.ts';
 import { type Decoded, implement, type Route } from '../http/route.ts';
 import { keyOf, readerOfReach } from '../minions/reach.ts';
@@ -45,7 +46,9 @@ export function searchRoutes({ estate }: Parts): readonly Route[] {
     }),
     // Each request scans a limited number of rows, so a short or empty page may still have a next page.
     implement('POST /pillars/search', async (input) => {
-      const search = searchOf(input.body);
+      const { scopes } = input.body;
+      const completed = await Promise.all((scopes ?? []).map((one) => completeScope(estate.store, one)));
+      const search = searchOf({ ...input.body, scopes: scopes && [...new Set([...scopes, ...completed])] });
       return pillars.page(input, input.body, async (page) => {
         // Each slice is searched synchronously, so yield between slices to let other requests run.
         await setImmediate();

@@ -24,6 +24,7 @@ import { follow } from '../../effects/graph.ts';
 import type { ReferenceCache } from '../../effects/reference-cache.ts';
 import type { PillarChange } from '../../estate/change.ts';
 import { everyRow } from '../../estate/estate.ts';
+import { pairItems } from './list-items.ts';
 
 export type PlaceParts = {
   store: Pick<EstateStore, 'getVersion' | 'getVersionBefore' | 'listOutlines'>;
@@ -120,17 +121,6 @@ function createMatcher(before: PillarDraft | undefined, after: PillarDraft) {
   };
 }
 
-/**
- * Returns each item's previous index. Equal items are paired first, so that reordering needs no permission, and the
- * rest are paired in order.
- */
-function pairItems(before: readonly Value[], after: readonly Value[]): (number | undefined)[] {
-  const byText = Map.groupBy(before.keys(), (at) => canonicalText(before[at] as Value));
-  const equal = after.map((item) => byText.get(canonicalText(item))?.shift());
-  const rest = new Set(before.keys()).difference(new Set(equal)).values();
-  return equal.map((at) => at ?? rest.next().value);
-}
-
 function outlineIn({ value }: Pick<PillarDraft, 'value'>): Value {
   return readOutline(value)?.value ?? null;
 }
@@ -151,7 +141,7 @@ async function requireTargets({ store, references }: PlaceParts, principal: Prin
     name !== 'colonnade' && !holdsEverywhere(principal, 'secret:reveal', name);
   const check = ({ name }: Reference) => {
     if (!isDenied(name)) return;
-    const purpose = `to write the ${found.tag} at ${showPath(found.path)}`;
+    const purpose = `to write the ${found.tag}${found.path.length === 0 ? '' : ` at ${showPath(found.path)}`}`;
     throw forbidden(`for ${showPath([], name)} in every scope, ${purpose}`);
   };
   const targets = referencesOf(found.marker);

@@ -94,5 +94,10 @@ export async function requireMemberships(
   const named = (minion: MinionRecord | undefined) => new Set(minion && namedCollections(minion));
   for (const { before, after } of minions.filter((one) => one.after !== undefined))
     for (const tgtId of named(after).symmetricDifference(named(before)))
-      await requireOn(principal, 'minion:write', { tgtType: 'collection', tgtId });
+      await requireOn(
+        principal,
+        'minion:write',
+        { tgtType: 'collection', tgtId },
+        `the minion would join or leave the collection ${tgtId}`,
+      );
 }

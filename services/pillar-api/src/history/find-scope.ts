@@ -1,0 +1,43 @@
+import { ColonnadeError, collectionEnv, missing, parseEnv } from '@colonnade/contracts';
+import type { EstateStore } from '@colonnade/estate-store';
+
+type Store = Pick<EstateStore, 'readScopePage' | 'getCollection' | 'getMinion' | 'getTask' | 'listMasters'>;
+
+/** Adds the owner to `collection:ID`. Any other scope is returned unchanged. */
+export async function completeScope(store: Pick<Store, 'getCollection'>, asked: string): Promise<string> {
+  const env = parseEnv(asked);
+  if (env.kind !== 'collection' || env.userSub !== undefined) return asked;
+  return collectionEnv(env.collectionId, (await store.getCollection(env.collectionId))?.owner);
+}
+
+/**
+ * Returns the full pillarenv of a scope that exists or has a history.
+ * @throws ColonnadeError `not_found`
+ */
+export async function findScope(store: Store, asked: string): Promise<string> {
+  // Pillars adopted from Salt.Box may really be stored under `collection:ID`.
+  const first = { pids: undefined, at: 0, after: undefined, limit: 1 };
+  if ((await store.readScopePage(asked, first)).marks.length > 0) return asked;
+  const pillarenv = await completeScope(store, asked);
+  if (await exists(store, pillarenv)) return pillarenv;
+  const how = 'give base, collection:ID, or the pillarenv of a present or deleted pillar';
+  throw new ColonnadeError('not_found', `pillarenv: no such scope; ${how}`, missing('scope', 'pillarenv'));
+}
+
+async function exists(store: Store, pillarenv: string): Promise<boolean> {
+  const env = parseEnv(pillarenv);
+  switch (env.kind) {
+    case 'collection':
+      return (
+        env.userSub !== undefined && (await store.getCollection(env.collectionId))?.owner === env.userSub
+      );
+    case 'minion':
+      return (await store.getMinion(env.master, env.minionId)) !== undefined;
+    case 'task':
+      return (await store.getTask(env.taskId)) !== undefined;
+    case 'plain':
+      return env.name === 'base' || (await store.listMasters()).some(({ envs }) => envs.includes(env.name));
+    default:
+      return false;
+  }
+}
