@@ -49,7 +49,7 @@ export type EstateSnapshot = {
   /** Keyed by `master/id`. */
   minions: ReadonlyMap<string, MinionRecord | undefined>;
   tasks: ReadonlyMap<string, TaskRecord | undefined>;
-  /** Missing unless the query asks for some. */
+  /** Present only if the query asks for inventories. */
   inventories?: ReadonlyMap<string, InventoryRecord | undefined>;
 };
 

@@ -199,7 +199,7 @@ function serviceEvents(logger: Logger, metrics: Metrics) {
     historyShortened: () =>
       shortenedLines.take('log').allowed &&
       logger.warn(
-        'the oldest history was removed to make room in its copy: raise streams.hook_history_mib to keep more',
+        'the oldest history was removed to free space in the stream: raise streams.hook_history_mib to keep more',
       ),
     policiesNotShared: (minions: number) =>
       logger.error(

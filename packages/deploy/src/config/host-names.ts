@@ -6,9 +6,9 @@ import type { Files } from '../text.ts';
 export const HOSTS_FILE = 'hosts';
 
 /**
- * A hung name server would block a failover, and HAProxy resolves names only once. So these parts get the addresses
- * that their host resolved during `apply`, and restart when one changes. Services keep the host's own file, because
- * they also call other hosts.
+ * Builds a part's `/etc/hosts` from the addresses that its host resolved during `apply`. The part restarts when one of
+ * them changes. Addresses are pinned because a hung name server would block a failover, and because HAProxy resolves
+ * names only once. Services keep the host's own file, since they also call other hosts.
  */
 export function hostNames(site: Installation, part: Part, host: string): Files {
   const addresses = site.facts.get(host)?.addresses;

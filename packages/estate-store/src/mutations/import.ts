@@ -119,7 +119,7 @@ export function estateChanged(): ColonnadeError {
   );
 }
 
-/** Reports a failed expectation as a change to the estate, because no single record of the request is at fault. */
+/** Converts a write conflict to an "estate has changed" error, because no single imported record is at fault. */
 function asImportError(thrown: unknown): unknown {
   if (!(thrown instanceof ColonnadeError)) return thrown;
   return thrown.code === 'already_exists' || thrown.code === 'precondition_failed' ? estateChanged() : thrown;

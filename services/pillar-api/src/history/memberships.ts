@@ -2,7 +2,10 @@ import type { MinionState } from '@colonnade/contracts';
 import { type MinionRecord, namedCollections, type State } from '@colonnade/estate-store';
 import { viewTime } from '../estate/view-fields.ts';
 
-/** Presents a minion's states as the changes that led to them. Each state records only who ended it. */
+/**
+ * Converts a minion's stored states to a list of changes. A state records only who replaced or deleted it, so the
+ * author of each update comes from the previous state.
+ */
 export function viewMemberships(states: readonly State<MinionRecord>[]): MinionState[] {
   return states.flatMap(({ record, end }, i): MinionState[] => {
     const before = states[i - 1]?.end;

@@ -18,7 +18,10 @@ export function readActor(operation: Operation, query: unknown, principal: Princ
   };
 }
 
-/** Safe to call for any operation: one that has no `force` field rejects the request before writing anything. */
+/**
+ * Whether the query has `force=true`. This is safe to call for any operation, because operations that don't accept
+ * `force` reject the request before they write anything.
+ */
 export function asksForce({ query }: { query: unknown }): boolean {
   return (query as { force?: unknown } | null | undefined)?.force === 'true';
 }

@@ -11,7 +11,8 @@ export function operationIdOf({ method, path }: Operation): string {
 }
 
 /**
- * Links an operation to the operations on the record that it returns, and says where their IDs and If-Match come from.
+ * Builds the OpenAPI links for an operation that returns a record. Each link points to an operation on that record, and
+ * says where to get its IDs and If-Match header.
  */
 export function linksOf(source: Operation): Record<string, Link> {
   const record = recordOf(source);

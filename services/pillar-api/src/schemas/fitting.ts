@@ -53,7 +53,7 @@ function singleAt(index: Index, location: string, keyword: string): string[] {
   return index.at(at) === undefined ? [] : [at];
 }
 
-/** Whether this schema, or one that always applies with it, has a property of this name. */
+/** Whether this schema, or one that always applies with it, has a property with this name. */
 export function hasSite(validator: Validator, location: string, name: string): boolean {
   if (propertyOf(validator, location, name) !== undefined) return true;
   return alwaysWith(validator, location).some((next) => hasSite(validator, next, name));
@@ -93,7 +93,7 @@ function canHaveConditionally(validator: Validator, location: string, name: stri
   });
 }
 
-/** Returns the subschemas that a property of this name must satisfy. */
+/** Returns the subschemas that a property with this name must satisfy. */
 function rulesFor(validator: Validator, location: string, name: string): string[] {
   const schema = validator.index.at(location);
   if (!isObject(schema)) return [];

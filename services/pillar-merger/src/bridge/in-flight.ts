@@ -17,7 +17,7 @@ export type InFlight = {
    * because those entries have waited longest.
    */
   roomForClaims(): number;
-  /** Resolves once a slot is free, after any other entries that finish in the same turn. */
+  /** Resolves once a slot is free. If it has to wait, it waits one more event loop turn so that more slots can open. */
   whenFree(): Promise<void>;
   /** Resolves when the next entry finishes. */
   whenFreed(): Promise<void>;

@@ -49,7 +49,7 @@ def carry_over(plan: "Plan", layer: Layer, estate: Estate, names: Names, top_nee
 
 
 def _lacks_rule(layer: Layer, earlier: list[str], names: Names) -> bool:
-    """If all of today's minions get the file, the top file no longer shows that a grain selects it."""
+    """Whether the file has no rule or lost a grain of its earlier one, as when all current minions get the file."""
     return not layer.rule or not grains_in(names.rules[earlier[0]]) <= grains_in(layer.rule) | _varied(layer)
 
 

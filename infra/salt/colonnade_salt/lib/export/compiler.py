@@ -84,7 +84,7 @@ class Given(dict):
     """
     Salt's record of included files. It starts with those that every minion already has, so no collection repeats them.
 
-    ``asked`` collects those of them that a file includes.
+    When a file includes one of these shared files, its name is added to ``asked``.
     """
 
     def __init__(self, names, asked):
@@ -204,7 +204,7 @@ class Compiler(salt.pillar.Pillar):
         return texts, []
 
     def texts(self, pillar):
-        """Raises ``NoOutline``."""
+        """Return each value as JSON, by name, except the names that match ``keep``. Raises ``NoOutline``."""
         keep = self._order["keep"]
         return {name: _exact_text(name, value) for name, value in pillar.items() if not matches_any(name, keep)}
 
@@ -227,7 +227,7 @@ class Compiler(salt.pillar.Pillar):
         return f"{file}{secrecy.known.scrubbed(path)} {fault.why}, or leave it in its file with keep={name}"
 
     def remembered(self, path, arguments, render):
-        """A file is rendered again only if a grain that it has read is different now."""
+        """Reuse an earlier rendering of the file, unless a grain that it read has changed."""
         known, rendering = self._remembered.setdefault((path, arguments), []), under_way[-1]
         # One rendering covers all top files, so it cannot be reused for a single one.
         for seen, state, first in known if rendering.sls != "top" else ():
@@ -305,7 +305,7 @@ class Compiler(salt.pillar.Pillar):
         given.update(map(str, names))
 
     def _is_secret_file(self, name):
-        """``name`` is an SLS or a path, and so is each glob."""
+        """Whether a ``secret_files`` glob matches. The name and the globs can be SLS names or paths."""
         found = {glob for glob in self._order["secret_files"] if matches_any(_dotted(name), [_dotted(glob)])}
         self._matched_globs |= found
         return bool(found)
@@ -373,7 +373,7 @@ def _exact_text(name, value):
 
 
 def _has_fault(state, fault):
-    """Compare only the end of the path, because an include with ``key`` adds a prefix."""
+    """Whether the state has this error. Paths match by suffix, because an include with ``key`` adds a prefix."""
     for name, value in state.items():
         try:
             _exact_text(name, value)

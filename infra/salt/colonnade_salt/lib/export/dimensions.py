@@ -20,7 +20,7 @@ MADE_UP = "made-up"
 
 
 class Dimension(collections.namedtuple("Dimension", "path item")):
-    """``item`` is JSON text, or empty for a scalar grain."""
+    """A scalar grain, or one item of a list grain. ``item`` is JSON text, or empty for a scalar."""
 
     @classmethod
     def of(cls, pair):
@@ -152,7 +152,7 @@ def remote(value, is_high):
 
 
 def set_grain(grains, path, value):
-    """None removes the grain. Inner mappings are copied, so a shallow copy of the grains is enough."""
+    """Set a grain, or remove it if the value is None. Inner mappings are copied, so callers can pass a shallow copy."""
     for key in path[:-1]:
         grains[key] = copy.copy(grains[key]) if isinstance(grains.get(key), dict) else {}
         grains = grains[key]

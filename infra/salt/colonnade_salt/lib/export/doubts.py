@@ -180,7 +180,11 @@ def _differing(one: str | None, other: str | None) -> list[tuple]:
 
 
 def _may_swap(first, second):
-    """Named collections come last. A template, or a second target of a file, can change the order too."""
+    """
+    Whether two files might apply in the opposite order.
+
+    Explicitly assigned collections come last. A template, or a second target for a file, can also change the order.
+    """
     is_unlisted = not (first.targets and second.targets)
     return not first.rule or is_unlisted or (first.is_templated and second.is_templated) or first.file in second.later
 

@@ -1,4 +1,4 @@
-"""What earlier exports created, and what happens to it."""
+"""Finds what earlier exports created, and decides what to keep, change or remove."""
 
 import dataclasses
 import re

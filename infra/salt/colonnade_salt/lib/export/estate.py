@@ -1,4 +1,4 @@
-"""What Salt gives today's minions."""
+"""The pillars that Salt renders for the current minions."""
 
 import dataclasses
 

@@ -1,4 +1,4 @@
-"""Names the keys of a warning as exactly as needed, and no deeper."""
+"""Lists the keys that a warning applies to, using the shortest paths that identify them."""
 
 import json
 from collections.abc import Iterable, Iterator
@@ -11,7 +11,11 @@ from .values import host_of, is_mapping
 
 
 class Keys:
-    """A file's mapping is named as a whole unless other files add to it. No key inside a whole secret is named."""
+    """
+    Chooses the keys that a warning lists.
+
+    A mapping is listed as one key unless other files add to it. Keys inside a fully encrypted pillar are never listed.
+    """
 
     def __init__(self, layers: list[Layer], whole_secrets: set[str]) -> None:
         self._whole_secrets, self._values, self._files = whole_secrets, {}, {}

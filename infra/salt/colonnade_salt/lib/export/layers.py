@@ -156,7 +156,7 @@ def _find_rule(layer, estate, proof, members, nodegroups):
 
 
 def _without_own_id(text: str, minion: str) -> str:
-    """The target ``'{{ grains.id }}'`` matches every minion."""
+    """Replace the minion's own id with ``*``, because the target ``'{{ grains.id }}'`` matches every minion."""
     own = ([minion, "compound"], [minion, "glob"])
     return text_of([[env, "*", "compound"] if rest in own else [env, *rest] for env, *rest in json.loads(text)])
 

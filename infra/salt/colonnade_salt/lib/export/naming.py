@@ -30,7 +30,7 @@ class Names:
         """The earlier collections of an SLS that must be kept, in the order in which they apply."""
         pattern = re.compile(rf"{re.escape(master)}\.sls\.(\d+-)?{re.escape(slug(label, '.', 48))}(\..+)?")
         found = (match for one in sorted(self.rules) if self.must_keep(one) and (match := pattern.fullmatch(one)))
-        # The id of a variant can also be that of a file in a folder of this name.
+        # A variant can have the same id as a file in a folder with this name.
         title = f"{label}, "[:MAX_TITLE].rstrip()
         return [match[0] for match in found if not match[2] or self.titles.get(match[0], "").startswith(title)]
 

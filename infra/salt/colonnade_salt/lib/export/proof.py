@@ -264,7 +264,7 @@ class Prover:
         return dimension.path[0] in self._fields
 
     def _can_join(self, dimension, choice, choices):
-        """A file for Debian needs no collection for Rocky. Only a rule that demands the grain excludes values."""
+        """Whether the rule allows this choice. For example, a file for Debian needs no collection for Rocky."""
         grains = dict(self._grains)
         dimension.choose(grains, choice, other_values(choices)[0])
         rule, field = self._task["rule"], ".".join(dimension.path)

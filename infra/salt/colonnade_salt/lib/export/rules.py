@@ -136,7 +136,7 @@ def doubtful_spellings(rule: dict, all_grains: Collection[dict]) -> Iterator[tup
 
 
 def grain_at(grains, path):
-    """A nested grain, or None."""
+    """Return the grain at this path, or None if there is none."""
     for key in path:
         grains = grains.get(key) if isinstance(grains, dict) else None
     return grains

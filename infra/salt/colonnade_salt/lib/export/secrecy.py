@@ -102,6 +102,6 @@ class Secrecy:
 
 
 def _spellings(path: tuple) -> Iterator[str]:
-    """The path and those above it, with and without list positions."""
+    """Yield the path and its parent paths, with and without list positions."""
     for steps in (path, keys_of(path)):
         yield from (write_path(steps[:length]) for length in range(2, len(steps) + 1))

@@ -63,7 +63,7 @@ def _shared(places, collection):
 
 
 def _rivals(secret, scopes):
-    """The scopes that can reach a minion together with the secret's."""
+    """Return the scopes that can apply to the same minion as the secret's scope."""
     if secret.scope[0] == "collection":
         return scopes or set()
     return {scope for scope in scopes or () if scope == secret.scope or scope[0] == "collection"}

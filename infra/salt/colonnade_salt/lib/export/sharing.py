@@ -134,7 +134,7 @@ def with_base(shares, strategy):
 
 
 def _beginning(mappings, strategy):
-    """A merge adds new keys at the end, so only the keys before the first one that some lack can be shared."""
+    """Return the leading keys that all the mappings share. A merge appends new keys, so later ones can't be shared."""
     base, filled = {}, 0
     for keys in zip(*mappings, strict=False):
         items = [mapping[key] for mapping, key in zip(mappings, keys, strict=True)]

@@ -28,7 +28,7 @@ class Tree:
 
 
 class Sources:
-    """Raises ``misconfigured`` if ``git_pillar`` gives no checkout."""
+    """The master's pillar sources. Raises ``misconfigured`` if ``git_pillar`` produces no checkout."""
 
     def __init__(self, opts: dict) -> None:
         self._opts, self._trees = opts, {}

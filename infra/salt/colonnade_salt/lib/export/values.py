@@ -23,12 +23,12 @@ def matches_any(name, globs):
 
 
 def is_mapping(value):
-    """A marker counts as a scalar."""
+    """Whether the value is a mapping. Markers count as scalars."""
     return isinstance(value, dict) and not is_marker(value)
 
 
 def is_plain(value):
-    """Whether JSON can hold it without markers and number keys."""
+    """Whether the value is plain JSON, with no markers and only string keys."""
     if isinstance(value, list):
         return all(map(is_plain, value))
     if not is_mapping(value):
@@ -37,7 +37,7 @@ def is_plain(value):
 
 
 def leaves(value, path):
-    """Yield the path and the value of each scalar but null."""
+    """Yield the path and the value of each non-null scalar."""
     if is_mapping(value) or isinstance(value, list):
         for step, item in enumerate(value) if isinstance(value, list) else value.items():
             yield from leaves(item, (*path, step))
@@ -145,5 +145,5 @@ def label_of(file: tuple[str, str]) -> str:
 
 
 def slug(text, kept="", longest=28):
-    """A part of a collection's id."""
+    """Convert text to a form that can be used in a collection's id."""
     return re.sub(rf"[^a-z0-9_{kept}]+", "-", text.lower()).strip("-")[:longest]

@@ -174,7 +174,7 @@ async function write(estate: Estate, changes: readonly Change[], by: string): Pr
   }
 }
 
-/** Whether the store may have rejected a write because a minion was changed or deleted, or a collection was deleted. */
+/** Whether the error could mean a write used stale data: a changed or deleted minion, or a deleted collection. */
 export function isOutdated(thrown: unknown): boolean {
   return (
     thrown instanceof ColonnadeError &&
