@@ -59,7 +59,7 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
   const inHealth = async () => judgeCopies('NATS server', (await api.survey()).streams)[0]?.problem?.title;
   assert.match(
     await waitFor('health to name it', inHealth, WAIT),
-    new RegExp(`^The NATS server ${leader} lacks`, 'u'),
+    new RegExp(`^The NATS server ${leader} is unreachable`, 'u'),
   );
   await using home = await tempDir('status');
   const nkeyFile = path.join(home.path, 'operator.nk');

@@ -3,23 +3,28 @@ import { test } from 'node:test';
 import { connectBus, connectInspector, createUserNkey, publicKeysOf, renderNatsConfig } from '@colonnade/bus';
 import { BUS_USERS, type BusUser } from '@colonnade/contracts';
 import { natsForTests } from '../support/servers.ts';
+import { waitFor } from '../support/wait-for.ts';
 
 const MIB = 1024 * 1024;
 const logger = { info() {}, warn() {}, error() {} };
 
-test("health and status work while NATS still has the previous release's permissions", async () => {
+/** Starts NATS without the permissions that match. */
+async function startWithout(permissions: RegExp) {
   const nkeys = Object.fromEntries(BUS_USERS.map((user) => [user, createUserNkey()])) as Parameters<
     typeof publicKeysOf
   >[0];
   const place = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 80 * MIB };
   const present = renderNatsConfig({ ...place, publicKeys: publicKeysOf(nkeys) });
-  const configText = present.replaceAll(
-    /^ *"(?:\$SRV\.VITALS|\$JS\.API\.CONSUMER\.INFO\.AUDIT\.copy)"\n/gmu,
-    '',
-  );
+  const configText = present.replaceAll(permissions, '');
   assert.notEqual(configText, present);
-  await using nats = await natsForTests({ configText });
+  const nats = await natsForTests({ configText });
   const login = (user: BusUser) => ({ servers: nats.url, nkeySeed: nkeys[user].seed, name: 'test', logger });
+  return { login, [Symbol.asyncDispose]: () => nats[Symbol.asyncDispose]() };
+}
+
+test("health and status work while NATS still has the previous release's permissions", async () => {
+  await using nats = await startWithout(/^ *"(?:\$SRV\.VITALS|\$JS\.API\.CONSUMER\.INFO\.AUDIT\.copy)"\n/gmu);
+  const { login } = nats;
   await using provisioner = await connectBus({ ...login('provisioner'), user: 'provisioner' });
   await provisioner.provisionStreams({ maxEventsBytes: 16 * MIB, maxAuditBytes: 16 * MIB });
   await using api = await connectBus({ ...login('pillar-api'), user: 'pillar-api' });
@@ -27,4 +32,19 @@ test("health and status work while NATS still has the previous release's permiss
   const [survey, readers] = await Promise.all([api.survey(), inspector.consumers()]);
   assert.deepEqual(survey.vitals, []);
   for (const found of [survey.consumers, readers]) assert.ok(found.some(({ name }) => name === 'file'));
+});
+
+test('a survey still lists the processes when a stream cannot be read, and a standby under its configured host name', async () => {
+  await using nats = await startWithout(/^ *"\$JS\.API\.STREAM\.INFO\.(?:EVENTS_DEAD|\*)"\n/gmu);
+  const connect = (user: BusUser, hostName: string) => connectBus({ ...nats.login(user), user, hostName });
+  await using runner = await connect('hook-runner', 'b');
+  using _standby = runner.serveVitals('hook-runner', async () => ({}));
+  await using api = await connect('pillar-api', 'a');
+  await using _service = await api.serve({ name: 'pillar-api', version: '0.4.0', description: 'API' }, []);
+  await waitFor('both processes', async () => {
+    const { vitals, storageFault } = await api.survey();
+    assert.deepEqual(vitals.map(({ host }) => host).sort(), ['a', 'b']);
+    assert.ok(storageFault);
+    return true;
+  });
 });

@@ -129,7 +129,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
   test('its keys, servers and data cannot be replaced by accident', async () => {
     await operator.refused(
       'mkdir other; cp colonnade.yaml other; colonnade deploy apply --file other/colonnade.yaml',
-      /is installed, and .*root-key is missing/u,
+      /is already installed, but .*root-key is missing/u,
     );
     const applyOther = 'colonnade deploy apply --file other/colonnade.yaml';
     await operator.refused(

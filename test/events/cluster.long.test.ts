@@ -66,7 +66,7 @@ test('a three-server exchange with TLS loses nothing when its leader is killed, 
   await publish(ids.slice(100));
   assert.deepEqual(new Set((await host.receive(200)).map(({ id }) => id)), new Set(ids));
   for (const line of [
-    new RegExp(`The exchange server ${leader} lacks its copy of 1 stream`, 'u'),
+    new RegExp(`The exchange server ${leader} is unreachable, so 1 stream is missing a copy`, 'u'),
     /The certificate of the exchange at 127\.0\.0\.1:\d+ expires within 2 days/u,
   ])
     await eventually(`health to say ${line}`, async () => line.test((await admin('GET /health')).text));

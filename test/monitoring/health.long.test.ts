@@ -217,7 +217,7 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
   await Promise.all(lost.map((service) => service.kill('SIGKILL')));
   await untilNamed(
     'host',
-    /The host first does not answer\. It ran audit-sink, hook-runner\..*audit searches fail.*refreshes.*deletions.*serve: generation.*no minion is told/u,
+    /The host first does not answer\. It ran audit-sink, hook-runner\..*audit searches fail.*refreshes.*deletions.*serve: generation.*minions aren't refreshed/u,
   );
   await Promise.all(lost.map((service) => service.restart()));
   await untilGone(/does not answer|missing/u);
@@ -279,8 +279,11 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
 test('the reader of the second audit log, and every stream that refuses messages when it is full', async () => {
   await provisioner.provisionStreams({ auditCopy: true, kmsState: true, maxAuditBytes: 64 * MIB });
   await admin('POST /pillars', { tgt_type: 'root', name: 'large', value: 'x'.repeat(1000) });
-  await untilNamed('reader', /Nobody reads AUDIT\/copy\. Start the audit-sink with AUDIT_LOG_COPY/u);
-  await untilStatusSays(/nobody reads AUDIT\/copy/u);
+  await untilNamed(
+    'reader',
+    /No audit-sink is writing the copy of the audit log\. Start the audit-sink with AUDIT_LOG_COPY/u,
+  );
+  await untilStatusSays(/AUDIT\/copy has no active reader/u);
   const writes = [
     // This goes first, because audit-sink turns the next message into a dead letter, which must not arrive during the
     // squeeze.

@@ -4,6 +4,7 @@ import {
   type AUDIT_DEAD_STREAM,
   type AuditAnchor,
   type Call,
+  ColonnadeError,
   type DeadLetter,
   decode,
   type Endpoint,
@@ -145,25 +146,37 @@ export async function connectInspector(options: Omit<BusOptions, 'user'>): Promi
 }
 
 /**
- * Takes a snapshot of the services, their vitals, the streams and their readers. Takes one second.
- * @throws ColonnadeError `bus_unavailable`
+ * Takes a snapshot of the services, their vitals, the streams and their readers. Takes one second. If the services
+ * answer but a stream does not, as during an election, `storageFault` says why and the lists from JetStream may be empty.
+ * @throws ColonnadeError `bus_unavailable`, `unavailable`
  */
 export async function survey(connection: NatsConnection) {
+  const faults: ColonnadeError[] = [];
+  const orElse = <T>(answer: Promise<T>, nothing: NoInfer<T>) =>
+    answer.catch((thrown: unknown) => {
+      if (!(thrown instanceof ColonnadeError)) throw thrown;
+      faults.push(thrown);
+      return nothing;
+    });
   const [services, vitals, before, consumers, notes] = await Promise.all([
     listServices(connection),
     collectVitals(connection, WAIT_MS),
-    listStreams(connection),
-    listConsumers(connection),
-    readDeployNotes(connection),
+    orElse(listStreams(connection), []),
+    orElse(listConsumers(connection), []),
+    orElse(readDeployNotes(connection), { lastBackup: undefined, certificates: [], placement: [] }),
   ]);
+  const after = faults.length > 0 ? [] : await orElse(listStreams(connection), []);
+  const [fault] = faults;
+  // Not even the caller's own service answered, so the connection is at fault.
+  if (fault !== undefined && services.length === 0) throw fault;
   // A new leader has not heard from its peers yet, so a copy only counts as lost if it is still unreachable a second
   // later.
   const wasBehind = (name: string) => before.find((one) => one.name === name)?.behind ?? [];
-  const streams = (await listStreams(connection)).map((one) => ({
+  const streams = after.map((one) => ({
     ...one,
     behind: one.behind.filter((server) => wasBehind(one.name).includes(server)),
   }));
-  return { services, vitals, streams, consumers, notes };
+  return { services, vitals, streams, consumers, notes, storageFault: fault?.message };
 }
 
 export async function listServices(connection: NatsConnection, waitMs = WAIT_MS): Promise<ServiceInstance[]> {

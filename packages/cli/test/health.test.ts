@@ -17,3 +17,14 @@ test('health names the next step for a problem, and still exits with 0', async (
   assert.equal((await health([problem], '--json')).notes, '');
   assert.equal((await health([])).notes, '');
 });
+
+test('health lists the processes on each host, and says which hook-runner leads', async () => {
+  const processes = [
+    { service: 'hook-runner', host: 'a', role: 'leader' },
+    { service: 'pillar-api', host: 'a' },
+    { service: 'hook-runner', host: 'b', role: 'standby' },
+  ];
+  const body = { problems: [], services: [], readers: [], ends: [], processes };
+  const { text } = await runWithStub(['health'], { 'GET /health': { body } });
+  assert.match(text, /^host a +hook-runner \(leader\), pillar-api\nhost b +hook-runner \(standby\)$/mu);
+});

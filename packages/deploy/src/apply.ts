@@ -18,7 +18,7 @@ import {
 import { asDoctor } from './key-sign-ins.ts';
 import { writeOperatorFiles } from './operator-files.ts';
 import { type Part, SERVERS, SERVICES } from './parts.ts';
-import type { Plan } from './plan.ts';
+import { isUpToDate, type Plan } from './plan.ts';
 import { renewSecrets } from './renew.ts';
 import { forgetAdminToken } from './retirement.ts';
 import { retry } from './retry.ts';
@@ -66,6 +66,8 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
     notWiped.push(left);
   }
   await prepareHosts(site, release);
+  if (isUpToDate(site, plan))
+    site.say('nothing to change on the hosts; checking that every process is ready');
   const surplus = surplusOf(site, installed);
   await stopSurplus(
     site,

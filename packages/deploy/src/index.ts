@@ -5,6 +5,7 @@ export { drillBackup } from './backup/drill.ts';
 export { verifyBackup } from './backup/manifest.ts';
 export { restoreBackup } from './backup/restore.ts';
 export { examine } from './doctor.ts';
+export { reachableUrlOf } from './hosts/missing.ts';
 export { type Installation, openInstallation } from './installation.ts';
 export { signInWithRootKey } from './key-sign-ins.ts';
 export type { Finding } from './look.ts';

@@ -20,7 +20,7 @@ export async function runCheck(check: string, see: () => Promise<string> | strin
 export function withDuration(finding: Finding, tookMs: number, timeoutMs: number): Finding {
   const seconds = Math.round(tookMs / 1000);
   if (finding.ok && tookMs >= SLOW_MS)
-    return { ...finding, detail: `${finding.detail}, but slow: it answered after ${seconds} s` };
+    return { ...finding, detail: `${finding.detail}, but responding slowly (${seconds} s)` };
   // A timer may fire a moment early.
   if (finding.ok || tookMs < 0.95 * timeoutMs) return finding;
   const detail = `no answer within ${seconds} s: it is down or very slow; use --timeout to wait longer (${finding.detail})`;

@@ -35,7 +35,9 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
   // After a restore into an empty folder, this also affects masters that used to be plain.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
-    site.say(`the master ${id} is sealed: Salt modules from earlier releases reject its bridge_key option`);
+    site.say(
+      `${id} uses the sealed bridge, so it needs this release's Salt module: earlier ones reject bridge_key`,
+    );
   secrets.put(`masters/${id}/colonnade.conf`, saltConfig(site, id, bridgeKey));
   if (site.description.kubernetes) {
     site.say('Redis gets the user the next time you run "colonnade deploy files" and "kubectl apply"');

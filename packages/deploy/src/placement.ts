@@ -5,13 +5,19 @@ import { PORT_NAMES, type Ports, SERVICES, type Service } from './parts.ts';
 const MAX_COUNT = 100;
 /** Mergers on one host have metrics ports this far apart. */
 const PORT_STEP = 100;
-const EXPECTED = `must be a count from 1 to ${MAX_COUNT}, or a list of hosts such as [a.example, b.example]`;
+const EXPECTED = 'must be a count of 1 or more, or a list of hosts such as [a.example, b.example]';
+
+const countOf = (placement: number | readonly string[]) =>
+  typeof placement === 'number' ? placement : placement.length;
 
 const zCount = z.string().regex(/^\d+$/u).transform(Number);
-const zPlacement = z.union([zCount, z.array(z.string().toLowerCase())], EXPECTED).refine((placement) => {
-  const count = typeof placement === 'number' ? placement : placement.length;
-  return count >= 1 && count <= MAX_COUNT;
-}, EXPECTED);
+const zPlacement = z
+  .union([zCount, z.array(z.string().toLowerCase())], EXPECTED)
+  .refine((placement) => countOf(placement) >= 1, EXPECTED)
+  .refine(
+    (placement) => countOf(placement) <= MAX_COUNT,
+    `a service can have at most ${MAX_COUNT} instances`,
+  );
 
 export const zInstances = z.partialRecord(z.enum(SERVICES), zPlacement);
 
@@ -38,8 +44,8 @@ export function findPlacementError(
   ports: Ports,
 ): string | undefined {
   if (hosts === undefined && typeof placement !== 'number')
-    return 'must be a count with "kubernetes". To choose nodes, use an overlay (docs/operate/scaling.md)';
-  const count = typeof placement === 'number' ? placement : placement.length;
+    return 'must be a count in a Kubernetes installation. To choose nodes, use an overlay (docs/operate/scaling.md)';
+  const count = countOf(placement);
   if (service === 'audit-sink' && hosts?.length !== 1 && count !== 2)
     return 'a cluster needs exactly two, one for the audit log and one for its copy';
   if (hosts === undefined) return undefined;
@@ -48,9 +54,12 @@ export function findPlacementError(
   if (unknown !== undefined) return `${unknown} is not in "hosts" (${hosts.join(', ')})`;
   const repeated = placed.find((host, index) => placed.indexOf(host) < index);
   if (repeated === undefined) return undefined;
-  if (service !== 'pillar-merger')
-    return `${repeated} would run it twice, but only pillar-merger can run more than once on a host`;
-  return findPortClash(placed, ports);
+  if (service === 'pillar-merger') return findPortClash(placed, ports);
+  const why =
+    typeof placement === 'number'
+      ? `${count} instances need ${count} hosts, but "hosts" lists ${hosts.length}`
+      : `${repeated} would run it twice`;
+  return `${why}. Only pillar-merger can run more than once on a host`;
 }
 
 function findPortClash(mergerHosts: readonly string[], ports: Ports): string | undefined {

@@ -16,14 +16,15 @@ import {
   surplusOf,
 } from './hosts/installed.ts';
 import { noteMissingHosts } from './hosts/missing.ts';
+import { warnOfPlacement } from './hosts/placement-risks.ts';
 import { checkHosts, prepareSecrets } from './hosts/prepare.ts';
 import { hostsWithout, type Release } from './hosts/release.ts';
-import { hostsOf, type Installation, instancesOf, nameOf, reachable } from './installation.ts';
+import { hostsOf, type Installation, instancesOf, isStateless, nameOf, reachable } from './installation.ts';
 import { ownFilesIn, reportLostOwnFiles } from './lost-own-files.ts';
 import { mastersCutOff, warnOfOldCa } from './master-trust.ts';
 import { checkMastersKept } from './masters.ts';
 import { requireNamedFiles } from './named-files.ts';
-import { isService, SERVERS } from './parts.ts';
+import { isService, type Part, SERVERS } from './parts.ts';
 import { renewSecrets, requireRenewable } from './renew.ts';
 import { checkRetirement, retiredSecretsOf } from './retirement.ts';
 import { plainKeysOf } from './root-key/protect.ts';
@@ -65,6 +66,7 @@ export function requireHosts(site: Installation): void {
  */
 export async function makePlan(site: Installation, renewed: readonly string[] = []): Promise<Plan> {
   requireHosts(site);
+  site.say(`checking ${site.hosts.join(', ')}`);
   await noteMissingHosts(site);
   const release = await checkHosts(site);
   const installed = await readInstalled(site);
@@ -98,6 +100,7 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   await checkMastersKept(site, held);
   const replaced = [...new Set([...changed, ...renewed])];
   warnOfOldCa(site);
+  await warnOfPlacement(site, installed);
   const dropped = droppedHosts(site, installed);
   const cutOff = mastersCutOff(site, renewed);
   const abandonedLogs = surplusOf(site, installed).flatMap(({ part, host }) =>
@@ -178,11 +181,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
   const site = { ...real, secrets: openSecrets(copy.dir, true) };
   renewSecrets(site.secrets, plan.renewed);
   prepareSecrets(site);
-  const processes = reachable(site, instancesOf(site)).flatMap((instance) => {
-    const found = findInstalled(plan.installed, instance);
-    const change = changeOf(wantedOf(site, instance, plan.release, found), found);
-    return change === undefined ? [] : { where: instance.host, what: nameOf(instance), change };
-  });
+  const processes = listProcessChanges(site, plan);
   const created = readdirSync(copy.dir).filter(
     (name) => !name.startsWith('.') && !real.secrets.has(name) && !plan.replaced.includes(name),
   );
@@ -204,7 +203,7 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
     ...surplusOf(site, plan.installed).map((one) => ({
       where: one.host,
       what: nameOf(one),
-      change: one.part === 'crypto-kms' ? 'stop, and delete its copy of the keys' : 'stop; its data stays',
+      change: removalOf(one.part),
     })),
     ...[...plainKeysOf(real), ...retiredSecretsOf(real)].map((what) => ({
       where: 'secrets',
@@ -212,6 +211,28 @@ export async function listChanges(real: Installation, plan: Plan): Promise<Chang
       change: 'delete',
     })),
   ];
+}
+
+function listProcessChanges(
+  site: Installation,
+  { installed, release }: Pick<Plan, 'installed' | 'release'>,
+): Change[] {
+  return reachable(site, instancesOf(site)).flatMap((instance) => {
+    const found = findInstalled(installed, instance);
+    const change = changeOf(wantedOf(site, instance, release, found), found);
+    return change === undefined ? [] : { where: instance.host, what: nameOf(instance), change };
+  });
+}
+
+/** Whether the reachable hosts already match colonnade.yaml. The secrets must exist. */
+export const isUpToDate = (site: Installation, plan: Plan): boolean =>
+  [plan.dropped, surplusOf(site, plan.installed), listProcessChanges(site, plan)].every(
+    ({ length }) => length === 0,
+  );
+
+function removalOf(part: Part): string {
+  if (part === 'crypto-kms') return 'remove, and delete its copy of the keys';
+  return isStateless(part) ? 'remove' : 'remove; its data stays';
 }
 
 /** Describes what `apply` will do to a process, or returns undefined if nothing changes. */

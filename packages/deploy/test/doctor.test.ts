@@ -10,7 +10,7 @@ test('reports a late answer as slow, and a timeout as possibly slow', () => {
   assert.deepEqual(after(true, 4000), {
     check: 'redis',
     ok: true,
-    detail: 'said, but slow: it answered after 4 s',
+    detail: 'said, but responding slowly (4 s)',
   });
   assert.deepEqual([after(true, 100).detail, after(false, 100).detail], ['said', 'said']);
   assert.match(after(false, 15_000).detail, /^no answer within 15 s.*--timeout/u);

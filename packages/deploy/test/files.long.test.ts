@@ -65,16 +65,16 @@ test('rejects an invalid colonnade.yaml and says what is expected', async (t) =>
     [`${ONE}sign_in: {ci: [{name: a, issuer: "https://a", claims: {ref: main}, roles: [{role: admin}]}]}`]:
       /claims: must include sub.*a job cannot be an admin/u,
     [`${ONE}instances: {merger: 2}`]: /instances: .*"merger".*known: audit-sink, /u,
-    [`${ONE}instances: {pillar-api: 0}`]: /instances.pillar-api: must be a count from 1 to 100, or a list/u,
+    [`${ONE}instances: {pillar-api: 0}`]: /instances.pillar-api: must be a count of 1 or more, or a list/u,
     [`${ONE}instances: {pillar-api: many}`]: /instances.pillar-api: must be a count/u,
     [`${ONE}instances: {pillar-api: []}`]: /instances.pillar-api: must be a count/u,
     [`${THREE}instances: {crypto-kms: [d]}`]: /instances.crypto-kms: d is not in "hosts"/u,
-    [`${THREE}instances: {hook-runner: 4}`]: /a.example would run it twice/u,
+    [`${THREE}instances: {hook-runner: 4}`]: /4 instances need 4 hosts, but "hosts" lists 3/u,
     [`${THREE}instances: {audit-sink: 3}`]: /needs exactly two/u,
     [`${ONE}instances: {pillar-merger: 2}\nports: {api: 8183}`]:
       /pillar-merger-2 .* 8183, which belongs to api/u,
     'kubernetes: a\nimage: b\nurl: https://c\ninstances: {pillar-api: [a]}':
-      /must be a count with "kubernetes"/u,
+      /must be a count in a Kubernetes installation/u,
     [`${ONE}settings: {api: {}}`]: /settings.*api/u,
   };
   for (const [text, message] of Object.entries(cases))

@@ -1,6 +1,6 @@
 // Tests how apply and backups behave when services move or a host is missing.
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { tempDir } from '../../../test/support/temp.ts';
@@ -8,7 +8,10 @@ import { describeGaps, type Folder, foldersToRestore, foldersToSave } from '../s
 import type { Manifest } from '../src/backup/manifest.ts';
 import { filesOf } from '../src/config/files.ts';
 import { checkAuditRoles } from '../src/hosts/audit-roles.ts';
+import { adviseOnHooks } from '../src/hosts/hooks.ts';
 import type { Installed } from '../src/hosts/installed.ts';
+import { reachableUrlOf } from '../src/hosts/missing.ts';
+import { listPlacementRisks } from '../src/hosts/placement-risks.ts';
 import { type Installation, instancesOf, openInstallation } from '../src/installation.ts';
 import type { Service } from '../src/parts.ts';
 import { type Plan, questionOf, requireSuccessors } from '../src/plan.ts';
@@ -76,4 +79,43 @@ test("the leader's folder is restored to the first runner, and a lone copy of th
   ]);
   const [log] = foldersToRestore(await siteOf(t, 'hosts: [d]'), backup);
   assert.match(String(log?.unpack), /audit-sink\/earlier$/u);
+});
+
+test('the error for too many instances names the number of hosts', async (t) => {
+  await assert.rejects(
+    siteOf(t, `${THREE}instances: {hook-runner: 4}`),
+    /4 instances need 4 hosts, .* lists 3/u,
+  );
+  await assert.rejects(siteOf(t, `${THREE}instances: {hook-runner: [a, a]}`), /a would run it twice/u);
+  await assert.rejects(siteOf(t, `${THREE}instances: {pillar-merger: 101}`), /at most 100 instances/u);
+});
+
+test('warns about a placement that gives up failover or generations, or has more mergers than cores', async (t) => {
+  const installed = installedOf(await siteOf(t, `${THREE}instances: {hook-runner: 2}`), 'hook-runner');
+  const risksOf = async (instances: string) =>
+    listPlacementRisks(
+      await siteOf(t, `${THREE}instances: {${instances}}`),
+      installed,
+      new Map([['a', 2]]),
+    ).join('\n');
+  assert.equal(await risksOf('hook-runner: [b, c], pillar-merger: 4'), '');
+  assert.match(await risksOf('hook-runner: [c]'), /loses its generations.*\nno standby/u);
+  assert.match(await risksOf('hook-runner: 2, pillar-merger: [a, a]'), /^pillar-merger runs only on a,.*$/u);
+  assert.match(await risksOf('hook-runner: 2, pillar-merger: 100'), /^a has more mergers \(34\) than cores/u);
+  assert.deepEqual(listPlacementRisks(await siteOf(t, 'hosts: [a]'), [], new Map()), []);
+});
+
+test('apply prints the address of a host that is up, unless "url" is set', async (t) => {
+  assert.equal(reachableUrlOf(await siteOf(t, THREE, 'a')), 'https://b:8443');
+  assert.equal(reachableUrlOf(await siteOf(t, `${THREE}url: https://api`, 'a')), 'https://api');
+});
+
+test('doctor tells a runner that missed an apply from one that was changed by hand', async (t) => {
+  const site = await siteOf(t, `${THREE}instances: {hook-runner: 2}`);
+  const earlier = installedOf(site, 'hook-runner');
+  mkdirSync(path.join(site.dir, 'hooks.d/pillar-changed'), { recursive: true });
+  writeFileSync(path.join(site.dir, 'hooks.d/pillar-changed/10-note'), '#!/bin/sh\n', { mode: 0o755 });
+  const current = installedOf(site, 'hook-runner');
+  assert.match(adviseOnHooks(site, [...earlier.slice(0, 1), ...current.slice(1)]), /deployed to a: run/u);
+  assert.match(adviseOnHooks(site, current), /delete the others/u);
 });

@@ -105,7 +105,7 @@ export const DEPLOY = [
           'The plain root key is still in "secrets". Once crypto-kms is running with these files, run this again with --delete-plain-key.',
         );
       session.out.note(
-        `Delete ${args.dir} after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
+        `Delete the folder "${args.dir}" after use, because it contains secrets. Keep the "secrets" folder, which you need for a restore.`,
       );
     },
   }),
@@ -263,7 +263,7 @@ async function apply(
   const question = deploy.questionOf(plan);
   if (question !== undefined) await confirm(question, yes);
   const steps = await deploy.apply(site, plan);
-  await report(session, { url: site.url, secrets: site.secrets.path('') });
+  await report(session, { url: deploy.reachableUrlOf(site), secrets: site.secrets.path('') });
   for (const step of steps) session.out.note(step);
   session.out.note(
     `Keep a copy of the secrets in a safe place. To use this installation: . ${site.dir}/cli.env`,

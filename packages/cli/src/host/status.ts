@@ -59,7 +59,7 @@ export const status = defineCommand({
       for (const { name, rttMs } of services.filter((one) => one.rttMs > PROMPT_MS))
         session.out.note(`${name} is slow: it answered after ${(rttMs / 1000).toFixed(1)} s`);
       for (const name of missing) session.out.note(`${name} does not answer`);
-      for (const name of unread) session.out.note(`nobody reads ${name}`);
+      for (const name of unread) session.out.note(`${name} has no active reader`);
       for (const fault of faults) session.out.note(fault);
     }
     return missing.length + unread.length + faults.length === 0 ? EXIT.ok : EXIT.differs;
@@ -116,6 +116,9 @@ async function askReadiness(
   }
 }
 
+/** Piped output keeps the headers that scripts rely on. */
+const titleOf = (out: Output, shown: string, piped: string) => (out.isTerminal ? shown : piped);
+
 async function showServices(out: Output, services: readonly ServiceInstance[]): Promise<void> {
   const table = out.table<ServiceInstance>([
     { title: 'SERVICE', of: (one) => one.name },
@@ -138,7 +141,7 @@ async function showStreams(out: Output, streams: readonly StreamFill[]): Promise
     { title: 'MESSAGES', of: (one) => String(one.messages), align: 'right' },
     { title: 'MIB', of: (one) => (one.bytes / MIB).toFixed(1), align: 'right' },
     {
-      title: 'OF MIB',
+      title: titleOf(out, 'LIMIT MIB', 'OF MIB'),
       of: (one) => (one.maxBytes > 0 ? (one.maxBytes / MIB).toFixed(0) : '-'),
       align: 'right',
     },
@@ -154,8 +157,12 @@ async function showConsumers(out: Output, consumers: readonly ConsumerLag[]): Pr
   const table = out.table<ConsumerLag>([
     { title: 'READER', of: (one) => `${one.stream}/${one.name}` },
     { title: 'BEHIND', of: (one) => String(one.pending), align: 'right' },
-    { title: 'UNDER WAY', of: (one) => String(one.unacknowledged), align: 'right' },
-    { title: 'AGAIN', of: (one) => String(one.redelivered), align: 'right' },
+    {
+      title: titleOf(out, 'IN PROGRESS', 'UNDER WAY'),
+      of: (one) => String(one.unacknowledged),
+      align: 'right',
+    },
+    { title: titleOf(out, 'REDELIVERED', 'AGAIN'), of: (one) => String(one.redelivered), align: 'right' },
     { title: 'READING', of: (one) => (one.readers > 0 ? 'yes' : 'no') },
   ]);
   await table.add(consumers);

@@ -117,13 +117,21 @@ export const OVERVIEW = [
   }),
 ];
 
-function healthFields({ problems, services, readers, ends }: Answer<'GET /health'>): Field[] {
+function healthFields({ problems, services, processes = [], readers, ends }: Answer<'GET /health'>): Field[] {
+  const hosts = Map.groupBy(processes, ({ host }) => host);
   return [
     ['problems', String(problems.length)],
     ...problems.map((one): Field => [one.urgency, `${one.title}. ${one.detail}`]),
     ...services.map((one): Field => [one.name, `${one.version}, since ${one.started_at}`]),
+    ...Array.from(
+      hosts,
+      ([host, running]): Field => [
+        `host ${host}`,
+        running.map(({ service, role }) => (role ? `${service} (${role})` : service)).join(', '),
+      ],
+    ),
     ...readers.map((one): Field => [`${one.stream}/${one.name}`, `${one.waiting} waiting`]),
-    ...ends.map((one): Field => [`${one.kind} ${one.name}`, `ends ${one.at}`]),
+    ...ends.map((one): Field => [`${one.kind} ${one.name}`, `expires ${one.at}`]),
   ];
 }
 

@@ -28,6 +28,16 @@ const zHealthReport = z.strictObject({
   problems: z.array(zHealthProblem),
   /** One for each process. */
   services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string() })),
+  /** Where each process runs, including standbys. Only hook-runner has a `role`. Absent before 0.4.0. */
+  processes: z
+    .array(
+      z.strictObject({
+        service: z.string(),
+        host: z.string(),
+        role: z.enum(['leader', 'standby']).optional(),
+      }),
+    )
+    .optional(),
   streams: z.array(z.strictObject({ name: z.string(), messages: zCount, bytes: zCount, max_bytes: zCount })),
   readers: z.array(z.strictObject({ stream: z.string(), name: z.string(), waiting: zCount })),
   /** Expiry times, earliest first. Tokens are named by their ID. */

@@ -63,7 +63,9 @@ export function describeGaps(site: Installation, folders: readonly Folder[]): st
         ]
       : []),
     ...(lacks(FIRST_LOG)
-      ? [`warning: the backup lacks the first audit log. The copy${earlier} has the earlier records`]
+      ? [
+          `warning: the backup lacks the first audit log, because its host was unreachable. The records are in the copy${earlier}`,
+        ]
       : []),
     ...(lacks(HOOKS_ARCHIVE)
       ? [

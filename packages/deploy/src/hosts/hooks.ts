@@ -5,7 +5,7 @@ import { HOOKS, hooksIn, type OwnFile, REFRESH_HOOKS, readTexts } from '../confi
 import { hostsOf, type Installation, reachable, stateDir } from '../installation.ts';
 import type { Finding } from '../look.ts';
 import { sha256 } from '../text.ts';
-import type { Installed } from './installed.ts';
+import { type Installed, readInstalled } from './installed.ts';
 import { runOn } from './shell.ts';
 
 /** The SHA-256 of each enabled hook, by its path in the hooks folder. */
@@ -69,9 +69,20 @@ export async function compareHooks(site: Installation, hosts: readonly string[])
   const [first = new Map(), ...others] = await Promise.all(hosts.map((host) => readHooks(site, host)));
   const names = new Set(others.flatMap((other) => differences(first, other)));
   if (names.size === 0) return `the same on ${hosts.join(', ')}`;
-  throw new Error(
-    `these differ between ${hosts.join(', ')}: ${[...names].join(', ')}. Keep hooks in ${HOOKS} next to colonnade.yaml, apply, and delete the others from the hosts`,
-  );
+  const remedy = adviseOnHooks(site, await readInstalled(site, hosts));
+  throw new Error(`these hooks differ between ${hosts.join(' and ')}: ${[...names].join(', ')}. ${remedy}`);
+}
+
+/** Runners differ either because one of them missed an `apply`, or because hooks were changed by hand. */
+export function adviseOnHooks(site: Installation, installed: readonly Installed[]): string {
+  const own = enabledOf(readTexts(path.join(site.dir, HOOKS)));
+  const outdated = installed
+    .filter(({ part }) => part === 'hook-runner')
+    .filter(({ files }) => differences(enabledOf([...hooksIn(files).values()]), own).length > 0)
+    .map(({ host }) => host);
+  return outdated.length > 0
+    ? `${HOOKS} has changed since it was deployed to ${outdated.join(' and ')}: run "colonnade deploy apply"`
+    : `Keep hooks in ${HOOKS} next to colonnade.yaml, apply, and delete the others from the hosts`;
 }
 
 /** Warns if a cluster's hooks depend on a single host. */

@@ -1,7 +1,7 @@
 // Lets a command work without a host that is down, and without waiting for it at every step.
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { hostsOf, type Installation } from '../installation.ts';
+import { hostsOf, type Installation, reachable } from '../installation.ts';
 import { messageOf } from '../text.ts';
 import { runOn } from './shell.ts';
 
@@ -39,6 +39,12 @@ export const adviseOnMissingHosts = ({ missing }: Installation): string[] =>
   [...missing.keys()].map(
     (host) => `${host} was skipped. Run "colonnade deploy apply" as soon as it is back or replaced.`,
   );
+
+/** The API's address. Unless colonnade.yaml sets `url`, this is the first host that is up. */
+export function reachableUrlOf(site: Installation): string {
+  const [host] = reachable(site, site.hosts);
+  return site.description.url || host === undefined ? site.url : `https://${host}:${site.ports.proxy}`;
+}
 
 async function whyMissing(site: Installation, host: string): Promise<string | undefined> {
   if (await hasProxy(site, host)) return undefined;

@@ -25,9 +25,10 @@ export async function pause(site: Installation, parts: readonly Part[]): Promise
 
 async function pauseOne(site: Installation, { part, host }: Instance): Promise<AsyncDisposable> {
   const runtime = runtimeOf(site, host);
-  const script = `exec 9>${CONFIG_ROOT}/${part}.paused
+  const lock = `${CONFIG_ROOT}/${part}.paused`;
+  const script = `exec 9>${lock}
 flock -n 9 || { echo 'another backup is running' >&2; exit 1; }
-trap '' HUP PIPE; trap '${runtime.start(part)} >/dev/null 2>&1' EXIT
+trap '' HUP PIPE; trap '${runtime.start(part)} >/dev/null 2>&1; rm -f ${lock}' EXIT
 ${runtime.stop(part)} >&2; echo stopped
 while timeout ${SILENCE_S} sh -c 'read -r beat'; do :; done`;
   const { input, output, ended } = startOn(site, host, script);

@@ -39,7 +39,7 @@ export async function checkHosts(site: Installation, mayMove = false): Promise<R
     await Promise.all(reachable(site, site.hosts).map((host) => check(host).catch(messageOf)))
   ).flat();
   if (faults.length > 0)
-    throw new ColonnadeError('misconfigured', `nothing was changed: ${faults.join('; ')}`);
+    throw new ColonnadeError('misconfigured', `nothing was changed: ${[...new Set(faults)].join('; ')}`);
   return release;
 }
 
@@ -160,7 +160,7 @@ async function conflicts(site: Installation, host: string, mayMove: boolean): Pr
   const { secrets } = site;
   if (!hasRootKey(site, 'root-key') && !isRotationRequested(site))
     return [
-      `${host} is installed, and ${secrets.path('root-key')} is missing: bring the file, or run "colonnade deploy recover"`,
+      `Colonnade is already installed, but ${secrets.path('root-key')} is missing. Restore it, or run "colonnade deploy recover"`,
     ];
   if (!isOwnMark(site, mark))
     return [

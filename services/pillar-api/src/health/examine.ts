@@ -22,7 +22,7 @@ import { judgeGenerated } from './judge-generated.ts';
 import { judgeMerges } from './judge-merges.ts';
 import { judgeRotation } from './judge-rotation.ts';
 import { judgeSaltBox } from './judge-salt-box.ts';
-import { judgeServices } from './judge-services.ts';
+import { findLostHosts, judgeServices } from './judge-services.ts';
 import { judgeCopies, judgeFill, judgeProvisioned, judgeReaders, judgeStoring } from './judge-streams.ts';
 import { watchSilentMasters } from './silent-masters.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
@@ -45,6 +45,7 @@ export type Examination = { findings: Finding[]; survey: Survey | undefined };
 export type Examine = (call: Call) => Promise<Examination>;
 
 const SURVEY_KEPT_MS = 3000;
+const TRY_AGAIN = 'If this continues for more than a few seconds, run "colonnade status".';
 
 export function createExaminer(parts: Parts): Examine {
   const askBus = shareSurvey(parts.bus);
@@ -56,11 +57,13 @@ export function createExaminer(parts: Parts): Examine {
     const ask = <T>(who: string, answer: Promise<T>) =>
       answer.catch((thrown: unknown) => {
         if (!(thrown instanceof ColonnadeError)) throw thrown;
-        findings.push(unanswering(who, `${who} is unreachable`, thrown.message));
+        findings.push(unanswering(who, `${who} is unreachable`, `${thrown.message}. ${TRY_AGAIN}`));
         return undefined;
       });
     const survey = await ask('NATS', askBus());
-    const runs = (service: string) => survey?.services.some(({ name }) => name === service);
+    // Waiting for a stream has used up the call's time budget, so a healthy service would seem unreachable.
+    const askable = survey?.storageFault === undefined ? survey?.services : [];
+    const runs = (service: string) => askable?.some(({ name }) => name === service);
     const [subscribers, ...others] = await Promise.all([
       examineSubscribers(parts),
       runs('hook-runner') ? ask('hook-runner', findHookProblems(bus, call)) : [],
@@ -95,26 +98,34 @@ function shareSurvey(bus: Pick<Bus, 'survey'>): Bus['survey'] {
 }
 
 async function examineSurvey(bus: Parts['bus'], survey: Survey, inboxes: readonly Reached[]) {
-  const { services, streams, consumers, vitals, notes } = survey;
+  const { services, streams, consumers, vitals, notes, storageFault } = survey;
   const pinged = services.map(({ name }) => name);
   const silent = [...SERVICES.difference(OPTIONAL_SERVICES)].filter((service) => !pinged.includes(service));
+  const ofProcesses = [
+    ...judgeServices(silent, vitals, notes.placement, pinged),
+    ...judgeSaltBox(vitals),
+    ...judgeMerges(vitals),
+    ...judgeFailedEvents(vitals),
+    ...judgeDisks(vitals),
+    ...judgeOwnCertificates([...vitals, notes]),
+    ...judgeBackup(notes.lastBackup),
+  ];
+  if (storageFault !== undefined) {
+    const detail = `${storageFault}. NATS may be electing a leader, so try again. ${TRY_AGAIN}`;
+    return [...ofProcesses, unanswering('NATS', 'A NATS stream is not responding', detail)];
+  }
+  const lostHosts = findLostHosts(vitals, notes.placement, pinged);
   const hooks = consumers
     .filter(({ stream }) => stream === SERVICE_EVENTS_STREAM)
     .map(({ name, handledSeq }) => ({ reader: name, handledUntil: () => handledSeq }));
   const ofServices = streams.find(({ name }) => name === SERVICE_EVENTS_STREAM);
   return [
-    ...judgeServices(silent, vitals, notes.placement, pinged),
-    ...judgeSaltBox(vitals),
-    ...judgeMerges(vitals),
+    ...ofProcesses,
     ...judgeProvisioned(streams, consumers),
     ...judgeStoring(streams, vitals),
     ...judgeFill(streams, await estimateUnhandled(bus, ofServices, [...hooks, ...inboxes])),
-    ...judgeCopies('NATS server', streams),
-    ...judgeReaders(consumers, silent),
-    ...judgeFailedEvents(vitals),
-    ...judgeDisks(vitals),
-    ...judgeOwnCertificates([...vitals, notes]),
-    ...judgeBackup(notes.lastBackup),
+    ...judgeCopies('NATS server', streams, lostHosts),
+    ...judgeReaders(consumers, silent, notes.placement, lostHosts),
   ];
 }
 

@@ -56,6 +56,6 @@ test('a standby is not a second leader, and is mentioned while there is no leade
   );
   assert.match(
     judge([...B, ...C, runnerOn('b', 'standby')], ['hook-runner']),
-    /The standby on b should take over/u,
+    /The standby on b should take over within about 30 seconds\. If it doesn't, check its log\.$/u,
   );
 });

@@ -5,9 +5,8 @@ import { type Finding, unanswering } from './finding.ts';
 type Process = Pick<Vitals, 'service' | 'host' | 'hook_runner'>;
 
 const START = 'Start it, or check its log to see why it cannot reach NATS.';
-const WITHOUT_HOOK_RUNNER =
-  'Hooks, generations and refreshes of minions have stopped, and so have deletions of minions. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but no minion is told.';
-const WITHOUT_LOG = 'AUDIT keeps the records for it, and refuses changes and merges once it is full.';
+const WITHOUT_HOOK_RUNNER = `Hooks, generations, refreshes and minion deletions have stopped. Masters with "serve: generation" get no pillars. Generated values still rotate on schedule, but minions aren't refreshed.`;
+const WITHOUT_LOG = 'Records queue in the AUDIT stream. If it fills up, changes and merges fail.';
 
 /** The effect of losing every process of a service, where that isn't obvious from its name. */
 const STOPS: Readonly<Record<string, string>> = {
@@ -27,21 +26,38 @@ export function judgeServices(
   placement: Placement,
   pinged: readonly string[],
 ): Finding[] {
-  const absent = findMissing(running, placement).filter(({ service }) => !isLate(service, running, pinged));
-  const hosts = Map.groupBy(absent, ({ host }) => host);
+  const hosts = Map.groupBy(findMissing(running, placement, pinged), ({ host }) => host);
+  const lost = findLostHosts(running, placement, pinged);
   return [
     ...Array.from(hosts, ([host, missing]) =>
-      judgeHost(host, missing, { silent, running, placement }),
+      judgeHost(host, missing, { silent, placement, isGone: lost.includes(host) }),
     ).flat(),
     ...silent.map((service) => {
-      const detail = [STOPS[service], service === 'hook-runner' && describeStandbys(running), START];
+      const detail = [STOPS[service], (service === 'hook-runner' && describeStandbys(running)) || START];
       return unanswering(service, `${service} does not answer`, detail.filter(Boolean).join(' '));
     }),
     ...judgeLeaders(running),
   ];
 }
 
-function findMissing(running: readonly Process[], placement: Placement): Placement {
+/** Lists the hosts on which every process is missing. */
+export function findLostHosts(
+  running: readonly Process[],
+  placement: Placement,
+  pinged: readonly string[],
+): string[] {
+  const missing = findMissing(running, placement, pinged);
+  const present = [...running, ...placement.filter((one) => !missing.includes(one))];
+  return [...new Set(missing.map(({ host }) => host))].filter(
+    (host) => !present.some((one) => one.host === host),
+  );
+}
+
+function findMissing(
+  running: readonly Process[],
+  placement: Placement,
+  pinged: readonly string[],
+): Placement {
   const hosts = new Set(placement.map(({ host }) => host));
   // The placement came with a backup of another installation.
   if (!running.some(({ host }) => hosts.has(host))) return [];
@@ -51,7 +67,7 @@ function findMissing(running: readonly Process[], placement: Placement): Placeme
   return placement.filter(({ service, host }) => {
     const index = unmatched.findIndex((one) => one.service === service && one.host === host);
     if (index >= 0) unmatched.splice(index, 1);
-    return index < 0 && !unsure.has(service);
+    return index < 0 && !unsure.has(service) && !isLate(service, running, pinged);
   });
 }
 
@@ -64,13 +80,10 @@ function isLate(service: string, running: readonly Process[], pinged: readonly s
 function judgeHost(
   host: string,
   missing: Placement,
-  seen: { silent: readonly string[]; running: readonly Process[]; placement: Placement },
+  seen: { silent: readonly string[]; placement: Placement; isGone: boolean },
 ): Finding[] {
-  const { silent, running, placement } = seen;
+  const { silent, placement, isGone } = seen;
   const services = [...new Set(missing.map(({ service }) => service))];
-  const isGone =
-    missing.length === placement.filter((one) => one.host === host).length &&
-    !running.some((one) => one.host === host);
   const stopped = services.filter((service) => silent.includes(service));
   // A service with no processes at all gets its own finding.
   if (!isGone && stopped.length === services.length) return [];
@@ -96,7 +109,10 @@ function judgeHost(
 
 function describeStandbys(running: readonly Process[]): string | undefined {
   const standby = running.find(({ hook_runner: own }) => own?.role === 'standby' && own.can_lead);
-  return standby && `The standby on ${standby.host} should take over within about 30 seconds.`;
+  return (
+    standby &&
+    `The standby on ${standby.host} should take over within about 30 seconds. If it doesn't, check its log.`
+  );
 }
 
 /** An older hook-runner reports no role, and answers only while it is the leader. */

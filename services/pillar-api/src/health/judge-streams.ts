@@ -1,4 +1,4 @@
-import { type ConsumerLag, findUnstored, type StreamFill } from '@colonnade/bus';
+import { type ConsumerLag, findUnstored, type Placement, type StreamFill } from '@colonnade/bus';
 import {
   AUDIT_DEAD_STREAM,
   AUDIT_STREAM,
@@ -108,21 +108,26 @@ export function judgeStoring(streams: readonly StreamFill[], vitals: readonly Vi
 /**
  * Returns one problem for each server with missing copies.
  * @param kind for example, `NATS server`
+ * @param lostHosts the hosts that are down. `colonnade deploy` names each server after its host
  */
-export function judgeCopies(kind: string, streams: readonly Pick<StreamFill, 'behind'>[]): Finding[] {
+export function judgeCopies(
+  kind: string,
+  streams: readonly Pick<StreamFill, 'behind'>[],
+  lostHosts: readonly string[] = [],
+): Finding[] {
   const lost = Map.groupBy(
     streams.flatMap(({ behind }) => behind),
-    (server) => `${kind} ${server}`,
+    (server) => server,
   );
-  const detail =
-    'If one more server fails, these streams stop working. Start the server, or check its log for a full disk.';
-  return Array.from(lost, ([about, { length }]) => ({
+  return Array.from(lost, ([server, { length }]) => ({
     check: 'copies',
-    about,
+    about: `${kind} ${server}`,
     problem: {
       urgency: 'soon',
-      title: `The ${about} lacks its copy of ${quantity(length, 'stream')}`,
-      detail,
+      title: `The ${kind} ${server} is unreachable, so ${quantity(length, 'stream is', 'streams are')} missing a copy`,
+      detail: lostHosts.includes(server)
+        ? 'Its host is down, so MongoDB, Redis and Sentinel have each lost a member too. Losing another of their hosts would stop the installation. Bring the host back, or replace it.'
+        : 'If another server fails, these streams stop working. If the host is up, start the server or check its log for a full disk.',
     },
   }));
 }
@@ -131,7 +136,18 @@ export function judgeCopies(kind: string, streams: readonly Pick<StreamFill, 'be
  * Reports readers that are absent or far behind.
  * @param silent the services that are already reported as down
  */
-export function judgeReaders(readers: readonly ConsumerLag[], silent: readonly string[]): Finding[] {
+export function judgeReaders(
+  readers: readonly ConsumerLag[],
+  silent: readonly string[],
+  placement: Placement = [],
+  lostHosts: readonly string[] = [],
+): Finding[] {
+  const [first, second] = placement.filter(({ service }) => service === 'audit-sink');
+  const hasCopy = readers.some(({ name }) => name === 'copy');
+  const logs = new Map([
+    ['file', { name: hasCopy ? 'the first audit log' : 'the audit log', host: first?.host }],
+    ['copy', { name: 'the copy of the audit log', host: second?.host }],
+  ]);
   return readers.flatMap((reader): Finding[] => {
     const { stream, name, pending } = reader;
     const user =
@@ -139,12 +155,18 @@ export function judgeReaders(readers: readonly ConsumerLag[], silent: readonly s
     const isAway = reader.readers + reader.unacknowledged === 0 && pending > 0 && !silent.includes(user);
     if (!isAway && pending < LIMITS.healthBacklog) return [];
     const who = name === 'copy' ? `the ${user} with AUDIT_LOG_COPY` : user;
+    const log = logs.get(name);
     const told = isAway
-      ? { title: `Nobody reads ${nameOf(reader)}`, detail: `Start ${who}, or check its log.` }
+      ? {
+          title: log ? `No ${user} is writing ${log.name}` : `${nameOf(reader)} has no active reader`,
+          detail: `Start ${who}, or check its log.`,
+        }
       : {
           title: `${pending} messages in ${stream} are waiting for ${name}`,
           detail: `The reader is slow or has stopped. Check the log of ${who}.`,
         };
+    if (log?.host !== undefined && lostHosts.includes(log.host))
+      told.detail = `Its host, ${log.host}, does not answer. The log catches up when the host is back.`;
     return [{ check: 'reader', about: nameOf(reader), problem: { urgency: 'soon', ...told } }];
   });
 }

@@ -4,7 +4,7 @@ import { type ConsumerLag, type Exchange, findUnstored, type StreamEnds } from '
 import { readInboxReaders } from '../subscriptions/readers.ts';
 import type { Finding } from './finding.ts';
 import { judgeDisks } from './judge-disks.ts';
-import { judgeFill, judgeReaders } from './judge-streams.ts';
+import { judgeCopies, judgeFill, judgeReaders } from './judge-streams.ts';
 import { judgeWebhook } from './judge-webhook.ts';
 import { examineSubscribers, type SubscriberParts } from './subscriber-problems.ts';
 
@@ -17,10 +17,23 @@ test('a reader is a problem when it is absent or far behind, but not while it is
     return titlesOf(judgeReaders([{ stream: 'AUDIT', name: 'file', ...idle, ...lag }], silent));
   };
   assert.deepEqual(judge({ pending: 10_000, readers: 1 }), ['10000 messages in AUDIT are waiting for file']);
-  assert.deepEqual(judge({ pending: 5 }), ['Nobody reads AUDIT/file']);
+  assert.deepEqual(judge({ pending: 5 }), ['No audit-sink is writing the audit log']);
   assert.deepEqual(judge({ pending: 5 }, ['audit-sink']), []);
   assert.deepEqual(judge({ pending: 5, unacknowledged: 1 }), []);
   assert.deepEqual(judge({}), []);
+});
+
+test('does not advise starting a server or a reader on a host that is down', () => {
+  const idle = { stream: 'AUDIT', pending: 5, unacknowledged: 0, readers: 0, redelivered: 0, handledSeq: 0 };
+  const readers = ['file', 'copy'].map((name) => ({ ...idle, name }));
+  const placement = ['a', 'b'].map((host) => ({ service: 'audit-sink', host }));
+  const [first, copy] = judgeReaders(readers, [], placement, ['a']);
+  assert.equal(first?.problem?.title, 'No audit-sink is writing the first audit log');
+  assert.match(String(first?.problem?.detail), /^Its host, a, does not answer/u);
+  assert.match(String(copy?.problem?.detail), /^Start the audit-sink with AUDIT_LOG_COPY/u);
+  const [lost, stopped] = judgeCopies('NATS server', [{ behind: ['a', 'b'] }], ['a']);
+  assert.match(String(lost?.problem?.detail), /MongoDB, Redis and Sentinel.*Bring the host back/u);
+  assert.match(String(stopped?.problem?.detail), /start the server/u);
 });
 
 test('AUDIT is a problem once it is 10% full, and the report estimates the time left', () => {

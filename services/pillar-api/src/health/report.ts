@@ -8,7 +8,7 @@ export function reportHealth(
   { findings, survey }: Examination,
   { access, tokenId }: Principal,
 ): HealthReport {
-  const { services = [], streams = [], consumers = [] } = survey ?? {};
+  const { services = [], vitals = [], streams = [], consumers = [] } = survey ?? {};
   const visible = findings.filter(
     ({ check, about }) => check !== 'token' || about === tokenId || access.whole.has('token:read'),
   );
@@ -23,6 +23,13 @@ export function reportHealth(
       .flatMap(({ check, problem }) => (problem ? { kind: HEALTH_CHECKS[check].kind, ...problem } : []))
       .sort((a, b) => a.urgency.localeCompare(b.urgency)),
     services: services.map(({ name, version, started }) => ({ name, version, started_at: started })),
+    processes: vitals
+      .map(({ service, host, hook_runner }) => ({
+        service,
+        host,
+        ...(hook_runner && { role: hook_runner.role }),
+      }))
+      .sort((a, b) => a.host.localeCompare(b.host) || a.service.localeCompare(b.service)),
     streams: streams.map(({ name, messages, bytes, maxBytes }) => ({
       name,
       messages,

@@ -1,0 +1,51 @@
+// Warns about placements that are valid, but give up failover, data or speed.
+import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
+import type { Installed } from './installed.ts';
+import { runOn } from './shell.ts';
+
+/** Salt needs all of these for a pillar with a secret. */
+const ESSENTIAL = ['pillar-api', 'crypto-kms', 'pillar-merger'] as const;
+
+const mergersOn = (site: Installation, host: string) =>
+  instancesOf(site, ['pillar-merger']).filter((one) => one.host === host).length;
+
+export async function warnOfPlacement(site: Installation, installed: readonly Installed[]): Promise<void> {
+  const crowded = reachable(site, site.hosts).filter((host) => mergersOn(site, host) > 1);
+  const cores = await Promise.all(
+    crowded.map(async (host) => [host, Number(await runOn(site, host, 'nproc'))] as const),
+  );
+  for (const risk of listPlacementRisks(site, installed, new Map(cores))) site.say(`warning: ${risk}`);
+}
+
+/** @param cores the number of cores on each host that runs several mergers */
+export function listPlacementRisks(
+  site: Installation,
+  installed: readonly Installed[],
+  cores: ReadonlyMap<string, number>,
+): string[] {
+  const alone = ESSENTIAL.flatMap((service) => {
+    const [host, other] = hostsOf(site, service);
+    return site.isCluster && other === undefined
+      ? `${service} runs only on ${host}, so it stops if that host fails`
+      : [];
+  });
+  const crowded = [...cores].flatMap(([host, count]) =>
+    mergersOn(site, host) > count
+      ? `${host} has more mergers (${mergersOn(site, host)}) than cores (${count}), so the extra ones only use memory`
+      : [],
+  );
+  return [...alone, ...listRunnerRisks(site, installed), ...crowded];
+}
+
+function listRunnerRisks(site: Installation, installed: readonly Installed[]): string[] {
+  const before = installed.flatMap(({ part, host }) => (part === 'hook-runner' ? host : []));
+  const after = hostsOf(site, 'hook-runner');
+  const risks: string[] = [];
+  if (before.length > 0 && !before.some((host) => after.includes(host)))
+    risks.push(
+      `moving hook-runner off ${before.join(' and ')} in one step loses its generations. To keep them, add the new host as a standby and apply first`,
+    );
+  if (before.length > 1 && after.length === 1)
+    risks.push(`no standby hook-runner remains, so hooks and refreshes stop if ${after[0]} fails`);
+  return risks;
+}
