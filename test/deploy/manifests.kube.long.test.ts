@@ -92,6 +92,11 @@ test('kube-apiserver accepts the kustomization with the documented overlay, an u
   assert.equal(workloads.length, 11);
   for (const { metadata, spec } of workloads) {
     const pod = (spec.jobTemplate?.spec ?? spec).template.spec;
+    assert.deepEqual(
+      [pod.nodeSelector?.pool, pod.tolerations?.[0].key],
+      ['colonnade', 'dedicated'],
+      metadata.name,
+    );
     if (spec.volumeClaimTemplates)
       pod.volumes.push({ name: 'state', persistentVolumeClaim: { claimName: 'state' } });
     await apply({ ...named('Pod', metadata.name), spec: pod });
