@@ -46,7 +46,7 @@ test('a single-instance technique runs once across all its versions, and explain
   assert.match(explain(once)[0]?.discarded[0]?.reason ?? '', /R0\/C1 has the same priority/);
   const newer = { ...once, 'directive/C2': { technique: 'C/2', priority: 1 } };
   assert.deepEqual(order(newer), ['A1+A2', 'B2+B1', 'C2']);
-  assert.match(explain(newer)[2]?.discarded[0]?.reason ?? '', /R2\/C2 has the higher priority \(1 versus 5/);
+  assert.match(explain(newer)[2]?.discarded[0]?.reason ?? '', /R2\/C2 has the higher priority \(1 against 5/);
 });
 
 test('a directive in two rules runs once, in the first rule', () => {

@@ -19,6 +19,9 @@ export type Policy = {
 /**
  * Returns a minion's policies in run order, regardless of the order of the definitions. A policy that cannot run stays
  * in the list with an `error`, so that it fails visibly while the others run.
+ *
+ * Each `error` and `reason` is part of the minion's pillar. Rewording one changes the policy digest, which reruns hooks
+ * and refreshes the minion.
  */
 export function orderPolicies(definitions: readonly Definition[]): Policy[] {
   const techniques = byId(definitions.filter((one) => one.kind === 'technique'));
@@ -87,16 +90,13 @@ function policiesOfTechnique(id: string, group: readonly Runnable[]): Policy[] {
   const versions = [...new Set(uses.map(({ technique }) => technique.id))];
   if (versions.length === 1) return [{ ...merged, technique: first.technique }];
   return [
-    {
-      ...merged,
-      error: `${versions.join(' and ')} cannot be merged: use the same version in all of these directives`,
-    },
+    { ...merged, error: `${versions.join(' and ')} cannot be merged: give these directives one version` },
   ];
 }
 
 function whyItWins({ id, directive: { priority } }: Runnable, { directive: loser }: Runnable): string {
   if (priority === loser.priority) return `${id} has the same priority and comes first by name`;
-  return `${id} has the higher priority (${priority} versus ${loser.priority}; 0 is the highest)`;
+  return `${id} has the higher priority (${priority} against ${loser.priority}; 0 is the highest)`;
 }
 
 function whatIsMissing({ rule, directiveId, directive }: Use): string {
