@@ -15,7 +15,6 @@ if (Number(process.versions.node.split('.')[0]) < 24) {
   process.exit(2);
 }`;
 
-/** Writes the file atomically. */
 async function bundle(file: string): Promise<void> {
   await mkdir(path.dirname(file), { recursive: true });
   const draft = `${file}.${process.pid}`;

@@ -72,7 +72,7 @@ function readArguments() {
 
 const MIB = 1024 * 1024;
 
-/** Each option sets the same value as its variable, but also allows the change to remove something. */
+/** Each option has the same effect as its variable, but also confirms a change that removes something. */
 const REMOVING = {
   replicas: { env: 'NATS_REPLICAS', option: 'replicas' },
   maxEventsBytes: { env: 'EVENTS_MAX_MIB', option: 'events-max-mib' },

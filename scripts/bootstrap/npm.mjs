@@ -57,7 +57,7 @@ export async function npmInstall(dir, { name, version, integrity }, env) {
   // If npm started us, run its script with our own Node.js.
   const command = cli?.endsWith('npm-cli.js') && existsSync(cli) ? [process.execPath, cli] : ['npm'];
   await runInstaller([...command, ...args], { cwd: dir, env });
-  // npm has compared the download with the checksum in its lockfile.
+  // npm has already verified the download against the checksum in its lockfile.
   const lock = JSON.parse(await readFile(path.join(dir, 'package-lock.json'), 'utf8'));
   const found = lock.packages?.[`node_modules/${name}`]?.integrity;
   if (found?.split(' ').includes(integrity)) return;

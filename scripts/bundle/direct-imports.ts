@@ -1,5 +1,5 @@
-// esbuild initializes every module behind an index as soon as one is needed, provided that any part of the program uses
-// it. Building the schemas in contracts is slow, so each file gets a private index of only what it imports.
+// Gives each file a private index of only the contracts that it imports. With a shared index, esbuild would initialize
+// every module that the program uses as soon as one is needed, and building the schemas is slow.
 import { globSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';

@@ -38,8 +38,8 @@ const PLUGINS = [DIRECT_IMPORTS, RELOCATE_PATHS, ENGLISH_ONLY, LOAD_ON_DEMAND];
 type File = readonly [name: string, content: string | Uint8Array];
 
 /**
- * A single non-ASCII character would double the source's memory use. esbuild escapes them everywhere except in regular
- * expressions.
+ * Escapes non-ASCII characters, because a single one would double the source's memory use. esbuild already escapes them
+ * everywhere except in regular expressions.
  */
 const toAscii = (text: string) =>
   text.replace(/[^\0-\x7f]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

@@ -4,10 +4,7 @@ import path from 'node:path';
 // Biome's noUselessSpread finds these too, but it also rejects copying a list that a loop modifies.
 const SPREAD_LITERAL = /\.\.\.\(?\{(?: |$)/u;
 
-/**
- * Finds object literals that are spread into another one, which only serves to keep the formatter from breaking the
- * line.
- */
+/** Finds object literals that are spread into another object just to keep the formatter from breaking the line. */
 export async function checkPackedLines(root: string, files: readonly string[]): Promise<string[]> {
   const faults: string[] = [];
   for (const file of files.filter((one) => /\.(?:tsx?|mjs)$/u.test(one))) {

@@ -1,4 +1,3 @@
-/** Finds packages and services that have no README. */
 export function checkReadmes(files: readonly string[]): string[] {
   const all = new Set(files);
   const folders = new Set(files.flatMap((file) => /^(?:packages|services)\/[^/]+(?=\/)/.exec(file) ?? []));

@@ -21,7 +21,7 @@ export function highest(title: string, gauge: string, by: string, unit: string):
   return { title, unit, by, expr: `max by (${by}) (${gauge})` };
 }
 
-/** The JSON file that Grafana imports. */
+/** Builds the JSON file that Grafana imports. */
 export function dashboardText(name: string, panels: readonly Panel[]): string {
   const dashboard = {
     uid: `colonnade-${name}`,

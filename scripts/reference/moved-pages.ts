@@ -1,8 +1,9 @@
 import path from 'node:path';
 
 /**
- * Paths in the manual that released alert rules and programs point to, and where each one leads today. Never remove
- * a key: when a page or a heading moves again, change the value. `npm run verify` fails if a value leads nowhere.
+ * Maps the manual's old paths, which released alert rules and programs link to, to their current locations. Never
+ * remove a key: when a page or a heading moves again, change the value. `npm run verify` fails if a value is a broken
+ * link.
  */
 const MOVED: Readonly<Record<string, string>> = {
   'access.md': 'security/access.md',
@@ -38,7 +39,10 @@ const MOVED: Readonly<Record<string, string>> = {
   'troubleshooting.md#tls-rotation': 'operate/troubleshooting.md#tls-rotation',
 };
 
-/** The page left at an old path. It has one heading for each old anchor, so that a link still lands on its topic. */
+/**
+ * Builds the page for an old path. It has one heading for each old anchor, so that existing links still land on the
+ * right topic.
+ */
 function forwardingPage(page: string): string {
   const sections = Object.entries(MOVED)
     .filter(([from]) => from.startsWith(`${page}#`))

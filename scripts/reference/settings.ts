@@ -16,7 +16,7 @@ export const SERVICE_SETTINGS: Readonly<Record<string, Settings>> = {
   'tls-rotator': tlsRotatorSettings,
 };
 
-/** One row, and the services that have exactly this row. */
+/** A table row, and the services that share it. */
 type Row = { cells: readonly string[]; required: boolean; services: string[] };
 
 export function settingsPage(): string {

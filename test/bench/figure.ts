@@ -37,7 +37,6 @@ export type Figure = {
   measure(options: BenchOptions): Promise<readonly Row[]>;
 };
 
-/** Divides Colonnade's median by the baseline's. */
 export function ratioOf({ ours, floor }: Pick<Row, 'ours' | 'floor'>): number | undefined {
   return floor === undefined || floor.median === 0 ? undefined : ours.median / floor.median;
 }

@@ -40,7 +40,7 @@ describe('a durable consumer', () => {
   };
   const textOf = ({ payload }: Delivery) => Buffer.from(payload).toString();
 
-  /** Consumes until the work is done, and returns the batches that were delivered. */
+  /** Consumes messages until the work is done, and returns the delivered batches. */
   const reading = async (
     consumer: typeof auditFileConsumer,
     handle: ConsumeOptions['handle'],
@@ -366,7 +366,8 @@ describe('a durable consumer', () => {
   });
 
   test('a reader cannot reach an API or an endpoint by naming it as the reply subject', async () => {
-    // The server delivers to any subject that a pull names, using its own permissions. NATS cannot restrict this.
+    // The server uses its own permissions to deliver to whatever subject a pull request names, and NATS cannot restrict
+    // that.
     let handled = 0;
     const kms = await bus.as('crypto-kms');
     await kms.serve({ name: 'crypto-kms', version: '0.1.0', description: 'test' }, [

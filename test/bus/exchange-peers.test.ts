@@ -55,7 +55,7 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
       (one) => one.close(),
     );
   await logIn(link.url);
-  // Each ping is a round trip, after which the heartbeats have arrived.
+  // A ping is a round trip, so the heartbeats have arrived by the time it returns.
   const beat = async (times: number, ...apis: (typeof survivor)[]) => {
     for (let i = 0; i < times; i++) {
       for (const api of apis) api.heartbeat();
@@ -65,7 +65,7 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
   await beat(10, lost, survivor);
   await beat(5, survivor);
   await beat(1, lost, survivor);
-  // Without the echo of its own heartbeats, an instance counts no silence.
+  // An instance doesn't count a peer as silent until its own heartbeats have come back.
   for (let i = 0; i < 10; i++) survivor.heartbeat();
   await beat(2, survivor);
   assert.equal(link.closedByServer(), 0);

@@ -21,7 +21,7 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { isRefused } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
-/** Subjects, other than those of the endpoints, that would do harm in the wrong hands. */
+/** Subjects other than endpoints that would be dangerous in the wrong hands. */
 const DANGEROUS = [
   ...STREAMS.flatMap((stream) => [
     `$JS.API.STREAM.PURGE.${stream}`,

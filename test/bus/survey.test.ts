@@ -8,7 +8,7 @@ import { waitFor } from '../support/wait-for.ts';
 const MIB = 1024 * 1024;
 const logger = { info() {}, warn() {}, error() {} };
 
-/** Starts NATS without the permissions that match. */
+/** Starts NATS with the matching permissions removed. */
 async function startWithout(permissions: RegExp) {
   const nkeys = Object.fromEntries(BUS_USERS.map((user) => [user, createUserNkey()])) as Parameters<
     typeof publicKeysOf

@@ -224,7 +224,6 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
 
   const revealed = async (pid: string) =>
     ((await world.api.call('POST', `/pillars/${pid}/reveal`)).value as ValueObject).value;
-  /** Saves, and waits until the editor has closed. */
   const save = async () => {
     await tab.button(/^Save/u).click();
     await field().waitFor({ state: 'detached' });
@@ -520,7 +519,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   test('the activity screen and `audit list` report that they skipped an altered log line', async () => {
     await using log = await open(world.stack.auditLog, 'r+');
     const text = await log.readFile('latin1');
-    // The activity skips reads, so the altered line must be the record of a change.
+    // The activity screen skips reads, so tamper with the record of a change.
     const isChange = (line: string): boolean => {
       const { stage, verb, requestURI } = JSON.parse(line);
       return stage === 'ResponseComplete' && verb === 'create' && requestURI === '/pillars';

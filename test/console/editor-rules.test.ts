@@ -18,7 +18,9 @@ const write = (value: Value | undefined) => (value === undefined ? undefined : o
 const sealed = (digit: string) => `{"!sealed":"${digit.repeat(12)}"}`;
 const [OLD, NEW] = [sealed('a'), sealed('b')];
 
-/** Each case has the base, mine, theirs, the merged result, and the paths where mine wins. */
+/**
+ * Each case lists the base version, my version, their version, the merged result, and the paths where my version wins.
+ */
 const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
   'nested fields': [
     '{"a":{"x":1,"y":1}}',
@@ -97,7 +99,7 @@ test('a conflict says whether it concerns a value, an order or a deletion', () =
 });
 
 type Side = 'mine' | 'theirs';
-/** Describes a field and which side does what to it. */
+/** Describes which side changes a field, and how. */
 type Plan = { by: Side; deed: 'keep' | 'change' | 'add' | 'delete' } | [string, Plan][];
 
 const { mapping } = fc.letrec<{ plan: Plan; mapping: [string, Plan][] }>((tie) => ({

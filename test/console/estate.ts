@@ -185,7 +185,6 @@ export async function holdBackValue(world: TestStack): Promise<void> {
   await until(/"reason"/u);
 }
 
-/** Creates a token and a client that uses it. */
 export async function addUser({ api, stack }: TestStack, request: object) {
   const { token, id } = (await api.call('POST', '/tokens', fromPlain(request))).value as Record<
     'token' | 'id',

@@ -8,7 +8,6 @@ const MOST_TABS = 80;
 export function keyboardOf(tab: () => Tab) {
   const focused = (target: Locator) => target.and(tab().page.locator(':focus'));
   const field = (label: string) => tab().page.getByRole('dialog').getByLabel(label, { exact: true }).last();
-  /** Presses Tab until `target` has the focus. */
   async function tabTo(target: Locator): Promise<void> {
     await target.and(tab().page.locator(':not(:disabled)')).waitFor();
     for (let presses = 0; (await focused(target).count()) === 0; presses++) {

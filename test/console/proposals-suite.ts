@@ -75,7 +75,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await field().fill(value);
       await tab.button(/^Save/u).click();
     }
-    /** Changes the plan of every proposal for `ntp` by adding a key that refers to it. */
+    /** Adds a key that refers to `ntp`, which changes the plan of every proposal for `ntp`. */
     const referToNtp = (name: string) =>
       ask(
         'POST',

@@ -197,7 +197,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       async () => {
         const text = await runDoctor('drill');
         assert.match(text, /^ok +stream INBOX_billing +3 of 3 copies/mu);
-        // Any stream's replica can lag briefly.
+        // A replica of any stream can lag briefly.
         assert.doesNotMatch(text, /FAULT (stream|certificates|tokens|mongodb)/u);
         return text;
       },

@@ -1,4 +1,4 @@
-// Checks for everything that must survive losing the host with the leading hook-runner and the first audit log.
+// Checks that everything survives the loss of the host that runs the leading hook-runner and the first audit log.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -19,7 +19,6 @@ type Page<Item> = { items: Item[]; next_cursor: string | null };
 type Minions = { minion_id: string }[];
 type Generation = { id: string; refresh?: string; updated: Minions; failed: Minions };
 
-/** Finds the host whose hook-runner is the leader. */
 export function findLeader(runners: readonly Host[]): Promise<Host> {
   const leads = async (host: Host) => {
     const metrics = await (await fetch(`http://${host.address}:8086/metrics`)).text();

@@ -159,7 +159,6 @@ async function prepare(node: Node, pod: Pod): Promise<() => Promise<Child>> {
     startChild({ command: 'sh', args: [`${base}.exec`, ...container.command], logFile: `${base}.log` });
 }
 
-/** Creates a folder that pods can write to. */
 async function makeWritable(dir: string): Promise<string> {
   await mkdir(dir, { recursive: true });
   await chown(dir, 0, USER);

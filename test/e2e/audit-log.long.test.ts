@@ -85,7 +85,7 @@ describe('the example in docs/security/audit.md', () => {
           request: (bodies.requestObject as { value?: unknown } | undefined)?.value,
           response: (bodies.responseObject as { value?: unknown } | undefined)?.value,
         }));
-    // All three requests have an audit floor, so they are recorded even at the stage that the policy omits.
+    // All three requests have a minimum audit level, so they are recorded even at the stage that the policy omits.
     const begun = (what: string) => ({ what, request: undefined, response: undefined });
     const wanted = [
       begun('create motd_today RequestReceived'),

@@ -12,7 +12,7 @@ const own = { tgt_type: 'minion', ...MINION };
 
 describe('what a minion would have received at a past clock', () => {
   let stack: TestStack;
-  /** The explanation returned at the time, by clock. */
+  /** The explanation that the API returned at each clock value. */
   const then = new Map<number, Explained>();
 
   const send = async (method: string, url: string, body?: unknown, etag?: string) => {
@@ -36,7 +36,7 @@ describe('what a minion would have received at a past clock', () => {
     then.set(Number(found.clock), found);
     return Number(found.clock);
   };
-  /** Strips the details that differ only because the explanation looks back, such as purged values. */
+  /** Strips the details that differ only because the explanation is of a past state, such as purged values. */
   const comparableKeys = ({ keys }: Explained) =>
     keys.map(({ purged: _, winner, overrode, ...key }) => ({
       ...key,

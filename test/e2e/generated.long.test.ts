@@ -273,7 +273,7 @@ test("a new minion's first requests race with the worker, and all get the same c
     const { cert } = await received<Tls>('newer.example', 'host');
     assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:newer.example');
 
-    // The minion contacts its new master before it is moved, and gets values there.
+    // The minion contacts its new master before it is moved, so that master generates separate values for it.
     await send('PUT', `/pillars/${pid}/outline`, { outline: generate({ type: 'password', per: 'minion' }) });
     const password = await received('new.example', 'host');
     assert.notEqual(await received('new.example', 'host', 'west'), password);

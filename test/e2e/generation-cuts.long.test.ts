@@ -28,7 +28,9 @@ const STEPS = [
 ] as const;
 const VICTIMS = ['leader', 'mergers', 'nats'] as const;
 
-/** The long run kills one victim at each step, and each victim twice. The soak run covers all other pairs. */
+/**
+ * The long run kills one victim at each step, so that each victim is killed twice. The soak run covers all other pairs.
+ */
 function victimsAt(step: (typeof STEPS)[number]): (typeof VICTIMS)[number][] {
   const ofLongRun = VICTIMS[STEPS.indexOf(step) % VICTIMS.length];
   return VICTIMS.filter((victim) => (isSoakTest ? victim !== ofLongRun : victim === ofLongRun));
@@ -119,8 +121,7 @@ describe('a generation interrupted at each step', { timeout: 1_200_000 }, () => 
           const seen = await motdOf(minion).catch((error: Error) => `unreadable: ${error.message}`);
           if (seen !== undefined && !values.includes(seen)) faults.push(`${minion} has ${seen}`);
         }
-        // The runners are asked in sequence, so both lead at once only if the first leads both before and after the
-        // second.
+        // The runners are queried one at a time, so check the first one again to rule out a handover in between.
         const [first, second] = runners as [ServiceProcess, ServiceProcess];
         if ((await leads(first)) && (await leads(second)) && (await leads(first))) faults.push('two lead');
         await sleep(100);

@@ -14,7 +14,7 @@ import { waitFor } from '../support/wait-for.ts';
 
 const SECRETS = 150;
 /**
- * Each entry runs one key lifecycle, and kills processes at that numbered change to their files.
+ * Each entry runs one key lifecycle, and kills processes when they make that many changes to their files.
  * `keyring-steps.soak.test.ts` and `rewrap-steps.soak.test.ts` try every change.
  */
 const STEPS = isSoakTest ? [1, 4, 7] : [1];
@@ -35,7 +35,7 @@ type Version = {
   active_from: string;
 };
 type Sample = { startMs: number; kid: string };
-/** A process that can be told where to die, and is restarted when it does. */
+/** A process that can be told when to die, and is then restarted. */
 type KillableProcess = { process: ServiceProcess; orderFile: string; back: Promise<void> };
 
 describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at every step', () => {
@@ -106,7 +106,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     return owned.disposeAsync();
   });
 
-  /** A timeout is one way of failing closed. */
+  /** Requests a merge. A timeout counts as failing closed, so it is returned as an error reply. */
   const merge = () =>
     bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 }).catch((thrown: ColonnadeError) => {
       if (thrown.code !== 'unavailable') throw thrown;
@@ -133,7 +133,7 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       const fault = faultOf(await merge());
       if (fault === undefined) merges += 1;
       else if (fault !== '') faults.push(fault);
-      // A refused client pauses longer, because the restarting processes need the machine too.
+      // Pause longer after a refusal, because the restarting processes need the CPU too.
       await delay(fault === '' ? 50 : 10);
     }
   }

@@ -82,7 +82,7 @@ describe('the full stack on MongoDB', () => {
       const { items } = toPlain((await api.call('GET', '/keys')).value ?? null) as { items: Version[] };
       return items.filter(({ name }) => name === 'pillars');
     };
-    // One pillar, its two versions, and two versions of the deleted pillar.
+    // The five values are one pillar, its two versions, and two versions of the deleted pillar.
     assert.deepEqual(
       (await versions()).map(({ values }) => values),
       [5],

@@ -290,7 +290,7 @@ export function testOutlines(envOf: () => Promise<Record<string, string>>): void
     assert.doesNotMatch(replaced.text, /other-text/u);
     const quoted = await bulk('/import?dry_run=true&replace_secrets=true', typed('{"!secret": x}'));
     assert.match(quoted.text, /is an ordinary key in YAML/u);
-    // A secret may equal a value that stays plain, but not one that the import would have to purge.
+    // A secret may have the same value as a field that stays plain, but not as one that the import would have to purge.
     const likePort = typed("!secret '3'");
     const again = (text: string) => bulk('/import?replace_secrets=true&dry_run=true', text);
     assert.match((await again(likePort)).text, /"acceptable":true/u);

@@ -60,7 +60,7 @@ test('a refused write names the invalid field', async () => {
       'content-type': 'application/x-ndjson',
     });
   await assert.rejects(load('directive/wrong', wrong), /port must be integer/);
-  // An export from before the names were reserved.
+  // Simulate an export made before these names were reserved.
   await load('rule/firewall', { port: 22 });
   const { policies } = await ask('GET', '/explain?master=live&minion_id=web-1');
   assert.equal(policies?.ignored[0]?.name, 'rule/firewall');

@@ -159,7 +159,8 @@ describe('an attacker with', () => {
     assert.deepEqual(revealed(text), []);
     for (const token of [adminToken, m1.token]) {
       assert.ok(!text.includes(token));
-      // The secret of an API token, or the end of a signature. Both may contain "_".
+      // Search for the last 43 characters, which are an API token's secret or the end of a signature. Both may contain
+      // "_".
       assert.ok(!text.includes(token.slice(-43)));
     }
     // A new backup no longer contains the plaintext.

@@ -125,7 +125,7 @@ describe('the exchange', { concurrency: 3 }, () => {
     const host = await echo('paused', subscription);
     const seen = new Map<string, ServerResponse>();
     const refusals = new Map<string, readonly [number, Record<string, string>]>();
-    // Attempts are a second apart here, so a slow machine may repeat a request. A repeated one succeeds.
+    // Attempts are only a second apart here, so a slow machine may repeat a request. Let any repeat succeed.
     hook.script = (id, response) => {
       if (seen.has(id)) return response.end();
       seen.set(id, response);
@@ -539,7 +539,7 @@ test('a scope includes a deleted collection, but not one with the same id elsewh
     events: ['behind:*', 'pillar.*', 'collection.deleted'],
     scope: { collections: ['inside'] },
   });
-  // With a full inbox, the events are selected only after the deletions.
+  // Fill the inbox, so that the events are selected only after the deletions.
   await host.call(
     'POST /events',
     Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
@@ -580,7 +580,7 @@ test('a subscriber to pillars is told about imports, and about collections that 
   await estate.collection('bag', 'box');
   const host = await echo('keeper', { events: ['keeper:*', 'pillar.*'], scope: { collections: ['ours'] } });
   const everything = await register('unscoped', { subscription: { events: ['pillar.*'] } });
-  // With a full inbox, the events are selected only after the last move.
+  // Fill the inbox, so that the events are selected only after the last move.
   await host.call(
     'POST /events',
     Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
@@ -616,7 +616,7 @@ describe('a small stream', () => {
   const CAPACITY = 512 * 1024;
   const data = 'x'.repeat(CAPACITY / 32);
   const large = (id: string) => ({ ...note(id), data });
-  /** Publishes `times` times the stream's capacity while the service receives the events. */
+  /** Publishes enough events to fill the stream `times` over, while the service receives them. */
   const passThrough = async (host: Host, times: number) => {
     const ids = Array.from({ length: 32 * times }, (_, i) => `${times}-${i}`);
     // A publisher waits only a few seconds for space, so the subscriber's job must already be running.

@@ -46,7 +46,8 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
 /** Drops a link's packets until its connections are abandoned. */
 async function vanish(target: string, system: System, history: History): Promise<void> {
   const link = found(system.links, target);
-  // NATS must notice too, or it keeps sending requests to the lost client. Redis only ever sends replies.
+  // NATS must notice the loss too, or it keeps sending requests to the lost client. Redis need not, because it only
+  // sends replies.
   const sockets = link.vanish().flatMap(({ near, far }) => (target.endsWith('-nats') ? [near, far] : [near]));
   const isNoticed = () => sockets.every(({ destroyed }) => destroyed);
   await waitFor(`the silence of ${target} to be noticed`, isNoticed, NOTICE).catch((error: Error) =>

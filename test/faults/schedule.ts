@@ -5,7 +5,7 @@ import { createRandom, type Random } from '../support/random.ts';
  */
 const FAILOVERS = ['kill-leader', 'pause-leader'] as const;
 const FAILOVER_EVERY = 8;
-/** `vanish` lasts until both ends have noticed it, which takes about ten seconds. */
+/** Keep `vanish` rare, because it lasts until both ends have noticed, which takes about ten seconds. */
 const VANISH_EVERY = 16;
 
 /**

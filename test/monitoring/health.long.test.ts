@@ -285,8 +285,8 @@ test('the reader of the second audit log, and every stream that refuses messages
   );
   await untilStatusSays(/AUDIT\/copy has no active reader/u);
   const writes = [
-    // This goes first, because audit-sink turns the next message into a dead letter, which must not arrive during the
-    // squeeze.
+    // Check this subject first, because audit-sink turns the next message into a dead letter, which must not arrive
+    // while the stream is shrunk.
     ['audit-sink', auditDeadSubject('file')],
     ['pillar-api', auditSubject('pillar-api')],
     ['crypto-kms', KMS_BARRIER_SUBJECT],

@@ -31,7 +31,7 @@ type Store = 'SQLite' | 'MongoDB';
 type Pillars = ReadonlyMap<string, readonly [auto: ValueObject, dev: ValueObject]>;
 type Sides = { path: string; before?: Value | undefined; after?: Value | undefined };
 
-/** Each commit starts with the next kind of edit, so that even a small sample covers all kinds. */
+/** Each commit starts with a different kind of edit, so that even a small sample covers all kinds. */
 const KINDS = Object.entries(EDITS);
 const COMMITS = generatedCases(100, KINDS.length + 1);
 
@@ -126,7 +126,7 @@ function checkEffects({ changes, affected, more }: Effects, before: Pillars, aft
   );
   const found = [...before].map(([id, was]) => {
     const [auto = [], dev = []] = after.get(id)?.map((now, i) => differences(was[i] ?? {}, now)) ?? [];
-    // An environment adds only what `auto` does not show.
+    // An environment lists only the changes that `auto` does not already show.
     const added = dev.filter((line) => !auto.includes(line));
     return [...auto.map((line) => `${id} auto ${line}`), ...added.map((line) => `${id} dev ${line}`)];
   });

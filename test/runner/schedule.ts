@@ -9,7 +9,9 @@ const SPARE_CORES = 0.25;
 /** Cap the number of files, because those that are waiting now may all need the CPU later. */
 const MAX_FILES_PER_CORE = 3;
 
-/** Runs the files in order, one more at a time than there are cores, and more while the machine has idle time. */
+/**
+ * Runs the files in order. The concurrency is the number of cores plus one, or higher while the machine has idle time.
+ */
 export async function runConcurrently(
   files: readonly string[],
   run: (file: string) => Promise<void>,

@@ -42,8 +42,8 @@ const MASTER = 'm1';
 
 type SaltRun = Pick<SaltOptions, 'version' | 'install'> & {
   /**
-   * `basics` checks that a pillar arrives and that a run without it is refused. `others` covers more hosts, runners,
-   * syncs, more outages and the guard.
+   * `basics` checks that a pillar arrives and that a state run without it is refused. `others` covers extra hosts,
+   * runners, syncs, further outages and the guard.
    */
   cases: readonly ('basics' | 'others')[];
 };

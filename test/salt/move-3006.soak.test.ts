@@ -1,2 +1,2 @@
-// The same move, from Salt 3006.
+// Runs the migration tests on Salt 3006.
 import './move.long.test.ts';

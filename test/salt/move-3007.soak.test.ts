@@ -1,2 +1,2 @@
-// The same move, from Salt 3007.
+// Runs the migration tests on Salt 3007.
 import './move.long.test.ts';

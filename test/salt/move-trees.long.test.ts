@@ -13,7 +13,7 @@ import { installRelease, RELEASES } from '../upgrade/release.ts';
 import { reasonToSkip } from './full-stack.ts';
 
 const here = import.meta.dirname;
-/** One master for each test of `trees/test_trees.py` that writes its own tree. */
+/** Each test in `trees/test_trees.py` that writes its own tree needs its own master. */
 const WRITTEN_TREES = 13;
 
 test('exported trees are right for new minions and compatible with earlier exports', {

@@ -15,7 +15,7 @@ const MASTER = 'm1';
 const WEB = 'web-1';
 const DB = 'db-1';
 
-/** A pillar file for both minions. A minion has its latest text only if it has refreshed. */
+/** A pillar file for both minions, which shows whether a minion has refreshed its pillar. */
 const witness = (text: string) => `witness: ${text}\n`;
 
 describe('the engines of a sealed master with an identity refresh pillars and deliver tokens', {

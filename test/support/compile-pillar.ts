@@ -6,7 +6,7 @@ import { stringify } from 'yaml';
 import { ensureVenv, readRequirements } from './python.ts';
 import { copyLibrary } from './salt.ts';
 
-/** Writes a master configuration to `dir/master`, and returns the means to run a Python that has Salt. */
+/** Writes a master configuration to `dir/master`, and prepares a Python environment that has Salt. */
 export async function prepareSalt(dir: string, config: object) {
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));

@@ -5,16 +5,16 @@ import path from 'node:path';
 import { text } from 'node:stream/consumers';
 
 /**
- * Orders a process to die just before or after change number `step` (from 1) under a folder. Dying before a write
- * leaves half of its data.
+ * Tells a process to die just before or after its Nth change under a folder, where N is `step` and starts at 1. Dying
+ * before a write leaves half of the data written.
  */
 export type DeathOrder = { step: number; when: 'before' | 'after'; below: string };
 
 const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
 
 /**
- * Returns the environment that lets a test order a service to die. It enables the compile cache, because the service
- * restarts often.
+ * Returns the environment that lets a test tell a service when to die. It enables the compile cache, because the
+ * service restarts often.
  */
 export function killableEnv(orderFile: string): Record<string, string> {
   return {
@@ -24,7 +24,7 @@ export function killableEnv(orderFile: string): Record<string, string> {
   };
 }
 
-/** Issues an order. A program that is already running starts counting at its next change. */
+/** Writes a `DeathOrder` to the control file. A program that is already running starts counting at its next change. */
 export async function orderDeath(orderFile: string, order: DeathOrder): Promise<void> {
   await writeFile(`${orderFile}.next`, JSON.stringify(order));
   await rename(`${orderFile}.next`, orderFile);
@@ -35,7 +35,7 @@ export async function callOffDeath(orderFile: string): Promise<void> {
 }
 
 /**
- * Runs a program that issues its own order when it starts the work under test, and kills itself at that step.
+ * Runs a program that writes its own `DeathOrder` when it starts the work under test, and kills itself at that step.
  * @returns whether it ran to completion
  * @throws Error with its output if it failed in any other way
  */

@@ -39,7 +39,6 @@ export function encMutants(genuine: readonly EncFields[]): fc.Arbitrary<string> 
   return fc.oneof({ weight: 5, arbitrary: inside }, { weight: 1, arbitrary: whole });
 }
 
-/** Serializes an encrypted value as it is stored. */
 export function encText(fields: EncFields): string {
   return write(membersOf(fields));
 }

@@ -5,7 +5,7 @@ const file = process.argv[1] ?? '';
 /** Whether this is the soak run, or a `*.soak.test.ts` file run on its own. */
 export const isSoakTest = process.env.COLONNADE_TEST_SOAK === '1' || file.endsWith('.soak.test.ts');
 
-/** The fraction of cases that runs outside the soak run. */
+/** The fraction of cases to run outside the soak run. */
 const SAMPLE = 1 / 20;
 
 /**

@@ -38,7 +38,6 @@ export async function mongoForTests(): Promise<TestMongo> {
   return { url: own.url, freshDatabase: nameDatabase, [Symbol.asyncDispose]: own[Symbol.asyncDispose] };
 }
 
-/** Returns a unique database name. */
 export function nameDatabase(): string {
   return `colonnade_${randomBytes(6).toString('hex')}`;
 }

@@ -77,7 +77,6 @@ ${tool} --read-object --type pubkey | openssl pkey -pubin -inform DER -out publi
   return env;
 }
 
-/** Returns shell lines that export these variables. */
 export const exportsOf = (env: Record<string, string>): string =>
   Object.entries(env)
     .map(([name, value]) => `export ${name}='${value}';`)

@@ -1,6 +1,6 @@
 /** A seeded source of repeatable random choices. */
 export type Random = {
-  /** A whole number below `n`. */
+  /** Returns a random whole number below `n`. */
   below(n: number): number;
   chance(probability: number): boolean;
   pick<T>(list: readonly T[]): T;

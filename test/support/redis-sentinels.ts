@@ -50,7 +50,7 @@ export async function startRedisWithSentinels(
           `masterauth ${password}`,
           'repl-diskless-sync-delay 0',
         ];
-        // With `on-empty-db`, a replica that has data writes the primary's data to its disk first.
+        // Use `swapdb`, because with `on-empty-db` a replica that has data writes the primary's data to disk first.
         return [...replication, 'repl-diskless-load swapdb', roleOf(own, servers[0])].join('\n');
       },
     });

@@ -42,7 +42,6 @@ export type ReplicaSetOptions = {
 export type ReplicaSetMember = RunningServer & {
   /** A URL that connects directly to this member, whatever its role. */
   readonly url: string;
-  /** The member's data folder. */
   readonly dir: string;
 };
 

@@ -8,7 +8,6 @@ export type SaltConfig = {
   options: SaltOptions;
   /** The folder that contains all files of the master and the minion. */
   dir: string;
-  /** Salt's configuration folder. */
   config: string;
   /** The master's publish and return ports. */
   ports: readonly [number, number];

@@ -28,7 +28,7 @@ export type SaltOptions = {
   /** Returns the options of the ext_pillar entry, given the paths of the secret files. */
   colonnade: (secretFile: (name: string) => string) => Readonly<Record<string, unknown>>;
   minion: string;
-  /** A second minion of the same master. */
+  /** The ID of a second minion for the same master. */
   otherMinion?: string;
   /** Master settings that override the test defaults. */
   masterOptions?: Readonly<Record<string, unknown>>;
@@ -160,7 +160,7 @@ async function installModule(
   if (install === 'files') {
     for (const kind of ['pillar', 'engines', 'runners', 'output']) {
       const file = path.join(infra, 'colonnade_salt', kind, 'colonnade.py');
-      // A sync would copy the first folder to the second.
+      // Write to both folders, as if a sync had copied the first to the second.
       for (const folder of [`states/_${kind}`, `extmods/${kind}`])
         await cp(file, path.join(dir, folder, 'colonnade.py'));
     }
@@ -259,7 +259,6 @@ function readJson(text: string): unknown {
   }
 }
 
-/** Returns the complete logs of Salt's daemons. */
 export async function readSaltLogs({ dir }: Pick<Salt, 'dir'>): Promise<string> {
   const files = ['master', 'minion'].flatMap((role) => [
     path.join(dir, role, 'log'),

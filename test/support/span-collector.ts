@@ -25,11 +25,13 @@ export type SpanCollector = Disposable & {
   spans: readonly Span[];
   /** The raw body of every request. */
   bodies: readonly Buffer[];
-  /** Waits until the trace has a span whose ancestors match, outermost first and joined by ` > `. */
+  /**
+   * Waits until the trace has a span whose ancestry matches `pattern`. The names are joined by ` > `, outermost first.
+   */
   untilPath(traceId: string, pattern: RegExp): Promise<Span>;
 };
 
-/** Receives OTLP on loopback, and reads the spans that come as JSON. */
+/** Starts an OTLP receiver on loopback, and parses the spans that arrive as JSON. */
 export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollector> {
   const spans: Span[] = [];
   const bodies: Buffer[] = [];

@@ -5,7 +5,7 @@ import { LIMITS } from '@colonnade/contracts';
 import type { ApiClient, BridgeClient } from '@colonnade/embedded';
 import { waitFor } from '../support/wait-for.ts';
 
-/** Reads that make pillar-api call another service. */
+/** Read requests that make pillar-api call another service. */
 const READS = [
   '/explain?master=m1&minion_id=web',
   '/keys',

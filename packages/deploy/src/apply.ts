@@ -32,7 +32,7 @@ import { provisionRedis } from './servers/redis.ts';
 import { admitSpare } from './servers/spare.ts';
 import { briefLog, messageOf } from './text.ts';
 
-/** Processes cannot work together with different values of these secrets, so they all restart at once. */
+/** Every process that uses one of these secrets must have the same value, so a change restarts them all at once. */
 const SHARED_BY: Readonly<Record<string, Part>> = {
   'nats-routes': 'nats',
   'exchange-routes': 'exchange',
@@ -42,7 +42,10 @@ const SHARED_BY: Readonly<Record<string, Part>> = {
   sentinel: 'sentinel',
 };
 
-/** These stop before their successors start, because two of them would split one stream of events. Others stop last. */
+/**
+ * When one of these parts moves, its old process stops first, because two processes would split one stream of events.
+ * Other parts start their new process first.
+ */
 const STOP_FIRST: readonly Part[] = ['exchange', ...FOLDERS];
 
 /**
@@ -61,7 +64,7 @@ export async function apply(site: Installation, plan: Plan): Promise<string[]> {
   for (const host of plan.dropped) {
     const left = await dropHost(site, host, installed);
     if (left === undefined) continue;
-    // Print this right away as well, because a later step may fail.
+    // Also print these instructions now, because a later step may fail.
     site.say(left);
     notWiped.push(left);
   }
@@ -185,7 +188,7 @@ async function rollOut(
   onceStarted?: () => Promise<void>,
 ): Promise<void> {
   const all = reachable(site, instances);
-  // Probe twice, so that one slow answer does not make a working process count as down.
+  // Probe twice, so that one slow response does not make a working process look down.
   const looks = await Promise.allSettled(all.map((one) => probe(site, one).catch(() => probe(site, one))));
   const down = all.filter((_, index) => looks[index]?.status === 'rejected');
   await Promise.all(

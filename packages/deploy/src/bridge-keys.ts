@@ -27,7 +27,6 @@ export function findPublicBridgeKey(secrets: Secrets): string | undefined {
   return key === undefined ? undefined : publicBridgeKey(key, secrets.path(BRIDGE_KEY));
 }
 
-/** The key files for the mergers. */
 export function bridgeKeyFiles(secrets: Secrets): Files {
   const names = [BRIDGE_KEY, OLD_BRIDGE_KEY].filter(secrets.has);
   return Object.fromEntries(names.map((name) => [name, secrets.get(name)]));

@@ -6,14 +6,14 @@ import type { Secrets } from './secrets.ts';
 import { messageOf } from './text.ts';
 
 /**
- * `ca` signs the certificates that clients verify. The others each sign only the members of one NATS cluster, so that
- * no other part can join it.
+ * `ca` signs the certificates that clients verify. Each of the other CAs signs only the members of one NATS cluster, so
+ * that no other part can join it.
  */
 type Authority = 'ca' | 'routes-ca' | 'exchange-routes-ca';
 
 const RENEW_DAYS = 60;
 
-/** The number of whole days until a time, which is negative if it has passed. */
+/** The number of whole days until `time`, or a negative number if it has passed. */
 export const daysUntil = (time: Date): number => Math.floor((time.getTime() - Date.now()) / 86_400_000);
 
 /** The certificate of a CA as PEM. A new CA is valid for ten years. */

@@ -8,13 +8,13 @@ import type { Installed } from './hosts/installed.ts';
 import { hostsOf, type Installation, isRetiring } from './installation.ts';
 import { findKeyId, hasRootKey, isOfRootKey, isRotationRequested } from './root-key/keys.ts';
 
-/** Names of files in `secrets`. */
+/** Each list contains the names of files in `secrets`. */
 export type Comparison = {
   /** Present on the hosts but missing from the folder. Regenerating one would lock someone out. */
   lost: string[];
-  /** The hosts have a different value. */
+  /** Secrets that have a different value on the hosts. */
   changed: string[];
-  /** Also missing, but the installation can run without them. `outcome` describes the consequence. */
+  /** Missing secrets that the installation can run without. `outcome` describes the consequence. */
   notes: { name: string; outcome: string }[];
 };
 

@@ -9,7 +9,7 @@ import { isService, type Service } from './parts.ts';
 import { EXTENSIONS, ROOT_KEYS } from './root-key/keys.ts';
 import { digest, type Files, sha256 } from './text.ts';
 
-/** A file of `secrets`, as a process holds it. */
+/** A process's copy of a file from `secrets`. */
 export type Credential = {
   name: string;
   /** Undefined if the host has only a hash or a public key. */
@@ -45,7 +45,7 @@ const OF_SERVICES: Readonly<Record<Service, Readonly<Record<string, string>>>> =
   },
 };
 
-/** Whether a file in the folder of a service has the name of one of its credentials. */
+/** Whether a file name in a service's folder belongs to one of its credentials. */
 export const isCredentialOf = (service: Service, file: string): boolean =>
   Object.hasOwn(OF_SERVICES[service], file);
 
@@ -75,7 +75,7 @@ export function credentialsIn({ part, host }: Instance, files: Files): Credentia
     ...verbatimCredential('redis-replica', find('redis.conf', /^masterauth (.+)/mu)),
     ...verbatimCredential('sentinel', find('sentinel.conf', /^sentinel sentinel-pass (.+)/mu)),
     ...verbatimCredential('redis-sentinel', find('sentinel.conf', /^sentinel auth-pass \S+ (.+)/mu)),
-    // Only MongoDB's own data knows this password.
+    // This password is stored only in MongoDB's own data, so it cannot be compared.
     ...(part === 'mongodb' ? [{ name: 'mongodb-admin', text: undefined, fits: () => true }] : []),
     ...(part === 'nats' ? publicKeysIn(files['nats.conf'] ?? '') : []),
     ...(part === 'redis' ? redisUsersIn(files['users.acl'] ?? '') : []),
@@ -121,6 +121,5 @@ function redisUsersIn(acl: string): Credential[] {
   return [...own, ...masters];
 }
 
-/** Whether the file is a CA's certificate or key. */
 export const isAuthority = (name: string): boolean =>
   /^(?:exchange-)?(?:routes-)?ca\.(?:crt|key)$/u.test(name);

@@ -119,7 +119,6 @@ const zDescription = zFields
   })
   .refine((d) => !d.kubernetes || (d.image && d.url), '"kubernetes" needs "image" and "url"');
 
-/** The contents of colonnade.yaml. */
 export type Description = z.infer<typeof zDescription>;
 
 /**

@@ -60,7 +60,9 @@ export type HostFacts = {
 export type Instance = {
   part: Part;
   host: string;
-  /** Numbers the extra mergers of a host from 2. They share the account and files of the first. */
+  /**
+   * The number of an extra merger on its host, starting at 2. Extra mergers share the first one's account and files.
+   */
   copy?: number;
 };
 
@@ -96,7 +98,6 @@ export function openInstallation(file: string, caller: Caller & { createSecrets:
   };
 }
 
-/** Whether colonnade.yaml retires the bootstrap token. */
 export const isRetiring = ({ description }: Installation): boolean =>
   description.sign_in?.retire_bootstrap_token === true;
 

@@ -16,7 +16,7 @@ const LIST = '.used';
  */
 export function requireKeptRootKey(site: Installation, wasWritten: boolean): void {
   const { secrets } = site;
-  // If the last run had an old key already, the root key was lost, not renamed.
+  // If the previous run already had an old key, a missing root key was lost rather than renamed for a rotation.
   const hadOldKey = secrets.find(LIST)?.split('\n').includes('old-root-key.id');
   if (hasRootKey(site, 'root-key') || (isRotationRequested(site) && !hadOldKey)) return;
   if (!wasWritten && !secrets.has('redis-merger')) return;
@@ -26,7 +26,10 @@ export function requireKeptRootKey(site: Installation, wasWritten: boolean): voi
   );
 }
 
-/** Runs `make`, which creates missing secrets. @throws ColonnadeError `misconfigured` if it had to replace a lost one */
+/**
+ * Runs `make`, which creates missing secrets.
+ * @throws ColonnadeError `misconfigured` if that would replace a secret that was lost
+ */
 export function withKeptSecrets<T>(
   { secrets, say }: Installation,
   renewed: readonly string[],

@@ -1,4 +1,4 @@
-// The two sign-ins that need neither a bootstrap token nor the issuer.
+// Sign-ins with the doctor key and the root key, which need neither a bootstrap token nor the issuer.
 import { ColonnadeError, DOCTOR_RULE, ROOT_KEY_RULE, type zTokenCreated } from '@colonnade/contracts';
 import { proveKey } from '@colonnade/identity';
 import type { z } from 'zod';

@@ -15,8 +15,8 @@ import { writePrivate } from './secrets.ts';
 export function ownFilesIn({ part, files }: Pick<Installed, 'part' | 'files'>): Map<string, OwnFile> {
   if (!isService(part)) return new Map();
   const hooks = hooksIn(files);
-  // The operator's settings are quoted, and those that point to a generated file are not. So a file named like a
-  // credential, such as `exchange-key`, belongs to the operator if they supplied its setting.
+  // `start` quotes the operator's settings, but not those that point to a generated file. A quoted setting therefore
+  // shows that the operator supplied the file, even if it is named like a credential, such as `exchange-key`.
   const isGiven = (file: string) => files.start?.includes(`export ${settingOf(file)}='`);
   const isOurs = (file: string) =>
     file === 'start' ||

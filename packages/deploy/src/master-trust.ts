@@ -15,7 +15,8 @@ export function mastersWithOldCa({ secrets }: Installation): string[] {
   if (present === undefined) return [];
   return mastersIn(secrets).filter((id) => {
     const copy = secrets.find(`masters/${id}/ca.crt`);
-    // A recovered folder has no copy. The master's own copy can only be outdated if there is an earlier CA.
+    // A recovered folder has no copy of the master's `ca.crt`, so assume that it is outdated if the CA has ever been
+    // renewed.
     return copy === undefined ? earlier.length > 0 : !authoritiesIn(copy).includes(present);
   });
 }

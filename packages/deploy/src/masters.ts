@@ -33,7 +33,7 @@ export async function addMaster(site: Installation, id: string): Promise<string>
   // In Kubernetes, the API may not have its ingress yet.
   if (!isComplete || !site.description.kubernetes) await makeCredentials(site, id);
   secrets.put(`masters/${id}/ca.crt`, secrets.get('ca.crt'));
-  // After a restore into an empty folder, this also affects masters that used to be plain.
+  // After a restore into an empty folder, this also switches formerly plain masters to the sealed bridge.
   if (bridgeKey !== undefined && !secrets.has(`masters/${id}/colonnade.conf`))
     site.say(
       `${id} uses the sealed bridge, so it needs this release's Salt module: earlier ones reject bridge_key`,
@@ -51,14 +51,14 @@ export async function addMaster(site: Installation, id: string): Promise<string>
 }
 
 /**
- * Every Redis is about to get all the users in this folder.
+ * Checks that it is safe to send all the users in this folder to every Redis server.
  * @throws ColonnadeError `misconfigured` if that would change another user
  */
 async function checkUsersKept(site: Installation, id: string): Promise<void> {
   const held = heldCredentials(site, await readInstalled(site, hostsOf(site, 'redis')));
   await checkMastersKept(site, held);
   const { lost, changed } = compareSecrets(site, held);
-  // The master would get a key that no merger has, or none at all.
+  // Otherwise the master would get a key that no merger has, or no key at all.
   if ([...lost, ...changed].includes(BRIDGE_KEY))
     throw new ColonnadeError(
       'misconfigured',
@@ -104,7 +104,7 @@ async function makeCredentials(site: Installation, id: string): Promise<void> {
   secrets.put(at('redis-password'), password);
 }
 
-/** Whether the folder's token for a master is one of these. If not, it was revoked or is newer than the backup. */
+/** Whether the master's token in `secrets` has one of these IDs. If not, it was revoked or is newer than the backup. */
 function hasTokenOf({ secrets }: Installation, id: string, tokenIds: readonly string[]): boolean {
   const claims = String(Buffer.from(secrets.find(`masters/${id}/token`)?.split('.')[1] ?? '', 'base64url'));
   return tokenIds.some((jti) => claims.includes(JSON.stringify(jti)));
@@ -140,8 +140,8 @@ export async function checkMastersKept(site: Installation, held: readonly Creden
 }
 
 /**
- * A master stays sealed or plain, according to its colonnade.conf. Without that file, it is sealed if the installation
- * has a key.
+ * Returns the bridge key for a sealed master. An existing colonnade.conf decides whether the master is sealed or plain.
+ * Without that file, it is sealed if the installation has a key.
  * @throws ColonnadeError `misconfigured` rather than turning a sealed master into a plain one
  */
 export function bridgeKeyOf({ secrets }: Installation, master: string): string | undefined {

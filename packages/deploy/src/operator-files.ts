@@ -24,7 +24,8 @@ function cliEnv(site: Installation): string {
   const variables = {
     URL: site.url,
     URLS: [...new Set([site.url, ...others])].join(','),
-    // Set this to an empty value, so that the profile's sign-in applies even in a shell that sourced the earlier file.
+    // Export an empty value rather than omitting it, so that the profile's sign-in applies even in a shell that sourced
+    // an earlier `cli.env`.
     TOKEN_FILE: isRetiring(site) ? '' : site.secrets.path('admin-token'),
     CA_FILE: site.secrets.path('ca.crt'),
     NATS_URL: natsUrl(site),

@@ -5,7 +5,7 @@ export const SERVICES = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merge
 export const PARTS = [...SERVERS, 'proxy', ...SERVICES] as const;
 
 export type Service = (typeof SERVICES)[number];
-/** The two kinds of nats-server: for Colonnade's services, and for outside services. */
+/** The two kinds of nats-server: one for Colonnade's services, and one for outside services. */
 export type NatsPart = 'nats' | 'exchange';
 export type Part = (typeof PARTS)[number];
 

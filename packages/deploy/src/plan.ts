@@ -45,7 +45,7 @@ export type Plan = {
   abandonedLogs: readonly string[];
   /** Masters that cannot verify the new Redis certificates. */
   cutOff: readonly string[];
-  /** Servers that restart while one of their three is missing, so that they briefly lose their majority. */
+  /** Servers that will briefly lose their majority, because they restart while one of the three members is down. */
   interrupted: readonly string[];
 };
 
@@ -110,7 +110,10 @@ export async function makePlan(site: Installation, renewed: readonly string[] = 
   return { ...plan, interrupted: await interruptedServers(site, plan) };
 }
 
-/** Only a host that is already installed can be skipped. A new one that does not answer may be a typo. */
+/**
+ * Checks that all new hosts are reachable. Only installed hosts can be skipped, because a new name that does not
+ * respond may be a typo.
+ */
 function requireNewHosts({ missing }: Installation, installed: readonly Installed[]): void {
   for (const [host, why] of missing) {
     if (knownHosts(installed).includes(host)) continue;
@@ -121,7 +124,10 @@ function requireNewHosts({ missing }: Installation, installed: readonly Installe
   }
 }
 
-/** @throws ColonnadeError `misconfigured` if a service would stop here and start only on hosts that are missing */
+/**
+ * @throws ColonnadeError `misconfigured` if a service would move from a reachable host to hosts that are all
+ * unreachable
+ */
 export function requireSuccessors(site: Installation, installed: readonly Installed[]): void {
   for (const { part, host } of surplusOf(site, installed)) {
     const wanted = hostsOf(site, part);

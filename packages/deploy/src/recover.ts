@@ -17,7 +17,7 @@ export async function recoverFiles(
 ): Promise<{ recovered: string[]; lost: string[]; changed: string[] }> {
   requireHosts(site);
   const { secrets } = site;
-  // During a root key rotation, only a host with both keys has the new one.
+  // Read the hosts that have both keys first, because during a root key rotation only they have the new one.
   const hasBoth = (files: object) => Number('old-root-key.id' in files || 'kms-old-root-key' in files);
   const installed = (await readInstalled(site)).toSorted((a, b) => hasBoth(b.files) - hasBoth(a.files));
   const held = heldCredentials(site, installed);

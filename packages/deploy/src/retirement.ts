@@ -1,4 +1,4 @@
-// Retires the bootstrap token for `sign_in.retire_bootstrap_token`. The services do their part when they start.
+// Retires the bootstrap token when `sign_in.retire_bootstrap_token` is set. The services do their part when they start.
 import { ColonnadeError, type zWhoami } from '@colonnade/contracts';
 import type { z } from 'zod';
 import { readRetiringSettings } from './config/sign-in.ts';
@@ -69,7 +69,6 @@ async function requireAdminPerson(site: Installation): Promise<void> {
   }
 }
 
-/** The files of `secrets` that `forgetAdminToken` deletes. */
 export const retiredSecretsOf = (site: Installation): string[] =>
   isRetiring(site) && site.secrets.has(TOKEN) ? [TOKEN] : [];
 

@@ -14,7 +14,6 @@ export type Secrets = {
    * @throws ColonnadeError `misconfigured`
    */
   get(name: string, create?: () => string): string;
-  /** Reads a file if it exists. */
   find(name: string): string | undefined;
   put(name: string, text: string): void;
   remove(name: string): void;
@@ -24,7 +23,6 @@ export type Secrets = {
   rootKey(): string;
 };
 
-/** A new root key, as base64. */
 export const makeRootKey = (): string => randomBytes(32).toString('base64');
 
 /** A wrapped key is binary, so it is passed around as base64. */

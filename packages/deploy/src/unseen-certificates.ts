@@ -11,7 +11,7 @@ export function listUnseenCertificates(site: Installation): Vitals['certificates
     hostsOf(site, part).length > 1 ? [`${prefix}s-ca`, ...filesOf(part, prefix)] : [];
   const files = [
     ...filesOf('proxy'),
-    // Mergers know only the addresses of the Sentinels.
+    // In a cluster, the mergers are configured with only the Sentinels' addresses, so they don't check these.
     ...(site.isCluster ? filesOf('redis') : []),
     ...routesOf('nats', 'route'),
     ...routesOf('exchange', 'exchange-route'),

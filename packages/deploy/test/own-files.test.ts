@@ -34,7 +34,7 @@ const OWN = [
   { name: "hooks.d/pillar-changed/it's $odd.txt", text: 'read me', mode: '600' },
 ];
 
-/** A folder with all of `OWN`, and what `apply` would put on its host. */
+/** Creates a folder with all the files in `OWN`, and builds the files that `apply` would put on its host. */
 async function install(t: TestContext) {
   const dir = await tempDir('own-files');
   t.after(() => dir[Symbol.asyncDispose]());

@@ -35,7 +35,7 @@ export async function acquireFileLock(
 }
 
 /**
- * The device and inode of the file at a path. No other file has them while this one is open.
+ * Returns the device and inode of the file at a path, which identify it uniquely as long as it is open.
  * @returns undefined if there is no file, or it cannot be examined
  */
 export function fileIdentity(file: string): string | undefined {
@@ -47,9 +47,9 @@ export function fileIdentity(file: string): string | undefined {
   }
 }
 
-/** A lock or similar right that its holder can lose. `lost` aborts when that happens, and the loss is permanent. */
+/** A lock or similar claim that its holder can lose. Losing it is permanent, and aborts `lost`. */
 export type Hold = Disposable & {
-  /** Checks immediately whether the right is still held. */
+  /** Checks right now whether the claim is still held. */
   isHeld(): boolean;
   lost: AbortSignal;
   giveUp(): void;
@@ -67,7 +67,7 @@ export function watchHold(look: () => boolean): Hold {
     everyMs: LOOK_EVERY_MS,
     waitsFirst: true,
     run: () => void isHeld(),
-    // If the check itself fails, treat the right as lost.
+    // If the check itself fails, treat the claim as lost.
     logFailure: giveUp,
   });
   return {
@@ -82,7 +82,7 @@ function tryLock(file: string): FileLock | undefined {
   const database = lock(file);
   if (database === undefined) return undefined;
   const mark = fileIdentity(file);
-  // If a second lock succeeds, the file was replaced after we opened it, so ours isn't the one that others lock.
+  // If a second lock succeeds, the file was replaced after we opened it, and our lock is on the old file.
   const other = mark === undefined ? undefined : lock(file);
   if (mark === undefined || other !== undefined) {
     other?.close();

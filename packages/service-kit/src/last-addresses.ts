@@ -23,7 +23,7 @@ export function withLastAddresses(lookup: Lookup): Lookup {
       asking.delete(key);
       if (known.size >= MAX_NAMES) known.clear();
       if (answer[0] === null) known.set(key, answer);
-      // The address of a deleted name may now belong to someone else.
+      // Forget a deleted name, because its address may now belong to someone else.
       else if (answer[0].code === 'ENOTFOUND') known.delete(key);
       for (const callback of waiting) callback(...answer);
     });

@@ -29,7 +29,6 @@ export type Tracer = {
 /** Undefined while tracing is off, so that each function here costs only one comparison. */
 let tracer: Tracer | undefined;
 
-/** Turns tracing on for this process. */
 export function setTracer(given: Tracer): void {
   tracer = given;
 }

@@ -8,7 +8,7 @@ import type { OwnVitals, Vitals } from '@colonnade/contracts';
 
 /** A server that a service reaches over TLS. */
 export type TlsServer = {
-  /** Such as `Redis`. */
+  /** A display name, such as `Redis`. */
   name: string;
   host: string;
   port: number;
@@ -16,7 +16,7 @@ export type TlsServer = {
   greets?: boolean;
 };
 
-/** The resources that a service depends on. An undefined entry is a setting that isn't set. */
+/** The resources that a service depends on. An entry is undefined if its setting is unset. */
 export type Dependencies = {
   folders?: readonly (string | undefined)[];
   certificateFiles?: readonly (string | undefined)[];

@@ -41,7 +41,6 @@ export function keepJson(object: ValueObject, json: string): ValueObject {
   return Object.freeze(object);
 }
 
-/** Returns the JSON that `keepJson` attached to this object, if any. */
 export function keptJsonOf(object: object): string | undefined {
   return Object.isFrozen(object) ? texts.get(object) : undefined;
 }

@@ -178,7 +178,7 @@ function replaceSlot(text: string, { node, from, indicator, indent }: Slot, afte
   const [first = '', ...rest] = writeSlot(after, indicator, isInBrackets === true).split('\n');
   const isCompact =
     anchor !== '' && indicator === '-' && typeof after === 'object' && !isInBrackets && !isMarker(after);
-  // An anchor before the first key of an item would belong to that key.
+  // Put the anchor on its own line, because before an item's first key it would belong to that key.
   const lines = isCompact ? [comment, ` ${first}`, ...rest] : [first + comment, ...rest];
   return { from, to, text: anchor + indented(lines.join('\n'), indent) };
 }

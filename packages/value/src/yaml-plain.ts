@@ -52,8 +52,8 @@ export const MERGE = Symbol('<<');
 export const DEFAULT = Symbol('=');
 
 /*
- * The implicit resolvers of PyYAML 6, in the order it tries them. Python's `\s` and `$` do not matter here: a plain
- * scalar begins and ends with neither white space nor a line break.
+ * The implicit resolvers of PyYAML 6, in the order it tries them. Python's `\s` and `$` do not matter here, because a
+ * plain scalar never begins or ends with whitespace or a line break.
  */
 const SALT_BOOL = /^(?:yes|Yes|YES|no|No|NO|true|True|TRUE|false|False|FALSE|on|On|ON|off|Off|OFF)$/;
 const SALT_FLOAT =

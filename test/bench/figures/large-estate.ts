@@ -22,7 +22,7 @@ const WORKERS = 25;
 const GOAL = 1.3;
 const WARMING_MERGES = 2000;
 const DAY_MS = 86_400_000;
-/** The stride is prime, so it visits every minion while keeping consecutive ones far apart. */
+/** A prime stride visits every minion while keeping consecutive requests far apart. */
 const STRIDE = 7919;
 
 type Estate = {

@@ -11,7 +11,7 @@ const FLOOR_IS =
 const SECRET_BYTES = 200;
 const MANY = 64;
 const WARM_UP_MERGES = 20_000;
-/** Measured work that the baseline omits. See docs/operate/performance.md. */
+/** Names the measured work that the baseline omits. See docs/operate/performance.md. */
 const ONE_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
 const SEALED_REASON =

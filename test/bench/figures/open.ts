@@ -16,7 +16,7 @@ const SMALL = 5;
 const LARGE = 100;
 const LOOP_IS = 'a bare `node:crypto` loop on one core, which parses nothing';
 const BAO_IS = 'OpenBao transit, decrypt';
-/** Applies to batches of 100 on one core. */
+/** This reason applies to batches of 100 on one core. */
 const BAO_REASON =
   'OpenBao needs one AES-GCM operation per item and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each one. Run more crypto-kms processes to use more cores';
 const BUNDLED_REASON = 'each batch waits for its synced audit record, and OpenBao writes none';

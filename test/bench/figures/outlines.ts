@@ -6,7 +6,7 @@ import { askForPillar, startBenchStack } from '../parts/bench-stack.ts';
 
 const SITES = 50;
 const REFERENCES_PER_SITE = 4;
-/** Together with its other fields, this many settings bring a site to 4 KiB. */
+/** With this many settings, a site's pillar is 4 KiB in total. */
 const SETTINGS = 58;
 
 const range = (length: number) => Array.from({ length }, (_, i) => i);

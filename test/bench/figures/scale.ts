@@ -128,7 +128,7 @@ async function measureLimited(
   for (const { pid } of running) quotas.push(limited.use(await createCpuQuota(pid)));
   for (const quota of quotas) await quota.limitTo(cores);
   const idleSince = watchIdle();
-  // The load grows with the quota, so that each instance sees as many callers as a single one does.
+  // Scale the load with the quota, so that each instance has as many callers as it would on its own.
   const load = { concurrency: Math.round((callersEach * count * cores) / CORES_EACH), ms: trialMs / 2 };
   const { ours } = await interleave(repeats, { ours: () => drive(load, (caller) => ask(caller, count)) });
   const idle = idleSince();

@@ -9,9 +9,9 @@ import { readAnchors, readStreamInfo } from './streams.ts';
 const DRAIN_LIMIT_MS = 60_000;
 
 /**
- * Checks that every record the stream acknowledged is in the file exactly once: each sequence number appears in the
- * chain, the chain matches the file and the anchors, and every request whose response promised a record has exactly
- * one.
+ * Checks that every record the stream acknowledged is in the file exactly once. Each sequence number must appear in the
+ * chain, the chain must match the file and the anchors, and every request whose response promised a record must have
+ * exactly one.
  * @returns the number of lines in the log
  */
 export async function checkAuditLog(
@@ -20,8 +20,7 @@ export async function checkAuditLog(
   logPath: string,
 ): Promise<number> {
   const readState = async () => (await readStreamInfo(witness, AUDIT_STREAM)).state;
-  // The hooks of the last generations may still be producing records, so an attempt counts only if none arrived during
-  // it.
+  // Hooks from the last generations may still be producing records, so retry if any arrive during the check.
   const look = async () => {
     const { messages, last_seq } = await readState();
     if (messages > 0) return undefined;
@@ -107,8 +106,8 @@ function checkMergeRecords(history: History, lines: readonly Line[]): void {
 }
 
 /**
- * Duplicates are expected around a NATS restart. NATS then remembers only the IDs of messages that it still holds, and
- * AUDIT drops messages once they are in the file.
+ * Whether a NATS restart explains a duplicate. After a restart, NATS remembers only the IDs of messages that it still
+ * holds, and AUDIT drops messages once they are in the file.
  */
 function wasForgotten({ natsEndedAtMs }: History, at: readonly number[]): boolean {
   const [from, to] = [Math.min(...at) - AROUND_MS, Math.max(...at) + AROUND_MS];

@@ -37,8 +37,8 @@ export async function checkRun(
 }
 
 /**
- * Reads the events and the estate once the relay has published the last write. That write may be an unanswered one that
- * is newer than every acknowledged write.
+ * Reads the events and the estate once the relay has published the last write. That may be a write that got no response
+ * and is newer than every acknowledged one.
  */
 async function readAll(
   system: Observed,

@@ -18,8 +18,8 @@ export function buildChecker(): Promise<string> {
 }
 
 /**
- * Checks, for each register, that everything clients saw over HTTP and in merges fits a single order in which every
- * call takes effect between its start and its end.
+ * Checks that each register is linearizable: everything that clients saw over HTTP and in merges must fit a single
+ * order in which every call takes effect between its start and its end.
  * @returns the number of registers checked
  */
 export async function checkLinearizability(history: History, truth: Truth): Promise<number> {

@@ -17,9 +17,7 @@ export type Send = (
   headers?: Record<string, string>,
 ) => Promise<Sent>;
 
-/**
- * A request counts as hung after this long, which is twice the sum of its five-second deadline and the longest pause.
- */
+/** A request counts as hung after twice the sum of its five-second deadline and the longest pause. */
 const HANGS_MS = 20_000;
 /** Clients wait just long enough to detect a hung request. */
 export const HTTP_LIMIT_MS = HANGS_MS + 1000;

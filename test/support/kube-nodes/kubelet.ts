@@ -98,7 +98,7 @@ function sync(): void {
   writeFileSync(stateFile, JSON.stringify([...running]));
 }
 
-// Stop again any pod that was terminating when the previous kubelet exited.
+// Resume stopping any pod that was terminating when the previous kubelet exited.
 for (const [name, one] of running) if (one.stopping) stop(name, one);
 watch(manifests, () => sync());
 setInterval(sync, SCAN_MS);

@@ -15,7 +15,6 @@ import { makeNodeFiles } from './node-files.ts';
 const run = promisify(execFile);
 const PORT = 6443;
 
-/** A control plane node. */
 export type TestNode = {
   name: string;
   address: string;
@@ -51,7 +50,7 @@ export type NodesOptions = {
   /** Files to create under /etc/kubernetes/pki on every node. */
   pki?: Readonly<Record<string, string>> | ((given: string) => Readonly<Record<string, string>>);
   graceSeconds?: number;
-  /** The static pod is `api-server.ts`, which answers probes and serves no Kubernetes API. */
+  /** Whether to use `api-server.ts` as the static pod. It answers probes but serves no Kubernetes API. */
   standIn?: boolean;
   /** The node's init: a plain script with cron, or systemd (see `skipWithoutSystemd`). */
   init?: 'plain' | 'systemd';

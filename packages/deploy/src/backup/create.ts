@@ -76,8 +76,8 @@ async function findLeader(site: Installation): Promise<string | undefined> {
 }
 
 /**
- * A host that is unreachable from here may still reach the others, or may have come back, and would write during the
- * backup.
+ * Checks that no paused service is still running. A host that we cannot reach may still reach the others, and would
+ * write during the backup.
  */
 async function requireAllPaused(site: Installation): Promise<void> {
   if (site.missing.size === 0) return;

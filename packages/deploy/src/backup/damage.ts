@@ -1,13 +1,12 @@
 import { ColonnadeError } from '@colonnade/contracts';
 
 /**
- * The messages that SQLite, nats-server, gzip and tar print for corrupt input. Their error codes cannot tell it apart
- * from a full disk.
+ * The messages that SQLite, nats-server, gzip and tar print for corrupt input. Their error codes do not distinguish
+ * corruption from a full disk.
  */
 const BROKEN_CONTENT =
   /is corrupt|is not a database|not an estate|no such (?:table|column)|corrupt input|restore failed: EOF|crc mismatch|invalid tar header|unexpected (?:EOF|end of file)|not in gzip format|invalid compressed data|does not look like a tar archive|truncated (?:gzip|tar)|unrecognized archive format/iu;
 
-/** Creates the error for a check that found the backup damaged. */
 export function damage(what: string): ColonnadeError {
   return new ColonnadeError('unprocessable', what);
 }

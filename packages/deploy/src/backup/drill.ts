@@ -19,7 +19,7 @@ export async function drillBackup(site: Installation, dir: string): Promise<Proo
 }
 
 /**
- * If a previously proven backup turns out to be damaged, it no longer counts as proven.
+ * Verifies a backup with a test restore. A backup that turns out to be damaged no longer counts as proven.
  * @throws ColonnadeError from `verifyFiles` and `proveBackup`
  */
 export async function proveOrRetract(site: Installation, dir: string, manifest: Manifest): Promise<Proof> {

@@ -86,7 +86,10 @@ async function copyFromBackup(dir: string, to: EstatePlace): Promise<CopyReport>
   return await copyStore(sqlite(copy.dir), to);
 }
 
-/** SQLite creates files next to a database even when only reading it, and a backup may be read-only. */
+/**
+ * Copies the estate first, because the backup may be read-only and SQLite creates files next to any database that it
+ * opens.
+ */
 async function writableCopy(dir: string): ReturnType<typeof scratch> {
   await using made = new AsyncDisposableStack();
   const copy = made.use(await scratch());

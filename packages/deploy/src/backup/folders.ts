@@ -45,7 +45,8 @@ export function foldersToRestore(site: Installation, { files }: Pick<Manifest, '
   return [
     log(first, FIRST_LOG),
     ...(second === undefined ? [] : [log(second, COPY_LOG in files ? COPY_LOG : FIRST_LOG)]),
-    // The copy cannot become the first log, because it does not match the anchors, but its records must not be lost.
+    // The second log cannot replace a missing first log, because it does not match the anchors. Keep its records in
+    // `earlier` instead.
     ...(second === undefined && !(FIRST_LOG in files) ? [log(first, COPY_LOG, '/earlier')] : []),
     folderOf(site, { part: 'hook-runner', host }, HOOKS_ARCHIVE),
   ].filter(({ file }) => file in files);

@@ -167,7 +167,7 @@ export const recordTimestamp = (site: Installation, key: string, moment: string)
 const replicasOf = async (site: Installation, part: Part) =>
   Number(await kubectl(site, ['get', workloadOf(part), '--output=jsonpath={.spec.replicas}']));
 
-/** An autoscaler ignores a workload that is scaled to zero. */
+/** Scaling to zero also works with an autoscaler, which ignores a workload that has no replicas. */
 const scale = (site: Installation, part: Part, count: number) =>
   kubectl(site, ['scale', workloadOf(part), `--replicas=${count}`]);
 

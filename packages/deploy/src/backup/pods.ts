@@ -29,7 +29,7 @@ const startKubectl = ({ description, signal }: Installation, args: readonly stri
 export const kubectl = (site: Installation, args: readonly string[], input?: string): Promise<string> =>
   readOutput(startKubectl(site, args), input);
 
-/** For cleanup, which must continue after Ctrl-C. */
+/** Detaches the installation from its abort signal, so that cleanup continues after Ctrl-C. */
 export const withoutSignal = (site: Installation): Installation => ({
   ...site,
   signal: new AbortController().signal,

@@ -31,7 +31,6 @@ import { ESTATE, type Manifest } from './manifest.ts';
 import { proveSignIn } from './sign-in.ts';
 import { loadStream } from './streams.ts';
 
-/** The results of a test restore. */
 export type Proof = {
   rows: number;
   messages: number;
@@ -90,7 +89,7 @@ function rethrowAsDamage(thrown: unknown): never {
   throw isRefused && !isSystemError(thrown) ? damage(thrown.message) : thrown;
 }
 
-/** A server on the loopback address that admits only this process and its services. */
+/** Starts a nats-server on the loopback address that accepts only this process and its services. */
 async function startOwnNats(dir: string) {
   const [binary] = findOnPath('nats-server', process.env);
   if (binary === undefined)
@@ -113,7 +112,7 @@ authorization { users: [{ nkey: ${publicKey} }] }\n`;
   return { url: servers, seed, nats, bus, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
-/** @returns the number of secrets, with their earlier versions */
+/** @returns the number of secrets, including their earlier versions */
 export async function decryptAll(estate: string, decrypt: Awaited<ReturnType<typeof openRestoredKeys>>) {
   await using source = await openSqliteSource(estate);
   const faults = new Set<string>();

@@ -24,7 +24,9 @@ import { requireRootKey } from './root-keys.ts';
 import { isInbox, loadStreams } from './streams.ts';
 
 type Options = {
-  /** Whether existing data on the hosts may be moved aside. A namespace must never have volumes. */
+  /**
+   * Whether existing data on the hosts may be moved aside. In Kubernetes, a restore never replaces existing volumes.
+   */
   replace: boolean;
   /** Whether to run a test restore first, and check the message count of each restored stream. */
   verify: boolean;

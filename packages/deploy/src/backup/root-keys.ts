@@ -15,7 +15,7 @@ export function saveRootKeys({ secrets }: Installation, dir: string): void {
 }
 
 /**
- * Decrypts the root keys in `secrets`. If there are none, decrypts the backup's own with a recovery key.
+ * Decrypts the root keys in `secrets` or, if there are none, uses a recovery key to decrypt the ones in the backup.
  * @throws ColonnadeError `misconfigured` if none of them is the backup's root key; any error from `verifyFiles`
  */
 export async function requireRootKey(site: Installation, dir: string, manifest: Manifest): Promise<void> {

@@ -20,7 +20,6 @@ const UNPACK_MS = 30 * 60_000;
 export const isInbox = (stream: string): boolean => stream.startsWith(INBOX_PREFIX);
 const userFor = (stream: string) => (isInbox(stream) ? 'exchange' : 'backup');
 
-/** The streams in the folder of a backup. */
 export const streamsIn = async (dir: string): Promise<string[]> =>
   (await readdir(dir)).flatMap((file) => /^(\w.*)\.snapshot$/u.exec(file)?.[1] ?? []);
 
@@ -40,8 +39,8 @@ export async function loadStreams(site: Installation, dir: string, verify: boole
 }
 
 /**
- * In a cluster, the chunk subject may be announced before our server knows about it. Such a request reaches no one, so
- * retrying is safe.
+ * Sends a chunk, retrying while the subject has no subscribers. In a cluster, our server may learn of the subscription
+ * late. Retrying is safe because no one received the request.
  */
 async function send(
   nats: NatsConnection,
@@ -115,8 +114,8 @@ export async function loadStream(
 }
 
 /**
- * Whether the stream may legitimately have fewer messages: they expired since the backup, or were consumed, replaced or
- * trimmed during it.
+ * Whether the restored stream may legitimately have fewer messages, because some expired after the backup or were
+ * consumed, replaced or trimmed during it.
  */
 function mayShrink({ config, state }: Pick<StreamInfo, 'config' | 'state'>): boolean {
   const hasExpired = config.max_age > 0 && Date.parse(state.first_ts) + millis(config.max_age) < Date.now();

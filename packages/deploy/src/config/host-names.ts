@@ -13,15 +13,18 @@ export const HOSTS_FILE = 'hosts';
 export function hostNames(site: Installation, part: Part, host: string): Files {
   const addresses = site.facts.get(host)?.addresses;
   if (isService(part) || !site.isCluster) return {};
-  // An empty member waits for the others to contact it. With its old address pinned, they would never find a replaced
-  // host.
+  // Don't pin addresses for MongoDB. A new member waits for the others to contact it, and they would never find a
+  // replaced host at its old address.
   if (part === 'mongodb') return {};
   const needed = part === 'proxy' ? site.hosts : site.hosts.slice(0, 3);
   const lines = needed.flatMap((name) => (addresses?.has(name) ? `${addresses.get(name)} ${name}\n` : []));
   return lines.length === 0 ? {} : { [HOSTS_FILE]: `127.0.0.1 localhost\n${lines.join('')}` };
 }
 
-/** A temporary lookup failure must not restart a part or remove a working address. */
+/**
+ * Keeps a name's previous address if its lookup fails, so that a temporary failure neither restarts a part nor removes
+ * a working address.
+ */
 export function keepKnownAddresses(
   site: Installation,
   installed: readonly (Instance & { files: Files })[],

@@ -4,14 +4,13 @@ import { configDir } from '../parts.ts';
 import { type Files, toYaml } from '../text.ts';
 
 const DIR = configDir('mongodb');
-/** Name of the database, and of the replica set. */
+/** The name of both the database and the replica set. */
 export const DATABASE = 'colonnade';
 
 /** The value of STORE_URL. */
 export const mongodbUrl = (site: Installation): string =>
   `mongodb://${addressesOf(site, 'mongodb').join(',')}/${DATABASE}?replicaSet=${DATABASE}`;
 
-/** The files of one member of the replica set. */
 export function mongodbFiles(site: Installation, host: string): Files {
   const { 'tls.key': key, ...certificates } = certificate(site.secrets, `mongodb-${host}`, [host]);
   const tls = {

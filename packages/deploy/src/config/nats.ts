@@ -21,7 +21,7 @@ const BACKUP_RIGHTS = {
   subscribe: ['_INBOX.backup.>'],
 };
 
-/** The only user in NATS's system account. All it can do is remove a replaced host from the cluster. */
+/** The only user in the NATS system account. All it can do is remove a replaced host from the cluster. */
 export const PEERS_USER = 'peers';
 export const REMOVE_PEER = '$JS.API.SERVER.REMOVE';
 const PEERS_RIGHTS = { publish: [REMOVE_PEER], subscribe: [`_INBOX.${PEERS_USER}.>`] };
@@ -71,7 +71,7 @@ ${renderExchangeAccounts(site.secrets.get('exchange-key'))}`;
 function serverFiles(site: Installation, part: NatsPart, host: string, config: string): Files {
   const { secrets, description } = site;
   const dir = configDir(part);
-  // The NATS client expects "localhost" in the certificate of a server that it knows by an IP address.
+  // The NATS client expects "localhost" in the certificate when it connects to a server by IP address.
   const names = [
     host,
     ...(isIP(host) ? ['localhost'] : []),

@@ -16,7 +16,7 @@ export const DEPLOYED_HOOKS = 'deployed-hooks';
 export const REFRESH_HOOKS = ['finished', 'failed'].map(
   (outcome) => `policy-generation-${outcome}/50-salt-refresh-pillar`,
 );
-/** Relative to the release, which is where every runtime starts a service. */
+/** This path is relative to the release folder, where every runtime starts its services. */
 const SHIPPED_HOOKS = 'services/hook-runner/hooks.d';
 
 /** `mode` is in `chmod` syntax. */
@@ -51,8 +51,8 @@ export function ownHooks(site: Installation): { files: Files; script: string } {
     const target = `"$HOOKS_DIR"/${quote(name)}`;
     return `echo ${target} >>${list}; install -D -m ${mode} ${configDir('hook-runner')}/hook-${index} ${target}\n`;
   });
-  // hook-runner adds the refresh hook only to a folder that it creates itself, but `install` would create the folder
-  // first.
+  // Install the refresh hook ourselves. hook-runner adds it only to folders that it creates, and `install` would create
+  // the folder first.
   const refreshes = REFRESH_HOOKS.map((name) => path.posix.dirname(name))
     .filter((event) => hooks.some(({ name }) => name.startsWith(`${event}/`)))
     .map(

@@ -8,8 +8,9 @@ const DIR = configDir('proxy');
 /** HAProxy verifies host names but not IP addresses, so all proxies share this name. */
 const PEER = 'colonnade-proxy';
 /**
- * Ends the requests to a peer that has acknowledged nothing for this long. Keepalives alone miss an upload, because TCP
- * sends none while it retransmits. A peer that reads nothing of an upload also counts as silent, so this is not shorter.
+ * The proxy aborts requests to a peer that has acknowledged nothing for this long. Keepalives are not enough during an
+ * upload, because TCP sends none while it retransmits. A shorter timeout would also cut off peers that are just slow to
+ * read an upload.
  */
 const SILENT_PEER = '15s';
 
@@ -27,7 +28,8 @@ export function proxyFiles(site: Installation, host: string): Files {
   const mutual = `${tls} verify required ca-file ${DIR}/ca.crt`;
   const hasApi = hostsOf(site, 'pillar-api').includes(host);
   const local = hasApi ? `  server local 127.0.0.1:${site.ports['pillar-api']}\n` : '';
-  // Every other host is a peer, so moving an API leaves the other proxies alone. A peer without one fails its check.
+  // List all other hosts as peers, so that moving a pillar-api does not change the other proxies. A peer with no
+  // pillar-api simply fails its health check.
   const peers = site.hosts
     .filter((other) => other !== host)
     .map((other) => {

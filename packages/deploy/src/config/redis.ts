@@ -9,8 +9,8 @@ import type { Secrets } from '../secrets.ts';
 import { type Files, sha256 } from '../text.ts';
 
 /**
- * The name under which the Sentinels know Redis. It is in every Redis and Sentinel certificate, because Salt checks
- * only one name.
+ * The name that the Sentinels use for Redis. It is in every Redis and Sentinel certificate, because Salt checks only
+ * one name.
  */
 export const BRIDGE = 'colonnade-bridge';
 
@@ -25,7 +25,7 @@ export const mastersIn = (secrets: Secrets): string[] =>
     .sort()
     .map((file) => path.dirname(file));
 
-/** The certificate that a Redis or a Sentinel shows to the masters. */
+/** The certificate that a Redis or Sentinel server presents to the masters. */
 export const bridgeCertificateOf = ({ part, host }: Instance) => ({
   name: `${part}-${host}`,
   hosts: [host, BRIDGE],
@@ -49,7 +49,9 @@ export function redisUsers({ secrets }: Installation): string[] {
   ];
 }
 
-/** The files of one Redis. Replies hold decrypted secrets, so none may reach a disk or a log. */
+/**
+ * Builds the files for one Redis server. Replies contain decrypted secrets, so they must never reach a disk or a log.
+ */
 export function redisFiles(site: Installation, host: string): Files {
   const [first] = hostsOf(site, 'redis');
   const server = site.description.image ? imageOf(site, 'redis') : site.facts.get(host)?.redisVersion;

@@ -51,7 +51,7 @@ export function protectedKeyFiles(site: Installation): Files {
   if (root_key === undefined) return {};
   const files = rootKeysInUse(site)
     .flatMap((name) => extensionsOf(site, name).map((ending) => `${name}.${ending}`))
-    // Hosts hold the age file for `deploy recover`.
+    // Only hosts need the age file, which `deploy recover` reads back.
     .filter((file) => !(kubernetes && file.endsWith('.age')));
   return Object.fromEntries(files.map((file) => [file, site.secrets.get(file)]));
 }

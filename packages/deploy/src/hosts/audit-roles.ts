@@ -3,7 +3,8 @@ import { hostsOf, type Installation } from '../installation.ts';
 import type { Installed } from './installed.ts';
 
 /**
- * The first audit log and its copy each continue from their own position in the stream, and only the first has anchors.
+ * Checks that no host switches between the first audit log and its copy. Each log has its own position in the stream,
+ * and only the first has anchors.
  * @throws ColonnadeError `misconfigured` if a host would continue its log in the other role
  */
 export function checkAuditRoles(site: Installation, installed: readonly Installed[]): void {

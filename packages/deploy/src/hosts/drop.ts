@@ -61,7 +61,7 @@ async function wipe(site: Installation, host: string): Promise<void> {
   site.say(`${host}: stopped, and its secrets are deleted`);
 }
 
-/** Whether the installed servers have this host in their cluster. */
+/** Whether the installed NATS servers list this host as a cluster member. */
 export const ranServers = (host: string, installed: readonly Installed[]): boolean =>
   installed.some(({ files }) => files['nats.conf']?.includes(`@${host}:`));
 

@@ -29,7 +29,7 @@ find -L . -type f -perm -100 ! -name '.*' -exec sha256sum --zero {} +`;
 const differences = (a: Hooks, b: Hooks) =>
   [...new Set([...a.keys(), ...b.keys()])].filter((name) => a.get(name) !== b.get(name)).sort();
 
-/** The hooks of a new runner that gets these files. */
+/** The hooks that a new runner would have after receiving these files. */
 function enabledOf(files: readonly OwnFile[]): Hooks {
   const shipped = REFRESH_HOOKS.filter((name) => !files.some((file) => file.name === name));
   return hooksOf([
@@ -73,7 +73,10 @@ export async function compareHooks(site: Installation, hosts: readonly string[])
   throw new Error(`these hooks differ between ${hosts.join(' and ')}: ${[...names].join(', ')}. ${remedy}`);
 }
 
-/** Runners differ either because one of them missed an `apply`, or because hooks were changed by hand. */
+/**
+ * Suggests how to fix runners whose hooks differ, either because one missed an `apply` or because someone edited the
+ * hooks by hand.
+ */
 export function adviseOnHooks(site: Installation, installed: readonly Installed[]): string {
   const own = enabledOf(readTexts(path.join(site.dir, HOOKS)));
   const outdated = installed

@@ -15,10 +15,13 @@ import { runOn } from './shell.ts';
 /** For each process, the digest of the files that it was last started with. */
 export const STARTED = `${CONFIG_ROOT}/started`;
 
-/** If NATS cannot parse a new configuration, it keeps the old one and still looks ready. */
+/**
+ * Tests the configuration before a reload, because NATS keeps the old one and still looks ready if it cannot parse the
+ * new one.
+ */
 const TEST_NATS_CONFIG = `nats-server -t -c ${configDir('nats')}/nats.conf >&2`;
 
-/** Shell patterns, so that they match the extra mergers too. */
+/** These are shell patterns, so that they also match the extra mergers. */
 const STOP_ORDER = PARTS.toReversed()
   .map((part) => `${STARTED}/${part}*`)
   .join(' ');
@@ -153,7 +156,10 @@ function makeStateDir(site: Installation, runtime: Runtime, part: Part): string 
   return `mkdir -p ${dir}; chmod 700 ${dir}; chown ${runtime.owner(part)} ${dir}`;
 }
 
-/** The folder stays owned by root, so that no part can plant a symlink where root writes. */
+/**
+ * Returns a script that writes a part's files. Root keeps ownership of the folder, so that no part can plant a symlink
+ * where root writes.
+ */
 function writeConfig(runtime: Runtime, part: Part, files: Files, dir = configDir(part)): string {
   const writes = Object.entries(files).map(([name, text]) =>
     writeFile(`${dir}/${name}`, text, runtime.owner(part)),

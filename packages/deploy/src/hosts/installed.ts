@@ -43,7 +43,7 @@ for file in */*; do [ ! -f "$file" ] || { printf '%s/' "$file"; base64 -w 0 "$fi
   );
 }
 
-/** The hosts that the installed proxies know. */
+/** The hosts listed in the installed proxies' configuration. */
 export function knownHosts(installed: readonly Installed[]): string[] {
   const peers = installed.flatMap(
     ({ files }) => files['haproxy.cfg']?.match(/(?<=^ {2}server )\S+(?= \S+ backup )/gmu) ?? [],

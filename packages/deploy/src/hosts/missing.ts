@@ -22,7 +22,8 @@ export async function findMissingHosts(site: Installation): Promise<Map<string, 
 }
 
 /**
- * Fills `site.missing`, unless the servers have lost their majority, in which case the command fails at its first step.
+ * Records the unreachable hosts in `site.missing`. If the servers have lost their majority, nothing is recorded, and
+ * the command fails at its first step.
  */
 export async function noteMissingHosts(site: Installation): Promise<void> {
   if (!site.isCluster) return;

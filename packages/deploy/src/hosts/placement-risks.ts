@@ -1,9 +1,9 @@
-// Warns about placements that are valid, but give up failover, data or speed.
+// Warns about placements that are valid but put failover, data or performance at risk.
 import { hostsOf, type Installation, instancesOf, reachable } from '../installation.ts';
 import type { Installed } from './installed.ts';
 import { runOn } from './shell.ts';
 
-/** Salt needs all of these for a pillar with a secret. */
+/** Salt needs all of these services to get a pillar that contains a secret. */
 const ESSENTIAL = ['pillar-api', 'crypto-kms', 'pillar-merger'] as const;
 
 const mergersOn = (site: Installation, host: string) =>

@@ -14,7 +14,7 @@ import { runOn } from './shell.ts';
 export const MARK = `${CONFIG_ROOT}/installation`;
 const WRITE_MARK = `mkdir -p ${CONFIG_ROOT} ${STATE_ROOT}; cat >${MARK}.new; mv ${MARK}.new ${MARK}`;
 
-/** Cluster members persist each other's addresses with these ports. */
+/** These ports are part of the addresses that cluster members store for each other. */
 const CLUSTER_PORTS = ['natsRoutes', 'exchangeRoutes', 'mongodb', 'redis', 'sentinel'] as const;
 
 function layoutOf(site: Installation, servers = hostsOf(site, 'nats')): string {
@@ -64,7 +64,10 @@ export async function prepareHosts(site: Installation, release: Release): Promis
   await uploadRelease(site, release);
 }
 
-/** Marks only the hosts without a mark. The others keep theirs, so that the operator can still go back to the old root key. */
+/**
+ * Marks only the hosts that have no mark yet. Existing marks stay, so that the operator can still go back to the old
+ * root key.
+ */
 export const markNewHosts = (site: Installation): Promise<void> =>
   writeMarks(site, `[ -e ${MARK} ] || { ${WRITE_MARK}; }`);
 
@@ -89,7 +92,7 @@ async function pullImages(site: Installation, host: string): Promise<void> {
 const isAtLeast = (version: string, least: string) =>
   version.localeCompare(least, 'en', { numeric: true }) >= 0;
 
-/** Also records what it learns about the host in `site.facts`. */
+/** Lists the programs that a host lacks, and records what it learns about the host in `site.facts`. */
 async function missingPrograms(site: Installation, host: string): Promise<string[]> {
   const parts = partsOn(site, host);
   const servers = parts.flatMap((part) => {

@@ -79,7 +79,6 @@ function noRelease(archive: string): ColonnadeError {
   );
 }
 
-/** The hosts that do not have the release yet. */
 export async function hostsWithout(site: Installation, { folder }: Release): Promise<string[]> {
   if (site.description.image !== undefined) return [];
   const answers = await Promise.all(

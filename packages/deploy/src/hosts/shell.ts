@@ -3,7 +3,10 @@ import type { Installation } from '../installation.ts';
 import { type Program, readOutput, saveOutput, startProgram } from '../program.ts';
 import { quote } from '../text.ts';
 
-/** With these, ssh gives up on a silent host after 20 seconds, or after a minute if it was already connected. */
+/**
+ * With these options, ssh gives up on an unresponsive host after 20 seconds, or after a minute if it was already
+ * connected.
+ */
 const SSH_OPTIONS = ['BatchMode=yes', 'ConnectTimeout=20', 'ServerAliveInterval=15'].flatMap((one) => [
   '-o',
   one,

@@ -50,8 +50,8 @@ async function giveToTpm(site: Installation, host: string, { folder }: Release):
 }
 
 /**
- * Only each key's `digest` leaves the sandbox. printf is a shell builtin, so the key never appears in a process's
- * arguments.
+ * Test-decrypts the keys on one host. Only each key's `digest` leaves the sandbox, and because printf is a shell
+ * builtin, the key never appears in a process's arguments.
  */
 async function proveOn(site: Installation, host: string, release: Release): Promise<void> {
   const lines = rootKeysInUse(site).map(

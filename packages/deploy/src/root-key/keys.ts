@@ -30,7 +30,6 @@ export const isOfRootKey = (file: string): boolean => /^(?:old-)?root-key(?:\.|$
 export const hasRootKey = ({ secrets, openedKeys }: Installation, name: RootKeyName): boolean =>
   openedKeys.has(name) || [name, `${name}.age`, `${name}.id`].some(secrets.has);
 
-/** The keys that crypto-kms gets. */
 export const rootKeysInUse = (site: Installation): RootKeyName[] =>
   ROOT_KEYS.filter((name) => name === 'root-key' || hasRootKey(site, name));
 

@@ -65,7 +65,7 @@ function requireProtected(site: Installation, name: RootKeyName): void {
   // An age file does not list its recipients. Without this check, a removed recovery key could still decrypt it.
   if ((secrets.find(`${name}.recipients`) ?? recipientsOf(site)) !== recipientsOf(site))
     throw refuse('root_key.recovery has changed: add --recovery-key FILE');
-  // Only the recovery key can verify the files, so a run without it requires them to be unchanged since they were last
+  // Verifying the files takes the recovery key. Without it, require that they haven't changed since they were last
   // verified.
   const proved = secrets.find(`${name}.proved`);
   if (proved !== undefined && proved !== provedOf(site, name, secrets.find))
@@ -95,7 +95,9 @@ export function protectRootKeys(site: Installation): void {
   if (description.root_key.tpm) for (const name of ROOT_KEYS) site.secrets.remove(`${name}.wrapped`);
 }
 
-/** Returns the files in the order they are written. After an interruption, the next run needs only the first. */
+/**
+ * Returns the files in the order they must be written. After an interruption, the next run needs only the first file.
+ */
 function protectedFiles(site: Installation, name: RootKeyName, recoveryKey: string): [string, string][] {
   const { secrets, description } = site;
   const key = openRootKey(site, name) ?? makeRootKey();
@@ -128,7 +130,6 @@ function wrap(site: Installation, key: string): string {
   throw refuse('root_key.wrap printed the root key itself: it must encrypt its input');
 }
 
-/** The plain files that `deletePlainKeys` deletes. */
 export const plainKeysOf = ({ description, secrets }: Installation): RootKeyName[] =>
   description.root_key === undefined ? [] : ROOT_KEYS.filter(secrets.has);
 

@@ -21,7 +21,7 @@ function secret(name: string, files: Files): Manifest {
   return manifest('v1', 'Secret', name, { data: Object.fromEntries(data) });
 }
 
-/** Which pods connect to a server. */
+/** The pods that connect to each server. */
 const CLIENTS: Partial<Record<Part, readonly string[]>> = {
   nats: [...SERVICES, 'tls-rotator'],
   exchange: ['pillar-api'],
@@ -55,7 +55,7 @@ export function manifestsOf(site: Installation): [string, Manifest[]][] {
   ];
 }
 
-/** A kustomization. Only `secrets.yaml` holds secrets. */
+/** Builds the files of a kustomization. Only `secrets.yaml` contains secrets. */
 export function kubernetesFiles(site: Installation, namespace: string): Files {
   const groups = manifestsOf(site);
   const isSecret = ({ kind }: Manifest) => kind === 'Secret';
@@ -112,7 +112,10 @@ function servicePorts(site: Installation, part: Part): object[] {
   return [{ ...(ingest.length > 0 && { name: 'http' }), port: DEFAULT_PORTS[part] }, ...ingest];
 }
 
-/** Annotation-based scraping sends no token, but pillar-api requires one by default. */
+/**
+ * Whether a part's metrics can be read without a token. Annotation-based scraping sends none, but pillar-api requires
+ * one by default.
+ */
 function hasOpenMetrics({ description: { settings } }: Installation, part: Part): boolean {
   if (part !== 'pillar-api') return isService(part);
   return { ...settings.all, ...settings[part] }.METRICS_ANONYMOUS === 'true';
@@ -156,7 +159,8 @@ function autoscaler(site: Installation, part: Part): Manifest {
     },
   };
   const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: part };
-  // An autoscaler never scales down while one of its metrics is missing.
+  // Use the backlog metric only on request, because an autoscaler never scales down while one of its metrics is
+  // missing.
   const metrics = part === 'pillar-merger' && site.description.scale_on_backlog ? [cpu, lag] : [cpu];
   const minReplicas = Number((isService(part) && site.description.instances?.[part]) || 2);
   return manifest('autoscaling/v2', 'HorizontalPodAutoscaler', part, {

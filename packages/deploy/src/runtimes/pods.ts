@@ -166,7 +166,7 @@ export function volumePod(site: Installation, claimName: string) {
 /** The secrets that command pods get, which never include the root key or a CA's key. */
 export function operatorSecrets(site: Installation): string[] {
   const { description, secrets } = site;
-  // The folder may also have the certificates of an installation whose backup was restored here.
+  // Skip any certificates that belong to another installation whose backup was restored here.
   const isInUse = (name: string) =>
     name.endsWith('ca.crt') || name.endsWith(`.${description.kubernetes}.svc.crt`);
   return [

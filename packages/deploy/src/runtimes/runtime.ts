@@ -14,9 +14,9 @@ export type Runtime = {
    * this changes.
    */
   definition?(process: Omit<Instance, 'host'>): object;
-  /** `USER:GROUP` of the part's files. */
+  /** The owner of the part's files, as `USER:GROUP`. */
   owner(part: Part): string;
-  /** Makes the host read those files. */
+  /** Makes the host load the definitions from `files`. */
   load(part: Part): string;
   /** Starts the part with the current files, now and at each boot. */
   restart(name: string): string;
@@ -28,8 +28,8 @@ export type Runtime = {
   remove(name: string): string;
   log(name: string): string;
   /**
-   * Runs a trial's `start` script once, with the part's account and sandbox. `run` prints the script's output and fails
-   * if it does.
+   * Runs a trial's `start` script once, with the part's account and sandbox. `run` prints the script's output, and
+   * fails if the script fails.
    */
   trial(part: Part, code: string): { files: Files; load: string; run: string };
 };

@@ -27,7 +27,7 @@ async function hello(site: Installation, host: string) {
   return await client.db('admin').command({ hello: 1 }, { timeoutMS: site.timeoutMs ?? 5000 });
 }
 
-/** @throws Error unless this member is the primary, or a secondary that knows one */
+/** @throws Error unless this member is the primary, or a secondary that can see the primary */
 export async function probeMongodb(site: Installation, host: string): Promise<string> {
   const { isWritablePrimary, secondary, primary } = await hello(site, host);
   if (isWritablePrimary) return 'primary';
@@ -68,7 +68,9 @@ export async function findReplacedMember(
   return undefined;
 }
 
-/** Gives each member the address at its position in colonnade.yaml. The new member syncs the data by itself. */
+/**
+ * Updates each member's address to match its position in colonnade.yaml. The new member syncs its data automatically.
+ */
 export async function readdressMembers(site: Installation): Promise<void> {
   await using client = connect(site, mongodbUrl(site), true);
   const admin = client.db('admin');

@@ -92,7 +92,7 @@ export async function removePeer(
       ? [Buffer.from(site.secrets.nkey(PEERS_USER).seed), PEERS_USER]
       : [exchangeUser(site.secrets.get('exchange-key'), 'SYS').getSeed(), 'pillar-api'];
   await withNats(site, part === 'nats' ? 'operator' : part, listStreams(site), spare);
-  // Only the spare is sure to have this user's current rights.
+  // Connect to the spare, which is the only server sure to have this user's current permissions.
   const nats = await connect({
     servers: `${spare}:${site.ports[part]}`,
     authenticator: nkeyAuthenticator(seed),
@@ -132,7 +132,7 @@ export function judgeNatsVersion(version: string, isCluster: boolean): string {
   );
 }
 
-/** @throws Error if a stream leaves the messages of a service unanswered */
+/** @throws Error if a stream is not acknowledging a service's messages */
 export async function checkStoring(site: Installation): Promise<string> {
   await using inspector = await connectInspector({
     ...loginOf(site, 'operator'),

@@ -26,7 +26,7 @@ async function connect(site: Installation, part: keyof typeof LOGINS, host: stri
   return Object.assign(redis, { [Symbol.dispose]: () => redis.disconnect() });
 }
 
-/** @throws Error unless this Redis is a replica in sync, or the primary with a replica */
+/** @throws Error unless this server is either a synced replica or a primary that has a replica */
 export async function probeRedis(site: Installation, host: string): Promise<string> {
   using redis = await connect(site, 'redis', host);
   const [role, primary, replicas, link] = (await redis.call('ROLE')) as [string, string, unknown[], string];
@@ -37,7 +37,7 @@ export async function probeRedis(site: Installation, host: string): Promise<stri
   return 'primary';
 }
 
-/** @throws Error unless this Sentinel reaches enough others for a failover */
+/** @throws Error unless this Sentinel can reach enough other Sentinels for a failover */
 export async function probeSentinel(site: Installation, host: string): Promise<string> {
   using sentinel = await connect(site, 'sentinel', host);
   await sentinel.call('SENTINEL', 'CKQUORUM', BRIDGE);

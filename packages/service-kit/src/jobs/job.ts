@@ -56,7 +56,7 @@ export type RunningJob = AsyncDisposable & {
 
 const LOGGED_FAILURES = { burst: 5, perMinute: 2 };
 const DEFAULT_RETRY_MS = 1000;
-/** Node.js fires any longer timer immediately. */
+/** Node.js fires a timer immediately if its delay is longer than this. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 /** Starts a job. Its first round begins after the caller's synchronous code, and no two rounds overlap. */

@@ -83,9 +83,9 @@ export function memberOf(container: Value, step: Step): Value {
 }
 
 /**
- * Returns a copy of the outline with one field set, creating any missing mappings along the path. The position just
- * after a list's last item appends to the list.
- * @throws ValueError if the path runs through a scalar or a marker, or further past the end of a list
+ * Returns a copy of the outline with one field set, creating any missing mappings along the path. Setting the position
+ * just after a list's last item appends to the list.
+ * @throws ValueError if the path runs through a scalar or a marker, or to any later position in a list
  */
 export function setField(outline: Value, keys: readonly string[], field: Value): Value {
   const set = (container: Value, depth: number): Value => {

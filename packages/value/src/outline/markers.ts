@@ -3,7 +3,8 @@ import { isMapping, type Value, type ValueObject } from '../value.ts';
 
 /**
  * An outline is a value in which markers stand for secrets, references and generated values. A marker is a mapping
- * whose only key is its tag. An ordinary key that begins with `!` doubles it, and the number key 80 is `!int 80`.
+ * whose only key is its tag. An ordinary key that begins with `!` is escaped with a second `!`, and the numeric key 80
+ * is written as `!int 80`.
  */
 
 export const REFERENCE_TAGS = ['!ref', '!text', '!secret-ref', '!secret-text'] as const;
@@ -57,7 +58,6 @@ export function markerOf(tag: Tag, content: Value): ValueObject {
   return objectOf([[tag, content]]);
 }
 
-/** Returns the value under a marker's tag. */
 export function contentOf(marker: ValueObject): Value {
   return marker[tagOf(marker) ?? ''] ?? null;
 }
