@@ -3,7 +3,10 @@ type Dispatcher = NonNullable<RequestInit['dispatcher']>;
 /** Matches the timeout of the proxy that `colonnade deploy` installs. */
 const ANSWER_MS = 3_600_000;
 
-/** The dispatcher that `fetch` uses by default, with its proxy settings. Older releases of Node.js have only the first symbol. */
+/**
+ * Returns the dispatcher that `fetch` uses by default, with its proxy settings. Older versions of Node.js define only
+ * the first symbol.
+ */
 function defaultDispatcher(): Dispatcher {
   const find = (version: number) => Reflect.get(globalThis, Symbol.for(`undici.globalDispatcher.${version}`));
   return find(2) ?? find(1);

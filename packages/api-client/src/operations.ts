@@ -25,7 +25,7 @@ export type Request<Name extends OperationName> = {
 
 export type HttpRequest = {
   method: string;
-  /** Includes the query string. */
+  /** The path, including the query string. */
   path: string;
   body: Value | undefined;
   headers: Record<string, string>;
@@ -57,7 +57,9 @@ export function toHttpRequest<Name extends OperationName>(
   };
 }
 
-/** Returns the same object if no field is undefined, because copying it would reorder numeric keys. */
+/**
+ * Drops undefined fields. If there are none, returns the same object, because copying it would reorder numeric keys.
+ */
 function withoutUndefined<T>(fields: Record<string, T>): Record<string, T> {
   if (!Object.values<T | undefined>(fields).includes(undefined)) return fields;
   return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));

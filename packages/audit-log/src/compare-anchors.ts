@@ -2,14 +2,15 @@ import path from 'node:path';
 import { type AuditAnchor, plural } from '@colonnade/contracts';
 import type { ChainPoint, Fault, Verification } from './verification.ts';
 
-/** Tracks which anchors a walk has matched, and reports the ones it missed at the end. */
+/** Tracks which anchors have been matched during verification, and reports the unmatched ones at the end. */
 export type AnchorCheck = {
   /**
-   * @param opening true if this point opens a file or follows a gap. An anchor there may belong to the earlier records,
+   * Compares a point in the chain with the anchors.
+   * @param opening true if the point starts a file or follows a gap. An anchor there may belong to the earlier records,
    * so a different head is not an error
    */
   pass(place: ChainPoint, at: { file: string; line: number }, opening?: boolean): void;
-  /** Notes that the very first log file opens with a record saying that earlier records are elsewhere. */
+  /** Notes that the first log file starts with a record saying that earlier records are stored elsewhere. */
   beginsAfter(place: ChainPoint): void;
   /** Notes that a gap record skips from one sequence number to another, declaring the records in between lost. */
   leaps(from: ChainPoint, to: number): void;
@@ -69,7 +70,7 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
         return { ...place, seq: differing.seq, what: 'anchor_differs' };
       }
       const file = path.basename(logPath);
-      // A loss that the log declares must not hide an undeclared one.
+      // Report unexplained losses first, so that a declared gap cannot hide them.
       const missing = first >= 0 ? (missed.find((a) => !isInGap(a)) ?? missed[0]) : findAhead(missed, end);
       if (missing !== undefined) return missingAnchor(file, missing, end, isInGap(missing));
       if (first >= 0 || all.length === 0 || result.lines === 0) return undefined;
@@ -85,13 +86,19 @@ export function createAnchorCheck(anchors: readonly AuditAnchor[]): AnchorCheck 
   };
 }
 
-/** Within a stream, a higher sequence number is older only if the number was reused and the log has its second use. */
+/**
+ * Whether an anchor predates the start of the log. An anchor with a higher sequence number in the same stream can still
+ * be older if the number was reused, so its time is checked too.
+ */
 function isOlder({ stream_created, seq, time }: AuditAnchor, opened: ChainPoint | undefined): boolean {
   if (opened === undefined || stream_created !== opened.stream || seq <= opened.seq) return true;
   return BigInt(Date.parse(time)) * 1_000_000n < opened.storedAtNs;
 }
 
-/** If no anchor matches, only the newest one counts, because older ones may belong to files that rotation removed. */
+/**
+ * Returns the newest anchor if it is ahead of the log. Older anchors are ignored, because they may belong to files that
+ * rotation removed.
+ */
 function findAhead(anchors: readonly AuditAnchor[], end: ChainPoint | undefined): AuditAnchor | undefined {
   const newest = anchors.at(-1);
   if (end === undefined || newest === undefined) return newest;

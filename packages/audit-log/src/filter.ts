@@ -48,7 +48,7 @@ function lower(read: Read, level: AuditLevel): Read {
   const { responseObject: _response, ...withRequest } = event;
   const { requestObject: _request, ...bare } = withRequest;
   const lowered = readEvent(canonicalBytes({ ...(level === 'Request' ? withRequest : bare), level }));
-  // This cannot happen: it was an event before its bodies were removed.
+  // This cannot happen, because removing the bodies from a valid event leaves a valid event.
   if (!lowered.ok)
     throw new Error(`an event is not valid after its audit level was lowered: ${lowered.detail}`);
   return lowered;

@@ -51,7 +51,7 @@ export async function* findEvents(
   }
 }
 
-/** Gap records did not come from the stream, so no range includes them. */
+/** Whether a record is in the range. Gap records never are, because they did not come from the stream. */
 function isWithin({ kind, seq }: JournalRecord, { from, to }: SequenceRange): boolean {
   return kind !== 'g' && seq >= from && seq <= to;
 }

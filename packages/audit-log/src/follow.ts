@@ -11,7 +11,7 @@ export type FollowOptions = {
   signal: AbortSignal;
 };
 
-/** The time between two checks for new lines, in milliseconds. Not every file system reports changes. */
+/** The polling interval for new lines. Polling is necessary because not every file system reports changes. */
 const LOOK_MS = 200;
 const CHUNK_BYTES = 64 * 1024;
 const LINE_END = 0x0a;

@@ -69,7 +69,9 @@ export function parseRecord(line: string): JournalRecord | undefined {
 /** The chain's head before the very first line. */
 export const CHAIN_START = '0'.repeat(64);
 
-/** The record fields that are hashed along with the line. `end` is left out because the lines determine it. */
+/**
+ * The record fields that are hashed along with the line. `end` is left out because it can be derived from the lines.
+ */
 export type Chained = Pick<JournalRecord, 'kind' | 'seq' | 'storedAtNs'>;
 
 const BEFORE_LINE = 32 + 8 + 8 + 1;

@@ -19,9 +19,9 @@ import {
 
 /** How many bytes of a journal are read at a time (about 1,200 records). */
 const BLOCK_BYTES = 128 * 1024;
-/** A compressed log is read from its start for each block, so its blocks are larger. */
+/** Compressed logs use larger blocks, because each block requires decompressing the file from the start. */
 const COMPRESSED_BLOCK_BYTES = 16 * BLOCK_BYTES;
-/** Hosts' clocks differ, so a record may be stored up to this long before its own timestamp. */
+/** Clocks differ between hosts, so a record may appear to have been stored up to this long before its timestamp. */
 const CLOCK_SKEW_MS = 300_000;
 const CATCH_UP_POLL_MS = 50;
 
@@ -36,7 +36,7 @@ export type NewestSearch<T> = {
   withPosition?: boolean | undefined;
   /** The search stops at records older than this time, in epoch milliseconds. */
   sinceMs?: number | undefined;
-  /** The search starts no new block after this many milliseconds. */
+  /** The time budget. Once it is used up, the search does not start another block. */
   budgetMs: number;
   /**
    * Set this only if `pick` ignores all routine events. The search then skips known stretches and remembers new ones.
@@ -52,8 +52,8 @@ export type NewestPage<T> = {
   oldest: string;
   next?: string;
   /**
-   * Where another log of the same stream can continue, if `withPosition` was set. Without `next`, only another log can
-   * have more.
+   * Where to resume the search in another log of the same stream. Present only if `withPosition` was set. If `next` is
+   * absent, this log has no more results.
    */
   position?: AuditPosition;
 };
@@ -72,7 +72,7 @@ type Listing = readonly (LogPart & { log: string })[];
 type Before = Pick<JournalRecord, 'end' | 'head'>;
 /** A journal record with its byte range in the journal and the preceding record. */
 type Entry = { record: JournalRecord; from: number; to: number; before: Before };
-/** The entries starting at byte `start`, and the skipped stretch that follows them. */
+/** The entries that start at byte `start`, and the skipped stretch that follows them. */
 type Block = { part: Part; start: number; entries: Entry[]; skipped: Stretch | undefined };
 /** The data that a search keeps for a verified line. */
 type Line<T> = { item: T | undefined; at: string; isRoutine: boolean };
@@ -215,8 +215,8 @@ async function readBlock(part: Part, end: number): Promise<Block> {
 }
 
 /**
- * @param first the record that ends at `from`. If it is undefined, the first complete record is used only as the next
- * one's predecessor
+ * @param first the record that ends at `from`. If it is undefined, the first complete record that is read serves only
+ * as the predecessor of the second
  */
 async function readEntries(
   journal: string,
@@ -239,7 +239,7 @@ async function readEntries(
   return entries;
 }
 
-/** Returns a map with every entry whose line matches its hash. */
+/** Returns the entries whose lines match their hashes. */
 async function readVerified<T>(
   log: string,
   entries: readonly Entry[],
@@ -271,7 +271,9 @@ async function readVerified<T>(
   return verified;
 }
 
-/** A line that does not match its hash is never part of a stretch, so every search counts it. */
+/**
+ * Groups routine records into stretches. Lines that fail verification are excluded, so that every search counts them.
+ */
 function stretchesOf(entries: readonly Entry[], verified: ReadonlyMap<Entry, Line<unknown>>): Stretch[] {
   const stretches: Stretch[] = [];
   for (const entry of entries) {

@@ -10,7 +10,7 @@ export type Place = { journal: string; offset: number };
 type Placed = JournalRecord & { offset: number };
 
 /**
- * The position of the first record at or after a place. Undefined if the log has none yet.
+ * Returns the position of the first record at or after a place, or undefined if there is none yet.
  * @param journals all journals of the log, oldest first
  */
 export async function positionAt(journals: readonly string[], place: Place): Promise<Position | undefined> {
@@ -28,11 +28,11 @@ export async function positionAt(journals: readonly string[], place: Place): Pro
 }
 
 /**
- * Finds where the records that precede a position end. Undefined if the log begins after the position.
+ * Finds the end of the records that precede a position. Returns undefined if the log begins after the position.
  *
- * Sequence numbers rise within a file, but start over when the stream is recreated. Times survive that, but can step
- * back when another NATS server takes the lead. So the record itself is found by its number, and the time decides only
- * if the file lacks the record.
+ * Sequence numbers increase within a file, but start over when the stream is recreated. Timestamps don't start over,
+ * but can go backward when another NATS server becomes the leader. The record is therefore looked up by sequence
+ * number, and the timestamp is used only if the file does not contain the record.
  * @param journals all journals of the log, oldest first
  */
 export async function placeOf(journals: readonly string[], position: Position): Promise<Place | undefined> {
@@ -56,7 +56,7 @@ export async function hasReached(journals: readonly string[], position: Position
     if (await firstFrom(journal, await bisect(journal, isEarlier))) return true;
     if (await firstFrom(journal, 0)) return false;
   }
-  // A log without records has nothing to catch up on if it begins after the position.
+  // An empty log counts as caught up if it begins after the position.
   for await (const line of readRawLines(journals[0] ?? ''))
     return (tryHeader(line)?.seq ?? 0) >= position.seq;
   return false;

@@ -12,7 +12,7 @@ export function judgeHeader(
   return before.stream === header.stream && header.seq > before.seq ? 'sequence_jump' : undefined;
 }
 
-/** If the stream or its numbering differs from the previous file's, the first record must say so. */
+/** Checks a file's first record, which must report any change of stream or numbering since the previous file. */
 export function judgeFirst(
   before: ChainPoint | undefined,
   header: JournalHeader,
@@ -28,7 +28,7 @@ export function isBeginning(header: JournalHeader, { kind, seq }: JournalRecord)
 }
 
 /**
- * Whether a record follows on from the previous one. Every stream sequence number must be an event, be skipped (`s`),
+ * Whether a record correctly follows the previous one. Every stream sequence number must be an event, be skipped (`s`),
  * or fall within the range of a gap record.
  * @param line the record's line in the log, or undefined if the log file is missing
  */
@@ -46,7 +46,8 @@ export function followsPrevious(
 }
 
 /**
- * @param range the range that the record must name; undefined for a record about the file itself, which may name any
+ * Whether a line is a gap record for the given range.
+ * @param range undefined to accept any range, as for a record about the file itself
  */
 function namesGap(line: string, range: { from: number; to: number } | undefined): boolean {
   const read = readEvent(Buffer.from(line));

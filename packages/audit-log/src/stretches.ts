@@ -11,8 +11,8 @@ export type Stretch = {
   to: number;
   headBefore: string;
   /**
-   * The last record. Its head covers every line of the stretch, so a journal that still has this record has the same
-   * lines.
+   * The last record of the stretch. Its head depends on every earlier line, so the stretch is unchanged as long as the
+   * journal still contains this record.
    */
   last: JournalRecord;
   /** The earliest timestamp of the stretch's events, or an empty string if they have none. */
@@ -28,7 +28,7 @@ export type KnownStretches = {
   set(file: string, stretches: readonly Stretch[]): unknown;
 };
 
-/** About 40 records. Reading fewer than that costs no more than skipping them. */
+/** The minimum size of a useful stretch, about 40 records. Anything shorter is as cheap to read as to skip. */
 const SHORTEST_BYTES = 4096;
 
 /** Returns the event's timestamp, or an empty string. */
@@ -58,8 +58,8 @@ export function appendStretch(stretches: Stretch[], next: Stretch): void {
  * @param found must be in order and already merged by `appendStretch`
  */
 export function noteStretches(known: KnownStretches, file: string, found: readonly Stretch[]): void {
-  // Each addition copies the list, and nearly every write produces a short stretch. Only the first and last can still
-  // grow.
+  // Drop short stretches, because nearly every write produces one and each addition copies the list. Keep the first and
+  // last, which can still grow.
   const useful = found.filter((stretch, i) => isLong(stretch) || i === 0 || i === found.length - 1);
   if (useful.length > 0) known.set(file, useful.reduce(withStretch, known.get(file) ?? []));
 }
@@ -81,7 +81,7 @@ function withStretch(stretches: readonly Stretch[], added: Stretch): readonly St
   return stretches.toSpliced(start, end - start, ...kept);
 }
 
-/** One search's access to the known stretches of one file. */
+/** A view of one file's known stretches, used by a single search. */
 export type FileStretches = {
   /** Returns the last stretch that begins before this journal offset, provided that the files still contain it. */
   findBefore(end: number): Promise<Stretch | undefined>;
@@ -90,7 +90,7 @@ export type FileStretches = {
 
 type Files = { log: string; journal: string };
 
-/** Returns undefined if the log is gone, leaving the code that reads its lines to report the error. */
+/** Returns undefined if the log is gone. The error is reported later, when its lines are read. */
 export async function openStretches(known: KnownStretches, files: Files): Promise<FileStretches | undefined> {
   const file = await identify(files.log).catch(unlessUnreadable);
   if (file === undefined) return undefined;
@@ -113,8 +113,8 @@ export async function openStretches(known: KnownStretches, files: Files): Promis
 }
 
 /**
- * A compressed log never changes, and its size can't be checked against the journal, so its key includes its size and
- * mtime.
+ * Returns a log's cache key. For a compressed log, the key includes the size and mtime, because the file never changes
+ * and its size can't be checked against the journal.
  */
 async function identify(log: string): Promise<string> {
   const { dev, ino, size, mtimeNs } = await stat(log, { bigint: true });

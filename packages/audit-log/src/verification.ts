@@ -43,7 +43,8 @@ export type Verification = {
   /** The number of anchors that predate the remaining files and so cannot be checked. */
   olderAnchors: number;
   /**
-   * The log begins just after the record `begins`, and `ends` is its last record. Undefined if there is no such record.
+   * `begins` is the record just before the start of the log, and `ends` is its last record. Each is undefined if there
+   * is no such record.
    */
   begins: LogPoint | undefined;
   ends: LogPoint | undefined;

@@ -14,7 +14,7 @@ export type Walk = {
   opened: (ChainPoint & { file: string }) | undefined;
   /** The first file whose log is missing, if no existing log precedes it. */
   gone: { file: string; line: number; seq: number } | undefined;
-  /** The heads named by removal records, at which the remaining log may legitimately begin. */
+  /** The chain heads named by removal records. The remaining log may legitimately begin at any of them. */
   removals: Set<string>;
   check: AnchorCheck;
 };
@@ -33,8 +33,8 @@ type PartWalk = {
 };
 
 /**
- * An active log may have lines past its last journal record. The walk waits for those records for twice as long as a
- * slow disk needs.
+ * An active log may have lines whose journal records are not written yet. Verification polls for those records for
+ * twice as long as a slow disk takes to write them.
  */
 const POLL_MS = 50;
 const MAX_POLLS = 60;
@@ -78,7 +78,7 @@ export async function verifyPart(
       return fail('line_added', at.number + 1, at.place.seq, 'the journal has no record of it yet');
     await sleep(POLL_MS);
   }
-  // A file without records has not reported the new numbering, so the next file still must.
+  // An empty file has no record to report a change of numbering, so the next file must report it.
   return at.last === undefined ? (before ?? at.place) : at.place;
 }
 
@@ -148,16 +148,16 @@ async function takeRecord(
   at.last = record;
   at.end = record.end;
   at.place = { ...place, seq: record.seq, head: record.head, storedAtNs: record.storedAtNs };
-  // A record that opens a file or reports a loss refers to earlier records, and so does an anchor with its sequence
-  // number.
+  // A file's opening record or a gap record may share its sequence number with an earlier record, so an anchor with
+  // that number need not match here.
   const where = { file: part.name, line: at.number };
   if (record.kind !== 'p') walk.check.pass(at.place, where, isLeap || record.seq === header.seq);
   return undefined;
 }
 
 /**
- * The sink removes the oldest files, each log before its journal. At the end, the walk checks that the sink recorded
- * the removal.
+ * Whether a missing log could be one of the oldest files, which the sink removes before their journals. The walk later
+ * checks that the sink recorded the removal.
  */
 function mayBeGone({ name, growing }: WalkedPart, { number, place }: PartWalk, walk: Walk): boolean {
   if (walk.opened !== undefined || growing) return false;
@@ -183,7 +183,10 @@ export async function compareLine(
   return record.end === end + line.length + 1 ? { line } : { what: 'journal_broken' };
 }
 
-/** When the sink starts a new file, the empty log briefly exists without a journal. */
+/**
+ * Whether a log without a journal is a problem. An empty one is not, because the sink creates each log just before its
+ * journal.
+ */
 async function isUnvouched({ log }: LogPart): Promise<boolean> {
   return log !== undefined && (await stat(log)).size > 0;
 }

@@ -59,8 +59,8 @@ export async function* readVouched(
 }
 
 /**
- * How many lines ahead to look for a record's line. If more lines than this were inserted, the search loses the rest of
- * the file.
+ * How many lines to look ahead for a record's line. If more lines than this were inserted, the rest of the file is
+ * skipped.
  */
 const AHEAD = 64;
 
@@ -114,8 +114,8 @@ export async function fitsJournal(log: string, journal: string): Promise<'all' |
 }
 
 /**
- * Returns the parts of a range that no local file holds, because of removed files, gaps, or records that the log has
- * not reached yet. An open end of the range is not checked.
+ * Returns the parts of a range that are not in any local file, whether because files were removed, there are gaps, or
+ * the log has not caught up yet. An open end of the range is not checked.
  * @param range a `from` of 0 or a `to` of MAX_SAFE_INTEGER is an open end
  * @throws ColonnadeError `not_found`, like findEvents
  */

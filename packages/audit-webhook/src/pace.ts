@@ -3,7 +3,8 @@ import { createRateLimiter } from '@colonnade/service-kit/rate-limiter';
 import { pause } from '@colonnade/service-kit/scheduling';
 
 /**
- * Kubernetes gives up after five attempts. Here the batch stays in the stream, so retries continue with a capped delay.
+ * The maximum retry delay. Kubernetes gives up after five attempts, but we keep retrying because the batch stays in the
+ * stream.
  */
 const LONGEST_MS = 5 * 60 * 1000;
 

@@ -78,8 +78,8 @@ export function createPoster(target: WebhookTarget): Poster {
 }
 
 /**
- * Returns a code such as ECONNREFUSED or CERT_HAS_EXPIRED, or else the message. TLS errors may mention names, but those
- * are not secret.
+ * Returns an error code such as ECONNREFUSED or CERT_HAS_EXPIRED, or else the message. A TLS error may mention host
+ * names, which are not secret.
  */
 function codeOf(error: Error & { code?: string }): string {
   return error.code ?? error.message;

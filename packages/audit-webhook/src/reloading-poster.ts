@@ -12,7 +12,7 @@ export type ReloadingPoster = Disposable & {
   isInClear: boolean;
 };
 
-/** As in the Kubernetes client, this covers the whole request, including the response. */
+/** As in the Kubernetes client, the timeout covers the whole request, including the response. */
 const TIMEOUT_MS = 30_000;
 
 /** @throws ColonnadeError `misconfigured` */

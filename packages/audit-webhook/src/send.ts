@@ -42,7 +42,7 @@ export async function sendList<T extends Item>(
   return { refused: [...first.refused, ...second.refused] };
 }
 
-/** @returns a final status: either a success or a rejection of the body */
+/** @returns the final status, which is either a success or a rejection of the body */
 async function sendUntilAnswered(
   body: Uint8Array,
   options: SendOptions,

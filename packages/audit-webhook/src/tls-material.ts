@@ -14,11 +14,9 @@ export type TlsMaterial = {
 };
 
 type Texts<Name extends string> = { [name in Name]?: string | undefined };
-/** The TLS fields of a cluster in a kubeconfig file. */
 type Cluster = Texts<'certificate-authority' | 'certificate-authority-data' | 'tls-server-name'> & {
   'insecure-skip-tls-verify'?: boolean | undefined;
 };
-/** The TLS fields of a user in a kubeconfig file. */
 type User = Texts<'client-certificate' | 'client-certificate-data' | 'client-key' | 'client-key-data'>;
 
 const CERTIFICATE = /^-----BEGIN CERTIFICATE-----\s*$[^-]*^-----END CERTIFICATE-----\s*$/gmu;

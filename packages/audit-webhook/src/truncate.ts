@@ -1,6 +1,6 @@
 import { canonicalBytes, parseValue, type ValueObject } from '@colonnade/value';
 
-/** Kubernetes objects are nested more deeply than pillars, so this is higher than Colonnade's own bodies need. */
+/** The nesting limit. It is higher than pillars need, because Kubernetes objects are nested more deeply. */
 const MAX_DEPTH = 512;
 
 /**

@@ -12,7 +12,10 @@ import { tempDir } from '../../../test/support/temp.ts';
 import { createReloadingPoster } from '../src/reloading-poster.ts';
 
 const FILES = 300;
-/** Kubernetes ignores a key without its certificate, and reads a pair of files only when it connects. */
+/**
+ * The errors for which we are stricter than Kubernetes, which ignores a key without a certificate and reads key pair
+ * files only when it connects.
+ */
 const STRICTER = /its key must be set together|must be a PEM certificate and its matching key/u;
 
 type Fields = Record<string, unknown>;

@@ -36,7 +36,6 @@ export const auditSettings = {
 export type OpenAuditorOptions = {
   bus: Pick<Bus, 'publishDurable' | 'isConnected'>;
   service: BusUser;
-  /** The values of `auditPolicySettings`. */
   config: { auditPolicyFile: string | undefined; auditStrictPolicy: boolean };
   logger: Logger;
   metrics: Metrics;

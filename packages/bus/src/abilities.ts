@@ -1,6 +1,6 @@
 /** Advertised in every service's metadata, to tell processes of this release from those of earlier ones. */
 export const ABILITIES = {
-  /** The service can open an estate that has reviews. */
+  /** The service supports estates that use reviews. */
   review: '1',
   /** The service understands the markers and rule operators added in 0.4.0. */
   markers: '1',

@@ -26,9 +26,12 @@ export type BusOptions = {
 };
 
 const LIMIT_MS = 20_000;
-/** With several servers, the client should move on quickly from one that does not respond. */
+/** The connection timeout in a cluster. It is short so that the client quickly moves on from an unresponsive server. */
 const CLUSTER_LIMIT_MS = 5000;
-/** A single local server that misses pings is just slow, and reconnecting would lose the messages in flight. */
+/**
+ * The ping interval for a single local server. It is long because such a server can only be slow, not unreachable, and
+ * reconnecting would lose the messages in flight.
+ */
 const LOCAL_PING_MS = 10_000;
 
 /**
@@ -49,14 +52,15 @@ export async function openConnection(options: BusOptions): Promise<NatsConnectio
       name: options.name,
       inboxPrefix: inboxPrefix(options.user),
       maxReconnectAttempts: -1,
-      // Otherwise the client gives up after two refusals, and a busy server refuses a login that takes two seconds.
+      // Without this, the client gives up after two failed logins, and a busy server rejects any login that takes two
+      // seconds.
       ignoreAuthErrorAbort: true,
       reconnectTimeWait: 250,
       reconnectJitter: 250,
       pingInterval: isLocal ? LOCAL_PING_MS : PINGS.everyMs,
       maxPingOut: PINGS.unanswered,
       ignoreClusterUpdates: false,
-      // The client would capture two stack traces for each request. Our errors have their own.
+      // Skip the two stack traces that the client captures for each request, because our errors have their own.
       noAsyncTraces: true,
       ...tlsOf(servers, options.caFile),
     });

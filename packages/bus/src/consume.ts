@@ -23,13 +23,13 @@ export const DONE: Verdict = { kind: 'done' };
 export type ConsumerState = {
   /** Every message up to this sequence number is acknowledged. */
   ackedSeq: number;
-  /** Messages not delivered yet, and those delivered but not acknowledged. */
+  /** The number of messages that are undelivered or unacknowledged. */
   waiting: number;
   stream: {
     created: string;
     firstSeq: number;
     lastSeq: number;
-    /** The number of messages still stored. The sequence may have holes. */
+    /** The number of messages still stored. Their sequence numbers may not be contiguous. */
     messages: number;
     bytes: number;
     maxBytes: number;

@@ -1,7 +1,7 @@
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { millis } from '@nats-io/transport-node';
 
-/** A stream's servers exchange heartbeats every second. */
+/** A copy counts as unreachable after this long without a heartbeat. A stream's servers send one every second. */
 const SILENT_MS = 3000;
 
 /**

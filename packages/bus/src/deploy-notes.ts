@@ -26,14 +26,15 @@ export type LastBackup = { exists: boolean; sinceMs: number };
 export type DeployNotes = {
   /** The time of a backup, as RFC 3339 in UTC. Ignored if a later backup is already recorded. */
   backupAt?: string | undefined;
-  /** The certificates that no service can see. Replaces the recorded list. */
+  /** The certificates that no service can report on. This replaces the recorded list. */
   certificates?: Vitals['certificates'];
   /** Replaces the recorded placement. */
   placement?: Placement;
 };
 
 /**
- * After the first call, backups are expected. Requires the `provisioner` user.
+ * Stores the notes. Once this has been called, the installation is expected to have backups. Requires the `provisioner`
+ * user.
  * @throws the server's error
  */
 export async function writeDeployNotes(

@@ -2,11 +2,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Call, remainingMs } from '@colonnade/contracts';
 import { isNoResponders } from './wire-error.ts';
 
-/** When a hook-runner stops, its last hooks get three seconds before the standby takes over. */
+/**
+ * How long to wait for a standby. A stopping hook-runner gives its last hooks three seconds before the standby takes
+ * over.
+ */
 const HANDOVER_MS = 5000;
-/** After this long without a request, another hook-runner may have started and stopped unnoticed. */
+/**
+ * Forget an outage after this long without a request, because another hook-runner may have started and stopped in the
+ * meantime.
+ */
 const FORGET_MS = 60_000;
-/** Leave the caller this much of its time budget to report that no standby took over. */
+/** The part of the time budget that is reserved for the caller to report that no standby took over. */
 const RESERVE_MS = 1000;
 const AGAIN_MS = 100;
 

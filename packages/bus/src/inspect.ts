@@ -86,7 +86,7 @@ export type StoredDeadLetter = {
   of: string;
   /** RFC 3339. */
   storedAt: string;
-  /** True if the letter records that its event's hooks eventually succeeded, rather than a failure. */
+  /** True if the letter is not a failure, but a note that the event's hooks eventually succeeded. */
   hooksSucceeded: boolean;
 };
 
@@ -118,7 +118,10 @@ const WAIT_MS = 1000;
 const CONNECT_MS = 5000;
 const READ_AT_ONCE = 64;
 const NS_PER_MS = 1e6;
-/** A reader looks absent between two pulls. So the consumers are checked up to this many times, all within WAIT_MS. */
+/**
+ * The maximum number of times to check the consumers within WAIT_MS. One check is not enough, because a reader appears
+ * to be absent between pulls.
+ */
 const LOOKS = 10;
 const LOOK_AGAIN_MS = 80;
 

@@ -11,7 +11,7 @@ export type NatsConfigOptions = {
   host: string;
   /** Use -1 for any free port. */
   port: number;
-  /** Left out when the server is started with `--store_dir`. */
+  /** Omit this when the server is started with `--store_dir`. */
   storeDir?: string;
   /** Public key of each user's nkey (`U…`), or `$NAME` for a variable that an included file sets. */
   publicKeys: Readonly<Record<BusUser, string>>;
@@ -19,7 +19,7 @@ export type NatsConfigOptions = {
   moreUsers?: readonly NatsUser[];
   /** A user of the system account. Without one, nobody can use that account. */
   systemUser?: NatsUser;
-  /** `sync_interval: always`: an acknowledged message survives a power cut of a single server. */
+  /** Sets `sync_interval: always`, so that an acknowledged message survives a power failure on a single server. */
   syncAlways: boolean;
   /**
    * Paths of the server's certificate and key. Without them, all traffic is sent in the clear, including decrypted
@@ -112,7 +112,7 @@ function renderTls(tls: NatsConfigOptions['tls']): string {
 `;
 }
 
-/** JetStream stores the cluster's state under the account's name, so it must keep NATS's default. */
+/** The system account must keep NATS's default name, because JetStream stores the cluster's state under it. */
 function renderSystemAccount(user: NatsUser | undefined): string {
   return user === undefined ? '' : `  "$SYS" {\n    users: [\n${renderUser(user)}\n    ]\n  }\n`;
 }

@@ -38,7 +38,7 @@ function openUserSeed(seed: string): ReturnType<typeof openSeed> {
     const keys = openSeed(seed);
     if (keys.publicKey.startsWith('U')) return keys;
   } catch {
-    // The error below says how a seed should look.
+    // Fall through to the error below, which describes a valid seed.
   }
   throw new ColonnadeError(
     'misconfigured',

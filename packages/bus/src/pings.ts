@@ -1,5 +1,5 @@
-// A host that loses power or its network closes no connections, so only unanswered pings reveal that it is gone. Until
-// then, NATS keeps sending a share of all requests to that host's services.
+// A host that loses power or network access does not close its connections, so only unanswered pings reveal that it is
+// gone. Until then, NATS keeps routing requests to that host's services.
 
 /**
  * A peer may stay silent for six seconds, so that a busy one is not mistaken for a lost one. Clients and routes give up
@@ -11,7 +11,7 @@ export const PINGS = { everyMs: 2000, unanswered: 3 } as const;
 export const SERVER_PINGS = `ping_interval: "${PINGS.everyMs / 1000}s"\nping_max: ${PINGS.unanswered}\n`;
 
 /**
- * The exchange pings less often, because a handler may block its client for the 30 seconds it has to acknowledge an
- * event.
+ * The exchange pings less often, because a subscriber's handler may block its client for up to 30 seconds while it
+ * processes an event.
  */
 export const EXCHANGE_PINGS = 'ping_interval: "10s"\nping_max: 3\n';

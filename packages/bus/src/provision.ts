@@ -52,7 +52,7 @@ type Step = {
   runsOnce?: true;
 };
 
-/** This loses no records, because the stream keeps them until the primary log's reader has them. */
+/** Removing this reader loses no records, because the stream keeps them until the primary log's reader has them. */
 const REMOVE_AUDIT_COPY: Step = {
   changes: [{ text: `${AUDIT_STREAM} ${auditCopyConsumer.durable}: removed` }],
   run: (manager) =>
@@ -81,7 +81,7 @@ export async function planStreams(
     if (isWanted) steps.push(stepForConsumer(consumer, there));
     else if (there !== undefined) steps.push(stepForRemoval(connection, consumer, there));
   }
-  // Restoring a cluster's backup on a single host brings this consumer along. Nothing reads it there, so AUDIT would
+  // Restoring a cluster's backup on a single host also restores this consumer. Nothing reads it there, so AUDIT would
   // fill up.
   if (settings.auditCopy === false && present.has(AUDIT_STREAM) && (await infoOf(manager, auditCopyConsumer)))
     steps.push(REMOVE_AUDIT_COPY);
@@ -97,7 +97,10 @@ export async function planStreams(
   };
 }
 
-/** The server's error says neither how much space is needed nor which setting controls it. */
+/**
+ * Adds the required space and the relevant settings to an out-of-space error, because the server's message gives
+ * neither.
+ */
 function explainSpace(streams: readonly WantedStream[]): (cause: Error) => never {
   return (cause) => {
     // A cluster reports "insufficient resources" while a stream gains copies. That is temporary, not a

@@ -8,7 +8,10 @@ export type BatchedMessage = {
   headers?: Readonly<Record<string, string>>;
 };
 
-/** The server gives each batch its own file, which costs more than syncing a few messages. */
+/**
+ * Smaller sets are published one by one, because the server creates a file for each batch, which costs more than
+ * syncing a few messages.
+ */
 const SMALLEST_BATCH = 16;
 
 /**

@@ -5,7 +5,7 @@ import { isNoResponders, isTimeout } from './wire-error.ts';
 /** The server's error code when another message for the same subject is still being replicated. */
 const SUBJECT_IN_FLIGHT = 10164;
 
-/** Assume after this long that the acknowledgement was lost along with its server. */
+/** After this long, assume that the server failed and the acknowledgement will never arrive. */
 const LOST_MS = 2000;
 
 export type Answered = {

@@ -12,8 +12,8 @@ export type DurableMessage = {
   payload: Uint8Array;
   headers?: Readonly<Record<string, string>>;
   /**
-   * Only for a sender that resends after a lost acknowledgement (the outbox relay). For any other sender, a duplicate
-   * means that an ID was reused and this message was dropped.
+   * Set this only for a sender that resends after a lost acknowledgement (the outbox relay). For any other sender, a
+   * duplicate means that an ID was reused and this message was dropped.
    */
   allowDuplicate?: boolean;
 };

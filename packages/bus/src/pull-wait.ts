@@ -7,8 +7,8 @@ type PullEnd = 'full' | 'time' | 'bytes' | 'stopped';
 export type PullResult<T> = { messages: T[]; end: PullEnd };
 
 /**
- * The server answers 503 both for a missing consumer and while it is starting. Only the provisioner can create a
- * consumer.
+ * Describes a failed pull. The server responds with 503 both when the consumer is missing and while it is starting.
+ * Only the provisioner can create a consumer.
  */
 function describePullError(what: string, code: number, description: string): string {
   const said = `${what} cannot be read: ${code} ${description}`.trim();

@@ -34,8 +34,8 @@ export type PullOptions = {
   /** How long to wait for a full batch after the first message. With 0, take only what is already available. */
   fillMs: number;
   /**
-   * Also keep filling the batch until this long after the pull began. That way a lone message arrives immediately,
-   * while a flood arrives in a few large batches.
+   * Keep filling the batch until at least this long after the pull began. That way a lone message is delivered
+   * immediately, while a flood arrives in a few large batches.
    */
   spacingMs?: number;
 };
@@ -62,8 +62,8 @@ const ANSWER_MS = 5000;
 /** A restarted server forgets pending pulls, so repeat the pull at least this often. */
 const LONGEST_PULL_MS = 5000;
 /**
- * When the first message arrives, its publisher is still answering its own caller. Wait this long before pulling more,
- * to leave it the CPU.
+ * The pause after the first message. Its publisher is still responding to its own caller at that point, so waiting
+ * avoids competing with it for the CPU.
  */
 const PUBLISHER_MS = 3;
 const WORKING = Buffer.from('+WPI');

@@ -57,7 +57,7 @@ async function storeGap(connection: NatsConnection, created: string, gap: Waitin
   );
 }
 
-/** Any failure other than a full stream leaves the consumer in place. */
+/** Returns false if the stream is full. Rethrows any other error, which leaves the consumer in place. */
 function falseIfFull(thrown: unknown): false {
   if (thrown instanceof ColonnadeError && thrown.cause instanceof JetStreamApiError) return false;
   throw new ColonnadeError(
@@ -67,7 +67,9 @@ function falseIfFull(thrown: unknown): false {
   );
 }
 
-/** The server needs a moment to delete the messages that no longer have a reader. */
+/**
+ * Retries while the stream is full, because the server needs a moment to delete messages that no longer have a reader.
+ */
 async function untilThereIsRoom(store: () => Promise<void>): Promise<void> {
   await retryWithin(BUDGET_MS, () => true, store).catch((cause: unknown) => {
     const text = "the webhook's reader was removed, but the gap record for it could not be stored";

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-/** A cluster takes seconds to elect a new leader. */
+/** The minimum pause between attempts. A cluster takes several seconds to elect a new leader. */
 const PAUSE_MIN_MS = 100;
 const PAUSE_MAX_MS = 250;
 
 /**
- * Repeats a request after a short pause, for as long as its error is transient and the budget lasts.
- * @param request gets the milliseconds that are left of the budget
- * @throws the last error of `request`
+ * Retries a request after a short pause, until its error is not transient or the time budget runs out.
+ * @param request receives the remaining budget in milliseconds
+ * @throws the last error from `request`
  */
 export async function retryWithin<T>(
   budgetMs: number,

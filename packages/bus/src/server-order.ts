@@ -11,7 +11,7 @@ export function orderServers(servers: readonly string[], ownHost: string): strin
     .map(({ server }) => server);
 }
 
-/** The scheme of a server's address is optional. */
+/** Parses a server's address, in which the scheme is optional. */
 export function parseServer(server: string): URL | null {
   return URL.parse(server.includes('://') ? server : `nats://${server}`);
 }

@@ -5,7 +5,7 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { streamOf } from './streams.ts';
 import { isTimeout } from './wire-error.ts';
 
-/** A shorter timeout may just mean that the call's budget was nearly used up. */
+/** Timeouts shorter than this are ignored, because the call may simply have been near the end of its time budget. */
 const SILENT_MS = 1000;
 
 /** Tracks the streams that leave this connection's messages unacknowledged. */
@@ -35,8 +35,8 @@ export function watchAnswers(connection: NatsConnection) {
 }
 
 /**
- * Finds the streams that have stored nothing since they left a message unacknowledged. In a cluster, a server that
- * cannot write hands its streams over and shows up as a lost copy instead.
+ * Finds the streams that have stored nothing since they failed to acknowledge a message. In a cluster, a server that
+ * cannot write hands over its streams and is reported as a lost copy instead.
  */
 export function findUnstored(
   streams: readonly { name: string; copies: number; lastAtMs: number }[],

@@ -12,7 +12,7 @@ import {
 } from '@colonnade/contracts';
 import { headers as createHeaders, errors, type MsgHdrs } from '@nats-io/transport-node';
 
-/** The micro protocol's headers: a number, and the stable code as text. */
+/** The error headers of the NATS micro protocol: one holds a number, and the other the stable error code. */
 const HEADER_CODE = 'Nats-Service-Error-Code';
 const HEADER_ERROR = 'Nats-Service-Error';
 /** The reason and details, as percent-encoded JSON. Releases before 0.4.0 reject extra fields in the body. */
@@ -79,7 +79,10 @@ export function isNoResponders(thrown: unknown): boolean {
   );
 }
 
-/** Whether the server's configuration lacks a permission, as one from an earlier release may. */
+/**
+ * Whether the request was denied by the server's permissions, which can happen with a configuration from an earlier
+ * release.
+ */
 export function isNotPermitted(thrown: unknown): boolean {
   return [thrown, (thrown as Error | undefined)?.cause].some(
     (one) => one instanceof errors.PermissionViolationError,

@@ -2,7 +2,6 @@ import { NoAnswer, RefusedRequest } from '@colonnade/api-client';
 import { type ColonnadeError, detailsOf, type ErrorCode, type ErrorReason } from '@colonnade/contracts';
 import { Refusal } from './errors.ts';
 
-/** The context in which an error occurred. */
 export type ErrorContext = {
   /** The command's name, such as `pillar get`. */
   command: string;
@@ -13,7 +12,10 @@ export type ErrorContext = {
   hasCommand(words: string): boolean;
 };
 
-/** Undefined means that no advice suits every such error, so the message has to explain the problem. */
+/**
+ * Undefined if no single piece of advice fits every error of this kind, in which case the message has to explain the
+ * problem.
+ */
 type Advice = string | undefined | ((error: ColonnadeError, where: ErrorContext) => string | undefined);
 
 const ofApi =
@@ -46,7 +48,7 @@ const ADVICE: Readonly<Record<ErrorCode, Advice>> = {
       ? 'use a valid token, with "colonnade login" or in COLONNADE_TOKEN_FILE'
       : undefined,
   forbidden(error, { isFromApi, command }) {
-    // Don't suggest another role, because no role makes someone an approver.
+    // Don't suggest another role, because being an approver does not depend on roles.
     if (command.startsWith('proposal ')) return undefined;
     if (!isFromApi || isOfSignIn(error)) return undefined;
     return error.reason === 'needs_api_token'

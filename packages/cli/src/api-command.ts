@@ -126,7 +126,7 @@ export function apiCommand<
       if (canAsk()) await tell();
       const call = async () => {
         const answer = await api.call(calls, { params, query: asked, body: sent, headers });
-        // Warn scripts only after the request succeeds, because a refused request loses nothing.
+        // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
         if (!canAsk()) await tell();
         return (answer ?? { [idField]: id }) as Answer<Name> & ValueObject;
       };

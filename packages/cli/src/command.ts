@@ -14,7 +14,8 @@ export type OptionSpec = {
   /** The option can be given more than once. */
   repeat?: true;
   /**
-   * Users often pass this value as an argument by mistake, so the error about an extra argument suggests this option.
+   * Set if users often pass this value as a positional argument by mistake. The error about the extra argument then
+   * suggests this option.
    */
   orArgument?: true;
 };
@@ -38,7 +39,6 @@ type ArgumentValue<A extends ArgumentSpec> = A extends { repeat: true }
 export type Options<O extends Record<string, OptionSpec>> = { [K in keyof O]: OptionValue<O[K]> };
 export type Arguments<A extends Record<string, ArgumentSpec>> = { [K in keyof A]: ArgumentValue<A[K]> };
 
-/** The parsed command line. */
 export type Given = {
   args: Readonly<Record<string, string | readonly string[] | undefined>>;
   options: Readonly<Record<string, string | boolean | readonly string[] | undefined>>;

@@ -4,7 +4,7 @@ import { EXIT, usageError } from './errors.ts';
 import type { Session } from './session.ts';
 import { escapeLine } from './terminal/escape.ts';
 
-/** Commands that make a single write that a protection may hold, without declaring an operation in `calls`. */
+/** Commands whose single write may be held by a protection, but that don't declare an operation in `calls`. */
 const ALSO_REVIEWABLE: ReadonlySet<string> = new Set([
   ...['edit', 'replace', 'restore', 'rotate', 'seal', 'set', 'undo', 'unseal'].map(
     (verb) => `pillar ${verb}`,

@@ -29,7 +29,10 @@ export type Session = {
   inspector(limitMs?: number): Promise<Inspector>;
 };
 
-/** The server's usual time limit is 5 s, but a purge rewrites the store's file and can take much longer. */
+/**
+ * A generous timeout. The server usually responds within 5 s, but a purge rewrites the store's file and can take much
+ * longer.
+ */
 const TIMEOUT_MS = 120_000;
 
 export function createSession(

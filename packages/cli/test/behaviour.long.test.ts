@@ -236,7 +236,7 @@ describe('guarantees of every command', () => {
     const bundle = path.join(cli.dir, 'colonnade.cjs');
     for (const [args, code] of [
       ['completion bash --json', /^(?:0|141)\n$/u],
-      // The reader is gone before the second line.
+      // The reader closes the pipe before the second line is written.
       ['changes --since 0', /^141\n$/u],
     ] as const) {
       await writeEstate(stack.api).pillar(root, `gone_${args.length}`, 1n);

@@ -23,7 +23,7 @@ describe('history commands', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, HISTORY_STEPS);
-  // The other tests do not depend on the mode.
+  // The remaining tests don't depend on the mode, so run them only once.
   if (!MODES.includes('pipe')) return;
 
   test('restores a scope in parts when it has too many pillars for one transaction', async () => {

@@ -16,8 +16,8 @@ exit 33
 `;
 
 /**
- * Sets up a minion with its own retained generation, and another whose policies were built in two steps and that the
- * commands leave alone.
+ * Sets up two minions. One has its own retained generation. The other has policies that were built in two steps, and
+ * the commands leave it alone.
  */
 async function prepare({ api, stack, addMaster }: TestStack): Promise<string> {
   const estate = writeEstate(api);
@@ -78,7 +78,7 @@ describe('commands for hooks and generations', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, HOOK_STEPS, { kept: () => ({ generation }) });
-  // The other tests do not depend on the mode.
+  // The remaining tests don't depend on the mode, so run them only once.
   if (!MODES.includes('pipe')) return;
 
   test('a viewer can list hooks but not run them', async () => {

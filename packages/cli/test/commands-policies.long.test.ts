@@ -23,7 +23,7 @@ describe('commands for policies', () => {
   after(() => owned.disposeAsync());
 
   testSteps(() => cli, POLICY_STEPS);
-  // The other tests do not depend on the mode.
+  // The remaining tests don't depend on the mode, so run them only once.
   if (!MODES.includes('pipe')) return;
 
   test('a reload uses only committed files, and a broken technique keeps its loaded version', async () => {

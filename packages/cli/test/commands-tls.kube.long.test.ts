@@ -108,7 +108,7 @@ describe('commands that query tls-rotator', { skip }, () => {
       const { stdout } = await cli.pipe(['status', '--json', ...args]);
       return (JSON.parse(stdout) as { missing: string[] }).missing.includes('tls-rotator');
     };
-    // Run at least one service, because a bus with none is a different failure.
+    // Run at least one service, because a bus with no services causes a different error.
     const sink = await bus.as('audit-sink');
     owned.use(await sink.serve({ name: 'audit-sink', version: '0.1.0', description: 'stands in' }, []));
     assert.equal(await missing('--expect', 'tls-rotator'), false);

@@ -1,5 +1,5 @@
-// Runs the everyday commands on a terminal, using a real one for steps that need typed input. On their own, the
-// imported files use a pipe.
+// Runs the everyday commands in terminal mode, with a real terminal for steps that need typed input. When run on their
+// own, the imported test files use a pipe.
 import './commands-bulk.test.ts';
 import './commands-estate.test.ts';
 import './commands-history.test.ts';

@@ -1,4 +1,4 @@
-// Runs the remaining commands on a terminal. On their own, the imported files use a pipe.
+// Runs the remaining commands in terminal mode. When run on their own, the imported test files use a pipe.
 import './commands-hooks.long.test.ts';
 import './commands-operate.long.test.ts';
 import './commands-policies.long.test.ts';

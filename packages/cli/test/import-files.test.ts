@@ -27,7 +27,6 @@ before(async () => {
 });
 after(() => rm(dir, { recursive: true, force: true }));
 
-/** Writes files into a new folder. */
 async function folderOf(name: string, files: Readonly<Record<string, string>>): Promise<string> {
   const folder = path.join(dir, name);
   for (const [file, text] of Object.entries(files)) {

@@ -25,7 +25,6 @@ export type StepContext = {
   kept: Record<string, string>;
 };
 
-/** One run of one command. */
 export type Step = {
   /** The command's name, as listed in the command table. */
   command: string;
@@ -118,8 +117,8 @@ async function createMemory(cli: Cli, mode: Mode, kept: Record<string, string> =
 }
 
 /**
- * Defines a test for every step in each mode. Each mode has its own memory.
- * @param more the values that a mode starts with, and the reasons for skipping steps
+ * Defines a test for every step in each mode. Each mode has its own context.
+ * @param more the initial values for each mode, and the reasons for skipping steps
  */
 export function testSteps(
   cli: () => Cli,
@@ -183,7 +182,6 @@ async function runStep(cli: Cli, step: Step, memory: StepContext): Promise<void>
   await step.after?.(memory);
 }
 
-/** Writes a private file for a command to read. */
 export async function privateFile(dir: string, name: string, content: string): Promise<string> {
   const file = path.join(dir, name);
   await writeFile(file, content, { mode: 0o600 });

@@ -38,14 +38,14 @@ describe('the command table', () => {
         ...TLS_STEPS,
       ].map(({ command }) => command),
     );
-    // These need hosts: test/deploy runs them.
+    // These commands need hosts, so test/deploy covers them.
     for (const { path } of DEPLOY) run.add(path.join(' '));
-    // These need the package: test/newcomer runs them.
+    // These commands need the package, so test/newcomer covers them.
     run.add('start').add('master module');
-    // These need git: test/review runs them.
+    // These commands need git, so test/review covers them.
     for (const name of ['pull', 'plan', 'apply', 'repository set', 'repository trust', 'repository untrust'])
       run.add(name);
-    // These need several people: test/review runs them.
+    // These commands need several users, so test/review covers them.
     run.add('proposal get').add('proposal approve');
     // test/examples runs each command that sends only one request.
     for (const { path, calls } of COMMANDS) if (calls !== undefined) run.add(path.join(' '));

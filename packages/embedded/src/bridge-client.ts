@@ -56,7 +56,7 @@ export type BridgeClient = AsyncDisposable & {
   receive(entryId: string, waitMs: number): Promise<BridgeReply | undefined>;
 };
 
-/** Use the longest lifetime, because this client runs on hosts that are busy starting or testing everything else. */
+/** Defaults to the maximum lifetime, because this client runs on hosts that are busy with startup or tests. */
 const DEFAULT_TTL_MS = LIMITS.bridgeTtlMaxMs;
 
 export function connectBridge(options: BridgeClientOptions): BridgeClient {

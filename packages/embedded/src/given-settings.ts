@@ -10,7 +10,7 @@ const OWN = [
   /^(?:BOOTSTRAP_TOKEN_FILE|CONSOLE_CODE_FILE|AUDIT_LOG_PATH|AUDIT_LOG_COPY|HOOKS_DIR|HOOKS_STATE_DIR|HOOKS_HISTORY_COPY|HOOKS_FAILOVER)$/u,
 ];
 
-/** Node.js itself reads these. */
+/** Variables that Node.js itself reads. */
 const OF_NODE = ['NODE_EXTRA_CA_CERTS', 'TZ'];
 
 const ALL = new Set<string>([...Object.values(SETTING_NAMES).flat(), 'STORE_PATH']);

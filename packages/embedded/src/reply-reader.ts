@@ -12,9 +12,9 @@ export type ReplyReader = {
 
 type Waiter = { resolve: (reply: Buffer | undefined) => void; reject: (thrown: unknown) => void };
 
-/** The longest that one pop may block the pops queued behind it. */
+/** The longest time that one pop may block the pops queued behind it. */
 const TURN_MS = 100;
-/** The longest that a new key waits behind slow ones. */
+/** The longest time that a new key waits behind slow ones. */
 const SLOW_TURN_MS = 20;
 /** The maximum number of keys in one BLPOP command. */
 const MAX_KEYS = 256;

@@ -85,7 +85,8 @@ export async function start(options: StartOptions): Promise<void> {
     if (options.once) throw thrown;
     report(`the sample cannot be shown: ${thrown instanceof Error ? thrown.message : String(thrown)}`);
   });
-  // Load the users after the sample, because a master with the same name may have replaced a sample password.
+  // Sync the users after loading the sample, because a real master with the same name may have replaced a sample
+  // master's password.
   cleanup.use(await followRedisUsers(redisUsers, stack.redis, report));
   const asked = signals.untilStop();
   if (options.once) return;
@@ -181,9 +182,9 @@ function partsOf({
 }
 
 /**
- * During startup, a signal exits immediately and the children exit too. After `untilStop` is called, a signal resolves
- * its promise instead. Further signals are ignored, because npm forwards a second copy of any signal sent to the
- * process group.
+ * Handles termination signals. During startup, a signal makes this process and its children exit immediately. After
+ * `untilStop` is called, a signal resolves its promise instead. Further signals are ignored, because npm forwards a
+ * second copy of any signal sent to the process group.
  */
 function watchSignals(): { untilStop(): Promise<void> } {
   let onSignal = (): void => process.exit(130);

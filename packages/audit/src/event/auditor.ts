@@ -53,7 +53,7 @@ export type RequestSpan = AuditSpan & {
    */
   started(outcome: AuditOutcome): Promise<void>;
   /**
-   * Replaces complete when the error handler has failed too.
+   * Called instead of `complete` when the error handler has failed too.
    * @throws ColonnadeError `bus_unavailable`
    */
   panicked(outcome: AuditOutcome): Promise<void>;
@@ -86,9 +86,12 @@ export type AuditorOptions = {
  * for the error to reach a caller with a five-second timeout.
  */
 const PUBLISH_BUDGET_MS = 3000;
-/** Limits the wait behind an unacknowledged message, so that a request can still be refused before its deadline. */
+/**
+ * The longest that a record waits behind an unacknowledged message, so that a request can still be refused before its
+ * deadline.
+ */
 const STAGE_WAIT_MS = 100;
-/** A larger record is sent on its own, so that a stream without room for it can still accept the others. */
+/** Records larger than this are sent on their own, so that a stream without room for one can still accept the rest. */
 const STAGE_BYTES = 128 * 1024;
 const UNTIL_STORED_LINGER_MS = 25;
 /** Matches the concurrency of crypto-kms's record queue, so that no record has to wait for the timer. */
@@ -127,8 +130,8 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
   // Send one batch at a time. The server syncs them sequentially anyway, and records that queue up meanwhile share the
   // next batch.
   const batcher = createBatcher({ send: (batch) => publishBatch(batch), maxInFlight: 1, gathers: true });
-  // These can linger because no caller waits for them, and each message costs one disk write on the server and another
-  // in the log.
+  // These records can wait for a fuller batch because no caller is blocked on them. Each message costs one disk write
+  // on the server and another in the log.
   const untilStored = createBatcher({
     send: (batch) => sendUntilStored({ publishBatch }, batch),
     lingerMs: UNTIL_STORED_LINGER_MS,
@@ -148,8 +151,8 @@ export function createAuditor(options: AuditorOptions): AuditRecorder {
       maxBytes: STAGE_BYTES,
       gathers: true,
     });
-  // Batch these separately: a failed batch of responses is resent, but a refused request must not get a RequestReceived
-  // record.
+  // Batch requests and responses separately. A failed batch of responses is resent, and that must not store a
+  // RequestReceived record for a request that was refused.
   const [beginnings, answers] = [createStageBatcher(), createStageBatcher()];
   const ways = { beginnings, answers, sentIn, batcher, untilStored, watch };
   return {

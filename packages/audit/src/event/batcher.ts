@@ -20,7 +20,9 @@ export type BatcherOptions = {
   maxRecords?: number;
   maxBytes?: number;
   maxInFlight?: number;
-  /** After this many milliseconds, records stop waiting for the batches in flight. By default there is no limit. */
+  /**
+   * The longest that a record waits for the batches in flight before it is sent anyway. By default there is no limit.
+   */
   maxWaitMs?: number;
   /**
    * Defers sending by a microtask, so that records added synchronously share a batch even when nothing is in flight.

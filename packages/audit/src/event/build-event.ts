@@ -16,7 +16,7 @@ import { canonicalText } from '@colonnade/value';
 import { type AuditLevel, isAtLeast } from '../policy/types.ts';
 import type { AuditOutcome, AuditRequest } from './request.ts';
 
-/** Caches the formatted second, because each merge asks for the time three times. */
+/** Caches the last formatted second, because each merge formats the time three times. */
 let last = { second: Number.NaN, text: '' };
 
 /** Formats a time (by default, now) as RFC 3339 with microseconds, like Kubernetes' MicroTime. */
@@ -133,7 +133,10 @@ function completeRef(ref: ObjectRef): ObjectRef {
   return complete;
 }
 
-/** Hides tokens, because a client may put one in a URL or a name, and it stays valid even if the request is refused. */
+/**
+ * Truncates a string and masks any tokens in it. A client may put a token in a URL or a name, and the token stays valid
+ * even if the request is refused.
+ */
 function clip(text: string, max = MAX_TEXT): string {
   return clipText(hideTokens(text), max);
 }

@@ -2,7 +2,7 @@
 import type { Auditor } from './auditor.ts';
 import { type AuditRequest, mergeRef } from './request.ts';
 
-/** The longest pillarenv in a record, in characters. */
+/** The maximum length of a pillarenv in a record, in characters. */
 export const MAX_PILLARENV_CHARS = 1024;
 
 type Merge = Pick<AuditRequest, 'receivedAtMs'> & { master: string; minionId: string | undefined };
@@ -20,7 +20,7 @@ export function mergeRequest({ master, minionId, receivedAtMs }: Merge) {
 
 export type MergeRecord = {
   /**
-   * Records what is about to be returned, as counts and names but never values. Concurrent merges share one
+   * Records what is about to be returned, using counts and names but never values. Concurrent merges share one
    * acknowledgement.
    * @throws ColonnadeError `bus_unavailable`: the record was not stored, so the pillar must be withheld
    */

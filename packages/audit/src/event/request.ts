@@ -24,7 +24,7 @@ export type AuditRequest = {
    * services record explicitly are reveals, key operations and merges.
    */
   floor?: boolean;
-  /** Epoch milliseconds on the `performance` clock. Defaults to the time when the record is begun. */
+  /** Epoch milliseconds on the `performance` clock. Defaults to the time at which `begin` is called. */
   receivedAtMs?: number;
   /** Added to the record of every stage. */
   annotations?: Readonly<Record<string, string>>;

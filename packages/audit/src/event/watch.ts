@@ -52,7 +52,7 @@ export function createAuditWatch(logger: Logger, metrics: Metrics): AuditWatch {
     [],
   );
   const reloads = metrics.counter('audit_policy_loads_total', 'Audit policies read', ['outcome']);
-  // Counters for alerts start at zero, because a series that begins at 1 shows no increase.
+  // Initialize the counters that alerts use, because a series that first appears with the value 1 shows no increase.
   for (const stage of [...AUDIT_STAGES, 'batch']) failures.inc({ stage }, 0);
   for (const outcome of ['loaded', 'refused']) reloads.inc({ outcome }, 0);
   return {

@@ -60,13 +60,13 @@ function objectOf(segments: readonly string[], params: Readonly<Record<string, s
   return { resource, name: ids[0], subresource: word };
 }
 
-/** A pillar's URL contains its pid rather than its name. */
+/** Moves the ID from `name` to `uid`, because a pillar's URL contains its pid rather than its name. */
 function asPillar(ref: ObjectRef): ObjectRef {
   if (ref.resource !== 'pillars') return ref;
   return pillarRef(ref.name === undefined ? {} : { pid: ref.name }, ref.subresource);
 }
 
-/** `GET /explain` refers to one minion. */
+/** Returns the minion that a `GET /explain` request refers to. */
 function explainRef(fields: Readonly<Record<string, unknown>>): ObjectRef {
   return {
     resource: 'minions',

@@ -109,7 +109,7 @@ function unwrap(schema: z.ZodType): z.ZodType | undefined {
   return (schema as { unwrap?: () => z.ZodType }).unwrap?.();
 }
 
-/** A free-form value is shown or masked as a whole. */
+/** Whether a schema accepts free-form values, which are shown or masked as a whole. */
 function isFree(schema: z.ZodType): boolean {
   return schema instanceof z.ZodCustom;
 }

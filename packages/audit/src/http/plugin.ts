@@ -104,7 +104,7 @@ export function auditPlugin(options: AuditPluginOptions): AuditPlugin {
     const { verb } = described;
     const mode = modeOf({ asked: options.mode, verb, floor, denied });
     const span = options.auditor.begin(auditRequest(options, request, described, floor));
-    // A caller must not learn of a denial without leaving a record.
+    // Hold the response until it is recorded, so that a caller cannot see a denial without leaving a record.
     const hold = floor || (denied && mode === 'blocking-strict');
     return createRequestRecord({ span, backlog, watch: options.watch, mode, hold });
   };
@@ -227,7 +227,7 @@ async function end(
 }
 
 /**
- * Finishes the record when no hook will: after a streamed or hijacked reply. If the client disconnects while the
+ * Finishes the record after a streamed or hijacked reply, for which no hook runs. If the client disconnects while the
  * handler is still running, the record is finished later.
  */
 function finishOnClose(state: RequestState, record: RequestRecord, reply: FastifyReply): void {

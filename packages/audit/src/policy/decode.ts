@@ -50,8 +50,8 @@ export function optional<T>(of: Decoder<T>): Decoder<T | undefined> {
 }
 
 /**
- * Each list's backing array, including items past the list's end, because Go reuses those when it decodes the list
- * again.
+ * The backing array of each list, including items past its end. Go reuses those items when it decodes into the same
+ * list again.
  */
 const arrays = new WeakMap<object, unknown[]>();
 

@@ -108,7 +108,6 @@ function bit(row: Row, word: number): number {
   return row[word] ?? 0;
 }
 
-/** A compiled policy. */
 export type PolicyEvaluator = {
   /** The first matching rule wins. If no rule matches, nothing is recorded. */
   evaluate(attributes: AuditAttributes): AuditDecision;

@@ -139,7 +139,10 @@ function textOf(scalar: unknown): string {
   return String((scalar as Scalar).value).toWellFormed();
 }
 
-/** JSON.parse does not always report a location. Our own parser does, unless it stops earlier at a duplicate key. */
+/**
+ * Locates a syntax error with our own parser, because JSON.parse does not always report a location. Returns undefined
+ * if the parser stops earlier at a duplicate key.
+ */
 function placeOfFault(text: string): string | undefined {
   try {
     parseValue(text, { maxDepth: MAX_DEPTH });
@@ -150,7 +153,10 @@ function placeOfFault(text: string): string | undefined {
   return undefined;
 }
 
-/** Kubernetes converts YAML to JSON, which has no infinity. Only the last value of a duplicate key is checked. */
+/**
+ * Rejects infinite numbers, because Kubernetes converts YAML to JSON, which cannot represent them. Only the last value
+ * of a duplicate key is checked.
+ */
 function checkFinite(node: Node): void {
   if (node.kind === 'number' && node.text === 'NaN') throw policyError('numbers must be finite');
   if (node.kind === 'list') for (const item of node.items) checkFinite(item);

@@ -44,7 +44,6 @@ export type AuditAttributes = {
   path: string;
 };
 
-/** The policy's decision for one request. */
 export type AuditDecision = {
   level: AuditLevel;
   omitStages: readonly AuditStage[];

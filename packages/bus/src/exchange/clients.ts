@@ -150,7 +150,7 @@ export async function disconnectClients(
 }
 
 /**
- * Has a server close one connection.
+ * Asks a server to close one connection.
  * @returns false if the server has no such connection
  * @throws the NATS client's error
  */

@@ -48,9 +48,11 @@ export async function connectExchange(options: ExchangeOptions) {
   const opened = opening.move();
   return {
     isConnected: watch.isConnected,
-    /** Call this every `HEARTBEAT_MS`. Once called, other instances disconnect this one if it stops. */
+    /**
+     * Call this every `HEARTBEAT_MS`. After the first call, other instances disconnect this one if its heartbeats stop.
+     */
     heartbeat,
-    /** Resolves if JetStream answers, which in a cluster needs a majority. */
+    /** Resolves if JetStream responds. In a cluster, that requires a majority of the servers. */
     ping: async () => void (await manager.getAccountInfo()),
     inboxOf(service: string) {
       const place = placeOfInbox(connection, manager, service);
@@ -69,7 +71,7 @@ export async function connectExchange(options: ExchangeOptions) {
         .filter((name) => name.startsWith(INBOX_PREFIX))
         .map((name) => name.slice(INBOX_PREFIX.length));
     },
-    /** For each inbox, lists the servers that lack their copy. Skips new inboxes, which may still be replicating. */
+    /** For each inbox, lists the servers that are missing a copy. Skips new inboxes, which may still be replicating. */
     async listCopies(): Promise<{ behind: string[] }[]> {
       const inboxes = await Array.fromAsync(manager.streams.list());
       const isSettled = ({ created }: { created: string }) => Date.now() - Date.parse(created) > NEW_INBOX_MS;

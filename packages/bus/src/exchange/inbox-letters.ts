@@ -32,7 +32,10 @@ export function inboxLetters(
         reason: letter.headers?.get(REASON) || undefined,
         attempts: Number(letter.headers?.get(ATTEMPTS)) || undefined,
       })),
-    /** Turns an event into a dead letter if this attempt was its last. @returns whether it did */
+    /**
+     * Turns an event into a dead letter if this was its last attempt.
+     * @returns whether the event was moved
+     */
     async deadLetterIfLast({ receipt, attempt, payload }: InboxEvent, reason: string): Promise<boolean> {
       if (attempt < attemptsS.length) return false;
       const seq = Number(receipt.split('.')[1]);
@@ -53,7 +56,7 @@ export function inboxLetters(
         const [event] = await read(subjects.event, seq - 1, 1);
         if (event?.seq === seq) exhausted.set(seq, event);
       }
-      // A killed server may lose a notice, which would leave the event in the inbox with no subscriber working on it.
+      // Check the oldest event too, because a killed server may lose an advisory, leaving the event stuck in the inbox.
       const [oldest] = await read(subjects.event, 0, 1);
       if (oldest !== undefined && oldest.seq <= settledSeq) exhausted.set(oldest.seq, oldest);
       for (const event of exhausted.values())

@@ -8,7 +8,7 @@ import { type Identified, publishAll } from './publish-all.ts';
 
 export type InboxSettings = {
   replicas: number;
-  /** For each attempt, the seconds that a subscriber has to acknowledge. */
+  /** The number of seconds that a subscriber has to acknowledge each attempt. */
   attemptsS: readonly number[];
 };
 
@@ -146,7 +146,10 @@ export function inboxReader({ connection, manager, stream, service }: InboxPlace
     },
     /** Restarts the acknowledgement timer while the subscriber is still working on the event. */
     prolong: ({ receipt }: InboxEvent) => connection.publish(ack.replace('>', receipt), '+WPI'),
-    /** Ignores receipts of events that this inbox has not delivered, such as after a restore: the server would not answer. */
+    /**
+     * Ignores receipts for events that this inbox has not delivered, such as after a restore, because the server would
+     * never confirm them.
+     */
     async acknowledge(receipts: readonly string[]) {
       const { delivered } = await manager.consumers.info(stream, service);
       const known = receipts.filter((receipt) => {

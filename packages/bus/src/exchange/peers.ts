@@ -1,14 +1,18 @@
-// The exchange pings all of its clients at one rate, which is slow for the sake of outside services. Until it drops a
-// lost pillar-api, that instance keeps its share of logins and publications. So the instances watch each other.
+// The exchange pings all clients at the same rate, which is kept slow for the sake of outside services. Until it drops
+// a dead pillar-api, it keeps routing logins and publications to that instance. The instances therefore monitor each
+// other.
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { BusLogger } from '../logger.ts';
 import { PINGS } from '../pings.ts';
 import { kick } from './clients.ts';
 
-/** Only pillar-api's own account has this subject. Earlier releases send nothing on it, so they are never dropped. */
+/**
+ * This subject exists only in pillar-api's own account. Earlier releases send no heartbeats, so their instances are
+ * never disconnected.
+ */
 const SUBJECT = 'colonnade.heartbeat.v1';
 export const HEARTBEAT_MS = 1000;
-/** A peer may stay silent for as long as it may on the bus. */
+/** The number of heartbeats that a peer may miss, which matches the ping timeout on the bus. */
 const MAX_MISSED = (PINGS.everyMs * PINGS.unanswered) / HEARTBEAT_MS;
 
 /** Lists one instance's connections. A server never reuses a client id, and gets a new id when it restarts. */
@@ -16,8 +20,8 @@ type Heartbeat = { from: string; connections: { server: string; cid: number }[] 
 type Connections = Record<'connection' | 'auth' | 'system', NatsConnection>;
 
 /**
- * Returns a function to call every `HEARTBEAT_MS`. It announces this instance's connections, and has the exchange close
- * those that another instance has stopped announcing. An instance that was only slow reconnects.
+ * Returns a function to call every `HEARTBEAT_MS`. The function announces this instance's connections, and asks the
+ * exchange to close any that another instance has stopped announcing. If that instance was merely slow, it reconnects.
  */
 export function watchPeers({ connection, auth, system }: Connections, logger: BusLogger): () => void {
   const self = crypto.randomUUID();
@@ -45,7 +49,8 @@ export function watchPeers({ connection, auth, system }: Connections, logger: Bu
     }
   };
   return () => {
-    // Silence only counts while this instance hears its own heartbeats, because it may be the one that is cut off.
+    // Drop silent peers only while this instance receives its own heartbeats. Otherwise it may be the one that is cut
+    // off.
     if (heardSelf) dropSilent();
     heardSelf = false;
     const connections = [connection, auth].flatMap(({ info }) =>

@@ -103,8 +103,8 @@ async function compare(
     if (code === 'forbidden') throw new ColonnadeError(code, `${kind} ${name}: ${detail}; adopt as an admin`);
     return { kind, id, name, why: detail };
   });
-  // Records that refer to a refused record are refused too, so blame only the first kind. A task can still be adopted
-  // without its template.
+  // Blame only the first kind of record that was refused, because the others may have been refused just for referring
+  // to those. A task, for example, can still be adopted without its template.
   const causes = refused.filter(({ kind }) => kind === refused[0]?.kind);
   const next = { ...circumstances, refused: [...(circumstances.refused ?? []), ...causes] };
   return await compare(session, source, next);

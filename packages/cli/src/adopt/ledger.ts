@@ -48,7 +48,10 @@ export function createLedger(refused: readonly (Origin & { why: string })[]): Le
   return ledger;
 }
 
-/** pillar-api runs the same checks, but it reports only 100 errors and stops at the first oversized record. */
+/**
+ * Validates a record locally. pillar-api runs the same checks, but it reports only 100 errors and stops at the first
+ * oversized record.
+ */
 function findRecordError(record: Value, line: string): string | undefined {
   if (Buffer.byteLength(line) > LIMITS.importRecordBytes)
     return `it is larger than ${LIMITS.importRecordBytes} bytes`;

@@ -28,7 +28,10 @@ export function placeOf({ pillarenv, name }: { pillarenv: string; name: string }
   return `${pillarenv} ${name}`;
 }
 
-/** Finds the user named in the `pillarenv` of the most collection pillars. In a tie, the user who wrote first wins. */
+/**
+ * Finds the user who appears most often in the `pillarenv` of collection pillars. In a tie, the user who wrote first
+ * wins.
+ */
 export function findMainAuthor({ pillars, collections }: SaltBox): string | undefined {
   const ids = new Set(collections.map(({ id }) => id));
   const authors = pillars.flatMap(({ pillarenv }) => {

@@ -18,7 +18,6 @@ export type Plan = {
 };
 
 export type PlanInputs = {
-  /** Salt.Box's encryption key. */
   key?: KeyObject | undefined;
   /** The owner of the tree, if an earlier run created it. */
   owner?: string | undefined;

@@ -11,7 +11,10 @@ const LABELS: Readonly<Record<Verdict, string>> = {
   misfit: 'does not fit',
   unreadable: 'cannot be read',
 };
-/** Limits the list of unused documents, so that years of ended tasks don't bury the findings that need a decision. */
+/**
+ * The limit on unused documents listed for each reason, so that years of finished tasks don't bury the findings that
+ * need a decision.
+ */
 const SHOWN_PER_REASON = 20;
 
 /** Presents the records as an import file that exists only in memory. */

@@ -17,8 +17,7 @@ const LINK = 'a link or a submodule, whose content git does not store; copy the 
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /**
- * Whether a directory entry is relevant to a plan. A link or submodule may be, because it could point to a folder of
- * files.
+ * Whether a directory entry could affect a plan. Links and submodules can, because they may point to a folder of files.
  */
 function matters(file: string, isPlain: boolean): boolean {
   const isRead = (one: string) => placeOfFile(one).kind !== 'ignored';

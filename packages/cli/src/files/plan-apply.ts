@@ -160,7 +160,10 @@ async function warnOfEdits({ out }: Session, folder: string): Promise<void> {
     );
 }
 
-/** CI jobs for two merges can run out of order. That is harmless, because the later commit includes the earlier one. */
+/**
+ * Reports that a later commit has already been applied. This is harmless, and happens when the CI jobs for two merges
+ * run out of order.
+ */
 async function tellOutdated({ out, json }: Session, applied: string): Promise<number> {
   if (json) await out.json(fromPlain({ outdated: true, applied }));
   else await out.line(`Nothing to do: the later commit ${applied.slice(0, 12)} has already been applied.`);

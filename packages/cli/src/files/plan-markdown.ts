@@ -26,7 +26,7 @@ export function planMarkdown({ summary, sections, digest }: PlanView): string {
   return [MARK, '### Plan', summary, ...parts.flat(), ...confirmation].join('\n\n');
 }
 
-/** Wraps as many lines as fit in a fence that is longer than any run of backticks in them. */
+/** Wraps as many lines as will fit in a code block. The fence is longer than any run of backticks in the lines. */
 function fenced(lines: readonly string[], room: number): { block: string; count: number } {
   let fence = 3;
   let chars = 0;

@@ -52,7 +52,7 @@ export function checkFiles(folder: string, { texts, problems }: FolderTexts, whe
 }
 
 function suspectsOf({ records, settings }: EstateFolder): Problem[] {
-  // Without readable settings, even the paths listed in `not_secret` would be refused.
+  // Skip the check if the settings are unreadable, because it would refuse even the paths listed in `not_secret`.
   if (settings === undefined) return [];
   return records.flatMap(({ record, file, line }) =>
     findSuspects(record, settings).refused.map((suspect) => ({

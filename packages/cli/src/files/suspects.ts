@@ -4,8 +4,8 @@ import { writeReference } from '@colonnade/value/outline';
 import { suspectedPaths } from '../host/likely-secrets.ts';
 
 /**
- * Releases up to 0.3 refused values only under these keys. Existing estates and files may contain other suspects, so
- * those only get a warning.
+ * The keys whose plain values are refused, unchanged since 0.3. Other suspicious values only get a warning, because
+ * existing estates and files may contain them.
  */
 const REFUSED_KEY = /passw|passphrase|secret|token|(?:^|[^a-z]|api|private)(?:key|pass|pwd)$/iu;
 

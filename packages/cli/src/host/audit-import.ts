@@ -30,7 +30,6 @@ const SHOWN = 20;
 
 type Row = Record<'time' | 'audit_id' | 'stage' | 'user' | 'verb' | 'uri', string>;
 
-/** The state of one import. */
 type Import = {
   files: readonly string[];
   log: string;
@@ -106,8 +105,8 @@ export const auditImport = defineCommand({
 });
 
 /**
- * Includes the request time, because clients can choose their audit ID and could otherwise hide one request behind
- * another.
+ * Identifies an event. The key includes the request time, because clients can choose their audit ID and could otherwise
+ * hide one request behind another.
  */
 function keyOf({ auditID, stage, requestReceivedTimestamp }: ParsedEvent): string {
   return hash('sha256', `${stage} ${requestReceivedTimestamp} ${auditID}`, 'binary');
@@ -212,7 +211,10 @@ async function send(
     note(`audit-sink refused ${item.event.auditID} with HTTP ${status}`);
 }
 
-/** Only the log can prove that an event was added, because the kubeconfig might point to a different audit-sink. */
+/**
+ * Waits for the events to appear in the log. A successful send is not proof enough, because the kubeconfig might point
+ * to a different audit-sink.
+ */
 async function waitForLog(job: Import, startMs: number, waitMs: number): Promise<void> {
   const endMs = Date.now() + waitMs;
   while (job.missing.size > 0 && Date.now() < endMs) {

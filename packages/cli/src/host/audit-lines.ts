@@ -20,7 +20,7 @@ function objectOf({ objectRef, requestURI }: ParsedEvent): string {
   return [resource, namespace, name, subresource].filter(Boolean).join('/') || String(requestURI);
 }
 
-/** In records from earlier releases, only the URI shows that an import was a dry run. */
+/** Whether an import was a dry run. In records from earlier releases, only the URI shows this. */
 function isDryRun({ annotations, requestURI }: ParsedEvent): boolean {
   return (
     fieldsOf(annotations)[AUDIT_DRY_RUN] === 'true' ||
@@ -36,7 +36,7 @@ function resultOf(event: ParsedEvent): string {
   return [code ?? 'no end', reason, isDryRun(event) && 'dry run'].filter(Boolean).join(' ');
 }
 
-/** Whether a request may have changed something, that is, it was not a read, a dry run or refused. */
+/** Whether a request may have changed something, meaning that it was not a read or a dry run and was not refused. */
 export function isWrite(event: ParsedEvent): boolean {
   const code = Number(fieldsOf(event.responseStatus).code);
   const isRefused = code >= 400 && code < 500;

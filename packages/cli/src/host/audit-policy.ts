@@ -113,7 +113,6 @@ const explain = defineCommand({
   },
 });
 
-/** The commands that test an audit policy without a server. */
 export const AUDIT_POLICY = [check, explain];
 
 /** Returns a function that finds a request's rule index (-1 if none matches) and the stages that are recorded. */

@@ -69,7 +69,10 @@ export const DEAD_LETTERS = [
   }),
 ];
 
-/** A letter reporting that hooks succeeded gets no row of its own. It marks the event's earlier letters as retried. */
+/**
+ * Shows the dead letters of services. A letter reporting that hooks succeeded is not listed itself, but marks the
+ * event's earlier letters as retried.
+ */
 async function showServiceLetters(session: Session, letters: readonly StoredDeadLetter[]): Promise<void> {
   const rows = letters.flatMap((one, at) => {
     if (one.hooksSucceeded) return [];
@@ -99,7 +102,7 @@ async function showServiceLetters(session: Session, letters: readonly StoredDead
   if (rows.length > 0) for (const line of table.render(rows)) await session.out.line(line);
 }
 
-/** A refused payload may be truncated, or may not be an event at all. */
+/** Extracts an attribute from a rejected payload, which may be truncated or may not be an event at all. */
 function attributeIn(payload: string, name: 'type' | 'id'): string {
   try {
     return String(JSON.parse(Buffer.from(payload, 'base64').toString())[name] ?? '-');
@@ -108,7 +111,7 @@ function attributeIn(payload: string, name: 'type' | 'id'): string {
   }
 }
 
-/** The payload may be truncated, or may not be an event or even JSON. */
+/** Extracts the audit ID from a payload, which may be truncated, or may not be an event or even JSON. */
 function auditIdIn(payload: string): string {
   const read = readEvent(Buffer.from(payload, 'base64'));
   return read.ok ? read.event.auditID : '-';

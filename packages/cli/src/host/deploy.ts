@@ -19,7 +19,6 @@ const RECOVERY_KEY = {
   'recovery-key': { value: 'FILE', help: 'age private key, for a root key protected with "root_key"' },
 } as const;
 
-/** The commands that manage a whole installation from its colonnade.yaml. */
 export const DEPLOY = [
   defineCommand({
     path: 'deploy apply',
@@ -63,7 +62,7 @@ export const DEPLOY = [
       const opened = await open(session, options, { createSecrets: true });
       const { recovered, lost, changed } = await opened.deploy.recoverFiles(opened.site);
       session.out.note(`recovered ${quantity(recovered.length, 'file')} from the hosts`);
-      // `changed` covers an interrupted run, whose new files are here but not yet on the hosts.
+      // `changed` lists the files that an interrupted run created locally but did not copy to the hosts.
       if (lost.length + changed.length === 0)
         return await report(session, { secrets: opened.site.secrets.path('') });
       if (lost.length > 0) session.out.note(`no host holds ${lost.join(', ')}`);
@@ -290,7 +289,10 @@ async function open(
   return { deploy, site };
 }
 
-/** Ignores the retired bootstrap token, which the shell may still point to from an old `cli.env`. */
+/**
+ * Returns the operator's token. Ignores the retired bootstrap token, which an old `cli.env` may have left in the
+ * environment.
+ */
 function operatorTokenOf({ env, chosen }: Session, { secrets }: Installation) {
   const isStale = env.COLONNADE_TOKEN_FILE === secrets.path('admin-token');
   return apiSettings({ ...env, ...(isStale && { COLONNADE_TOKEN_FILE: '' }) }, chosen);

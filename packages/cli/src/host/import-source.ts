@@ -209,7 +209,6 @@ function withSkipped(converted: Converted, skipped: readonly string[], endings: 
   return { ...converted, notes: [...converted.notes, ...skipped.map((file) => ({ file, reason }))] };
 }
 
-/** Returns a short label for a record, for use in messages. */
 function describeRecord(record: BulkRecord | undefined): string {
   if (record === undefined) return '';
   switch (record.kind) {

@@ -35,7 +35,6 @@ const TIMEOUT_MS = 30_000;
 /** The length of a sign-in token's ID. API token IDs are shorter. */
 const SIGN_IN_ID_LENGTH = 32;
 
-/** The commands that manage the addresses and tokens saved on this host. */
 export const PROFILES = [
   defineCommand({
     path: 'login',
@@ -217,7 +216,10 @@ async function signIn(session: Session, api: Api, way: SignInOptions): Promise<S
   return offer?.methods.includes('browser') ? await signInByBrowser(session, api, CALLBACK_PORT) : undefined;
 }
 
-/** The token has already been removed from this host, so a failure is only a warning. */
+/**
+ * Ends the sign-in on the server. A failure is only a warning, because the token has already been removed from this
+ * host.
+ */
 async function endSignIn(session: Session, { url, token = '', ca_file }: Profile): Promise<void> {
   const { out, env } = session;
   if (apiTokenId(token)?.length !== SIGN_IN_ID_LENGTH) return;

@@ -68,7 +68,8 @@ export async function openRecords(
 }
 
 /**
- * Refuses too many records up front, because pillar-api would do so only after comparing all the others.
+ * Rejects an import with too many records up front, because pillar-api would reject it only after processing records up
+ * to the limit.
  * @throws ColonnadeError `too_large`
  */
 export function checkCount(where: string, records: number): void {

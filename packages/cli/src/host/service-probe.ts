@@ -8,7 +8,7 @@ export type ServiceProbe = {
   consumers: ConsumerLag[];
   /** The required services that did not respond. */
   missing: string[];
-  /** Each `STREAM/READER` that has no active client. */
+  /** The readers that have no active client, as `STREAM/READER`. */
   unread: string[];
 };
 

@@ -3,7 +3,6 @@ import { defineCommand } from '../command.ts';
 import { createProgress } from '../terminal/output.ts';
 import { readPlace } from './store-place.ts';
 
-/** The commands that access the stores directly. */
 export const STORES = [
   defineCommand({
     path: 'store copy',

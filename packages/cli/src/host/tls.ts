@@ -16,7 +16,6 @@ import type { Output } from '../terminal/output.ts';
 const STATUS_MS = 5000;
 /** Allows for the 15 s that the rotator waits for an unresponsive node. */
 const PLAN_MS = 45_000;
-/** The commands that query tls-rotator over NATS. */
 export const TLS = [
   defineCommand({
     path: 'tls plan',

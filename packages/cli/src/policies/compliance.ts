@@ -71,7 +71,7 @@ function statesOf(returned: Value | undefined): StateReturn[] {
     .filter(([key]) => key.includes('_|-'))
     .sort(([, a], [, b]) => Number(mappingOf(a).__run_num__) - Number(mappingOf(b).__run_num__))
     .map(([key, state]) => {
-      // A state whose requisite failed may have its ID only in the key.
+      // If a state's requisite failed, its ID may appear only in the key.
       const [, id = '', name = ''] = key.split('_|-');
       const { __sls__: sls, result, comment } = mappingOf(state);
       return {

@@ -14,7 +14,6 @@ import { REPOSITORY_OPTION } from './techniques.ts';
 const HOOKS =
   'Hooks are executables in the repository’s ncf/pre-hooks.d and ncf/post-hooks.d, with names like pre.ACTION_technique.NAME. ACTION is create, modify, write (both) or delete. They run in name order, with the repository and the technique’s ID as arguments. COLONNADE_TECHNIQUE_PATH is the technique’s folder in the repository, and COLONNADE_TECHNIQUE_SOURCE is the folder with its new files. A failing pre-hook blocks the change. Hooks whose names end in .disabled or .example are skipped.';
 
-/** Commands that edit a local technique repository. */
 export const TECHNIQUE_EDITOR = [
   defineCommand({
     path: 'technique init',

@@ -107,7 +107,10 @@ function resumeLaterError(thrown: unknown, last: string | undefined): ColonnadeE
 
 type ServerEvent = { name: string; id: string; data: { clock?: bigint; changed?: string[]; code?: string } };
 
-/** Twice the backlog that the API buffers for a client, so no valid event can be this large. */
+/**
+ * The size limit for an event. It is twice the backlog that the API buffers for a client, so no valid event can reach
+ * it.
+ */
 const MAX_CHARS = 2 * LIMITS.changeBacklogBytes;
 
 /**

@@ -5,7 +5,7 @@ import type { Session } from '../session.ts';
 const POLL_INTERVAL_MS = 500;
 
 /**
- * Waits for the generation that covers the latest request, and reports its progress.
+ * Waits for the generation that includes the latest request, and reports its progress.
  * @returns the generation's ID
  * @throws ColonnadeError `expired` after `limitS` seconds
  */
@@ -13,7 +13,7 @@ export async function waitForGeneration(session: Session, limitS: number): Promi
   const poll = () => session.api().call('GET /generations/current');
   const deadlineMs = performance.now() + limitS * 1000;
   const first = await poll();
-  // If the request is still pending, this generation started too early to cover it.
+  // If the request is still pending, this generation started too early to include it.
   const known = first.running?.id ?? first.last ?? '';
   let lastProgress = '';
   for (let now = first; performance.now() < deadlineMs; now = await poll()) {

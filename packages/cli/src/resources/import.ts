@@ -173,7 +173,7 @@ export async function showReport(
     BEFORE: ({ before }) => valueText(before),
     AFTER: ({ after, holds }) => (holds === undefined ? valueText(after) : `secret: ${holds}`),
   };
-  // On a terminal, a table would truncate the reason for a refusal. Scripts expect it in the table.
+  // On a terminal, print problems below the table, which would truncate them. Scripts expect them in the table.
   const [listed, told] = out.isTerminal ? [[], problems] : [problems, []];
   if (told.length === 0 || report.diff.length > 0)
     await showTable<Row>(session, [...report.diff, ...listed], columns);

@@ -8,7 +8,7 @@ import { type Pillar, targetText } from '../terminal/answers.ts';
 
 type Key = Answer<'GET /explain'>['keys'][number];
 
-/** Each minion costs one explanation, so only the first ones are checked. */
+/** Only this many minions are checked, because each one needs an explain request. */
 const MOST_MINIONS = 5;
 
 /**

@@ -18,7 +18,7 @@ import { readValue, type ValueOptions } from '../terminal/input.ts';
 import type { Output } from '../terminal/output.ts';
 import { askHiddenTwice, canAsk } from '../terminal/prompt.ts';
 
-/** Each of these options supplies the marker of the same name instead of a value. */
+/** Each of these options sets the marker with the same name instead of a plain value. */
 export const MARKER_OPTIONS = {
   ref: { value: 'PATH', help: 'a reference to the value at this path, such as db:host' },
   text: { value: 'TEXT', help: `a string in which each \${PATH} is replaced by its value` },
@@ -106,7 +106,7 @@ export async function newContent(
 }
 
 /**
- * Prompts for the value of each empty `!secret`, unless it stands for a field that is already stored.
+ * Prompts for the value of each empty `!secret`, unless that field is already stored.
  * @throws ColonnadeError `misconfigured` without a terminal | `value_invalid`
  */
 export async function askForSecrets(outline: Value, stored: Value): Promise<Value> {

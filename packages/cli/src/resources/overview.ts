@@ -27,7 +27,6 @@ const AUDIT_COLUMNS = {
   STATUS: 'status',
 } as const;
 
-/** Commands that summarize the estate and the installation. */
 export const OVERVIEW = [
   defineCommand({
     path: 'audit list',

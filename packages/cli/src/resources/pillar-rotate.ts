@@ -57,7 +57,10 @@ function describeRotation({ name, outline = null }: Pillar, field?: string, mini
   return `${what} is replaced for all minions that get it`;
 }
 
-/** `--minion` is the pillar's target, unless it has the form MASTER/ID or is combined with another target. */
+/**
+ * Interprets `--minion`. It normally names the pillar's target, but as MASTER/ID or alongside another target, it
+ * selects the minion whose value is rotated.
+ */
 function splitMinion(options: TargetOptions): { target: TargetOptions; minion: string | undefined } {
   const { base, env, collection, minion, master } = options;
   const hasTarget = base || env !== undefined || collection !== undefined;

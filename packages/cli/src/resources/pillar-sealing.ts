@@ -55,7 +55,7 @@ export const PILLAR_SEALING = [
         confirmLoss(session.out, pillar.is_secret ? undefined : historyLoss(given.args.pillar), yes);
       if (canAsk()) await tell();
       const answer = await session.api().call('POST /pillars/:pid/seal', requestFor(pillar));
-      // Warn a script only after the request succeeds, because a refused request loses nothing.
+      // Without a terminal, warn only after the request succeeds, because nothing is lost if it is refused.
       if (!canAsk()) await tell();
       await show(session, answer, pillarFields);
     },
@@ -114,7 +114,7 @@ function sealField(outline: Value, keys: Keys): Value {
   );
 }
 
-/** Reveals a whole secret and returns an outline in which only the excepted fields stay secret. */
+/** Reveals a whole secret and returns an outline in which only the fields in `except` stay secret. */
 async function decryptWhole(session: Session, pillar: Pillar, except: Keys[], yes: boolean): Promise<Value> {
   const kept = pathsText(except.map((path) => ({ path })));
   await confirm(`show all of the secret ${pillar.name} but ${kept} ${READERS}`, yes);

@@ -210,7 +210,7 @@ function refusePlainOverSecret(before: Value, keys: readonly string[], value: Va
 }
 
 /**
- * Skips list items, because they may have moved.
+ * Refuses to replace a secret field with a plain value. List items are skipped, because they may have moved.
  * @throws ColonnadeError `conflict`
  */
 function refuseUnsealing(before: Value, after: Value): void {

@@ -14,8 +14,8 @@ import type { Output } from '../terminal/output.ts';
 const BEGINS_AS_JSON = /^\s*[[{]/u;
 
 /**
- * Parses input of unspecified format as JSON if the result has the same type as the secret it replaces. A bare number
- * that parsing would respell, such as `1.10`, stays a string.
+ * If no format was specified, parses the input as JSON, provided that the result has the same type as the secret it
+ * replaces. A number that would not round-trip, such as `1.10`, stays a string.
  */
 export function coerceToOldType(
   out: Output,

@@ -87,7 +87,7 @@ export const UNDO = [
   }),
 ];
 
-/** Describes the secrets in a version that the newest version no longer has, or returns undefined if there are none. */
+/** Describes the secrets that restoring a version would bring back, or returns undefined if there are none. */
 async function findRevived({ api }: Session, pid: string, clock: bigint): Promise<string | undefined> {
   const read = (tick: bigint) =>
     api().tryCall('GET /pillars/:pid/versions/:tick', { params: { pid, tick: String(tick) } });

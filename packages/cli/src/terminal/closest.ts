@@ -17,7 +17,6 @@ export function closest(word: string, names: readonly string[]): string | undefi
 /** Normalizes a word so that letters in the wrong order or case count as a single typo. */
 const sorted = (text: string) => [...text.toLowerCase()].sort().join('');
 
-/** The Levenshtein distance between two strings. */
 function distanceOf(a: string, b: string): number {
   let above = Array.from({ length: b.length + 1 }, (_, column) => column);
   for (const [row, letter] of [...a].entries()) {

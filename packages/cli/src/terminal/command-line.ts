@@ -151,7 +151,7 @@ function addCommand(parent: Commander, command: Command, chosen: (parsed: Parsed
     .exitOverride()
     .helpOption('-h, --help', 'show this help')
     .configureOutput(HELP_OUTPUT)
-    // Commander only counts extra arguments, whereas refuseExtra also suggests a fix.
+    // Let refuseExtra handle extra arguments, because it suggests a fix and Commander only reports their number.
     .allowExcessArguments();
   for (const [name, spec] of Object.entries(command.args)) {
     const dots = spec.repeat ? '...' : '';

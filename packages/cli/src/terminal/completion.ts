@@ -75,7 +75,7 @@ export async function completeWords(
 
 /** How long completion waits for the API. */
 const NAMES_MS = 3000;
-/** Only these names are offered, because minions choose their own IDs and bash inserts candidates unquoted. */
+/** Only names that match are offered, because minions choose their own IDs and bash inserts completions unquoted. */
 const HARMLESS = /^[\p{L}\p{N}_][\p{L}\p{N}_.@+-]*$/u;
 
 /** Fetches the IDs and names in the estate that could complete the last word. */

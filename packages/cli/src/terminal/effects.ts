@@ -42,7 +42,8 @@ function minionsText({ minions, count, new_minion }: Row): string {
 }
 
 /**
- * Values with numeric keys, bytes or large integers arrive as outlines. All other markers have already been resolved.
+ * Formats a value. One with numeric keys, bytes or large integers arrives as an outline, but all other markers have
+ * already been resolved.
  */
 function valueText(value: Value | undefined): string {
   if (value === undefined) return '';

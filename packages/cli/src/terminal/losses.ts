@@ -10,8 +10,8 @@ export const LOSS_OPTION = {
 } satisfies Record<string, OptionSpec>;
 
 /**
- * Reports a side effect, and asks for confirmation if something would be lost. Scripts only get a warning, because
- * these commands have never required --yes.
+ * Reports a side effect, and asks for confirmation if something would be lost. Without a terminal it only warns,
+ * because these commands have never required --yes.
  * @throws ColonnadeError `misconfigured` if the user declines
  */
 export async function confirmLoss(out: Output, effect: SideEffect | undefined, yes: boolean): Promise<void> {

@@ -78,7 +78,6 @@ export function listIfGiven(texts: readonly string[]): string[] | undefined {
   return texts.length === 0 ? undefined : [...texts];
 }
 
-/** Drops the fields that are undefined. */
 export function given(fields: Readonly<Record<string, Value | undefined>>): ValueObject {
   const found = Object.entries(fields).filter((field): field is [string, Value] => field[1] !== undefined);
   return Object.fromEntries(found);

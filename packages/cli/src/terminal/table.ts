@@ -21,7 +21,7 @@ const GAP = '  ';
 /** The minimum width of a truncated column. */
 const LEAST = 8;
 
-/** Columns are dropped rather than shrinking long text below this width. */
+/** Long text is not shrunk below this width. Columns are dropped instead. */
 const READABLE = 24;
 /** The columns that identify a row and get pasted into the next command. They are truncated last. */
 const NAMING: readonly string[] = ['ID', 'PID', 'AUDIT ID', 'NAME', 'MASTER', 'MINION', 'KEY', 'OBJECT'];

@@ -23,7 +23,7 @@ export const TASKS: Readonly<Record<string, readonly string[]>> = {
 
 const WORDS = Object.values(TASKS).flat();
 
-/** The task under which the help lists a command's first word. */
+/** Returns the help section that lists a top-level command. */
 export function taskOf(word: string): string | undefined {
   return Object.keys(TASKS).find((task) => TASKS[task]?.includes(word));
 }

@@ -5,7 +5,7 @@ import type { Step, StepContext } from '../support.ts';
 
 const YES = [{ expect: 'Type "yes"', send: 'yes\r' }];
 const yesIn = ({ mode }: StepContext) => (mode === 'pipe' ? ['--yes'] : []);
-/** Locates a file that all modes share. `prepareTaskFiles` creates them. */
+/** Returns the path of a file shared by all modes. `prepareTaskFiles` creates these files. */
 const at = (m: StepContext, name: string) => path.join(m.dir, '..', name);
 
 export const TASK_FILES: Readonly<Record<string, string>> = {

@@ -35,7 +35,7 @@ export function detailsOf<R extends ErrorReason>(thrown: unknown, reason: R): Er
   return (thrown.details ?? {}) as ErrorDetails<R>;
 }
 
-/** The token is kept only here. Without it, requests rely on the cookie. */
+/** The token is held only in this variable. If it is unset, requests rely on the cookie. */
 let token: string | undefined;
 export const user = signal<Answer<'GET /whoami'> | undefined>(undefined);
 /** A message for the sign-in screen that explains why the user has to sign in. */
@@ -101,7 +101,7 @@ export async function call<N extends OperationName>(
 export async function send(path: string, init: RequestInit): Promise<Response> {
   const bearer = token === undefined ? undefined : { authorization: `Bearer ${token}` };
   const headers = { 'colonnade-console': location.origin, ...bearer, ...init.headers };
-  // Under the page's policy `no-referrer`, some browsers send `Origin: null`.
+  // Under the page's `no-referrer` policy, some browsers send `Origin: null`.
   const response = await fetch(`..${path}`, { ...init, headers, referrerPolicy: 'same-origin' }).catch(
     throwNoAnswer,
   );

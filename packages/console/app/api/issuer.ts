@@ -1,4 +1,4 @@
-// The redirect to the OpenID Connect issuer and back.
+// Handles the redirect to the OpenID Connect issuer and back.
 import { call } from './client.ts';
 
 /** The state that the tab keeps in sessionStorage during the redirect. */

@@ -12,8 +12,8 @@ export async function mayOverride(ids: readonly string[]): Promise<boolean> {
 }
 
 /**
- * The API goes by who the approvers were at the time of the emergency. The console can't know them if a protection was
- * deleted or the emergency changed one, so it offers the action in those cases.
+ * Whether the user may acknowledge an emergency change. The API checks who the approvers were at the time. The console
+ * can't know that if a protection was deleted or changed by the emergency, so it offers the action in those cases.
  */
 export async function mayAcknowledge({ author, protections, changes }: ProposalView): Promise<boolean> {
   if (protections.length === 0) return isAdmin();

@@ -9,7 +9,7 @@ import { PAGE_ROWS, readPages, useLoad } from './load.ts';
 
 /** These permissions require a grant for crypto-kms, which cannot be derived from an issuer's bearer token. */
 const NEED_OWN_TOKEN: readonly Permission[] = ['secret:reveal', 'token:write'];
-/** No collection or minion has this ID, so only a role that covers all of them matches it. */
+/** No collection or minion has this ID, so it matches only roles that cover all of them. */
 const ANY_ID = '';
 
 /**

@@ -1,4 +1,4 @@
-// The common path for all writes that a protection may hold or that affect a scope owned by a repository.
+// The shared code path for writes that may be held by a protection or that affect a scope owned by a repository.
 import type { Request } from '@colonnade/api-client/operations';
 import type { OperationName, ProposalView } from '@colonnade/contracts';
 import { signal } from '@preact/signals';

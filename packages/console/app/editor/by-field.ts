@@ -26,8 +26,8 @@ export function hasFields(outline: Field): outline is ValueObject {
 }
 
 /**
- * Applies both sides' changes to `base`, with `mine` winning conflicts. Returns undefined if the result needs a secret
- * that the other side replaced.
+ * Applies both sides' changes to `base`, preferring `mine` in a conflict. Returns undefined if the result needs a
+ * secret that the other side replaced.
  */
 export function keepBoth(base: Value, mine: Value, theirs: Value): Combined | undefined {
   const clashes: Clash[] = [];
@@ -106,7 +106,7 @@ export function changedFields(inherited: Field, wanted: Value, appends = false):
   return members.length === 0 ? undefined : objectOf(members);
 }
 
-/** Returns the paths of the fields and lists from which `wanted` removes something that a merge would keep. */
+/** Returns the paths of the fields and lists where `wanted` removes something that a merge would keep. */
 export function keptFields(inherited: Field, wanted: Field, appends: boolean): string[][] {
   return findPaths(inherited, wanted, (old, now) =>
     Array.isArray(old) && Array.isArray(now)

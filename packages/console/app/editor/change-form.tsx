@@ -183,7 +183,7 @@ function describeConflict(pillar: PillarView, move: string, hasTheirValue: boole
       ? `${who} saved a different value ${when}.`
       : `${who} saved it ${when}, with the same value that you started from.`;
   const value = isWholeSecret(pillar) ? ' Its value may have changed too.' : ' Its value changed too.';
-  // The move is not necessarily the most recent change.
+  // Say "last changed" rather than "moved", because someone else may have edited the pillar after the move.
   return `the pillar was ${move}.${hasTheirValue ? value : ''} ${who} last changed it ${when}.`;
 }
 
@@ -200,7 +200,7 @@ function contentOf({ outline, value, hidden = false }: PillarView): Content {
   return { outline: outline === undefined ? outlineOf(value) : withoutState(outline), hidden };
 }
 
-/** Returns undefined when `keepBoth` does. */
+/** Like `keepBoth`, but also merges the `hidden` flag. */
 function combine(base: Content, mine: Content, theirs: Content): (Content & Combined) | undefined {
   const combined = keepBoth(base.outline, mine.outline, theirs.outline);
   return combined && { ...combined, hidden: mine.hidden === base.hidden ? theirs.hidden : mine.hidden };

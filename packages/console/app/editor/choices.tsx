@@ -3,13 +3,11 @@ import { useId, useState } from 'preact/hooks';
 
 type ChoiceProps<T extends string> = {
   label: string;
-  /** The label of each choice. */
   options: Partial<Record<T, string>>;
   chosen: T;
   onChoose: (chosen: T) => void;
 };
 
-/** A horizontal group of radio buttons. */
 export function Choice<T extends string>({ label, options, chosen, onChoose }: ChoiceProps<T>) {
   const name = useId();
   return (

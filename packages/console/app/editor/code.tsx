@@ -14,7 +14,6 @@ type CodeProps = {
   takesFocus: boolean;
   /** The lines that have a remark. */
   lines: number[];
-  /** Receives the CodeMirror view. */
   view: RefObject<EditorView | null>;
   getPaths: () => Promise<string[]>;
   onChange: (entry: Entry) => void;
@@ -107,7 +106,8 @@ function setUp(get: () => CodeProps): Extension {
 }
 
 /**
- * The first multi-line input sets the line endings of a string, and later input follows them.
+ * Preserves line endings in inserted text. The first multi-line input determines a string's line endings, and later
+ * input is converted to match.
  * @returns whether this function inserted the text
  */
 function keepLineEnds(
@@ -123,9 +123,9 @@ function keepLineEnds(
   return true;
 }
 
-/** Chromium may report input before it reports the selection that the input replaces. */
+/** Syncs the selection from the DOM, because Chromium may report input before the selection that it replaces. */
 function catchUpWithSelection(view: EditorView): void {
-  // Only in Chromium does a shadow root have a selection.
+  // Only Chromium supports `getSelection` on a shadow root.
   const { anchorNode, anchorOffset, focusNode, focusOffset } = (view.root as Document).getSelection?.() ?? {};
   if (!anchorNode || !focusNode || !view.state.selection.main.empty) return;
   const [anchor, head] = [view.posAtDOM(anchorNode, anchorOffset), view.posAtDOM(focusNode, focusOffset)];
@@ -142,7 +142,6 @@ function typeOver(view: EditorView, typed: string | null): boolean {
   return true;
 }
 
-/** Puts the cursor at the start of a line. */
 export function goToLine(view: EditorView, line: number): void {
   const anchor = view.state.doc.line(Math.min(line, view.state.doc.lines)).from;
   view.dispatch({ selection: { anchor }, effects: EditorView.scrollIntoView(anchor, { y: 'center' }) });

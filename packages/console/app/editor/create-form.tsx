@@ -208,7 +208,10 @@ function firstEntry(task: CreateTask): Entry {
   return start === undefined ? { text: '', syntax: 'yaml' } : toEntry(start);
 }
 
-/** Plain text can become a secret, but text that was typed as a secret is never unmasked. */
+/**
+ * Returns the editor's content after switching between plain and secret. Plain text carries over into a secret, but
+ * text typed as a secret is never unmasked.
+ */
 function entryFor(sort: Choices['sort'], { entry, choices }: Draft, task: CreateTask): Entry {
   if (sort !== 'secret') return choices?.sort === 'secret' ? (choices.plain ?? firstEntry(task)) : entry;
   if (entry.text === firstEntry(task).text) return toEntry('');

@@ -43,7 +43,7 @@ export async function create({ pillarenv, name, body, merges }: Creation, reason
     if (unmerge === undefined) throw thrown;
     const saved = `${MERGE_OPTIONS} of ${describeScope(pillarenv).name} now merges ${showName(name)}`;
     if (thrown instanceof Proposed) throw new Proposed(thrown.id, `${saved}.`);
-    // If there was no response, the pillar may have been created, in which case it needs the merge.
+    // Without a response, the pillar may have been created after all, so merging must stay on.
     const isTakenBack =
       !isTransient(thrown) &&
       (await unmerge().then(

@@ -20,7 +20,7 @@ export function useDraft(task: Task, begin: () => Draft): [Draft, Update] {
   const [fresh] = useState(begin);
   const [draft, setDraft] = useState(() => findDraft(task) ?? fresh);
   const update: Update = (change) => {
-    // Drop the preview: it holds the text from before this edit, which "Save all" would save.
+    // Drop the preview, or "Save all" would save the text from before this edit.
     const next = { ...draft, preview: undefined, ...change };
     next.isSecret ||= draft.isSecret || hasSecretTag(next.entry.text);
     setDraft(next);

@@ -88,7 +88,7 @@ export function keepDrafts(): void {
     const owner = user.value?.sub;
     if (owner !== undefined && owner !== kept.peek().owner) kept.value = { owner, all: [] };
   });
-  // Don't store drafts any earlier, because people often type a password before adding its tag.
+  // Store drafts only when the page unloads, because people often type a password before adding its tag.
   addEventListener('pagehide', store);
   addEventListener('pageshow', ({ persisted }) => persisted && sessionStorage.removeItem(STORED));
   addEventListener('beforeunload', (event) => {

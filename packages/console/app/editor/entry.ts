@@ -61,7 +61,8 @@ export function readEntry({ text, syntax, isCrlf }: Entry, isSecret: boolean): R
 }
 
 /**
- * Finds the line of the marker whose path starts the message. For a marker inside a list, it returns the list's line.
+ * Finds the line of the marker whose path appears at the start of the message. For a marker inside a list, returns the
+ * list's line.
  */
 function findMarker(text: string, outline: Value, message: string): number | undefined {
   const found = markersIn(outline).find(({ path }) => message.startsWith(`${showPath(path)}: `));

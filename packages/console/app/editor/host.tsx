@@ -39,7 +39,7 @@ function Dialog({ opened }: { opened: Opening }) {
   );
 }
 
-/** The button that opened the editor may be gone. */
+/** Moves the focus to the main content if the button that opened the editor no longer exists. */
 function rescueFocus(): void {
   if (document.activeElement === document.body) focusOn('main');
 }

@@ -46,7 +46,7 @@ export function useMerge(
   if (!isMerged && !mayOn('pillar:write', { pillarenv, name: MERGE_OPTIONS })) return off;
   const { secretsBelow = [], hiddenBelow = [] } = isMerged ? {} : (task as CreateTask);
   const isHarmless = secretsBelow.length === 0 && hiddenBelow.length === 0;
-  // Merging is off by default in a collection, because it also changes the meaning of its minions' overrides.
+  // Merging is off by default in a collection, because it would also change how its minions' overrides are applied.
   const isOn = choices.onlyChanges ?? (isMerged || (minionOf(pillarenv) !== undefined && isHarmless));
   const notice = (
     <>

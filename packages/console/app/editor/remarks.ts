@@ -36,7 +36,10 @@ export function hasSecretFields(outline: Value): boolean {
   return markersIn(outline).some(({ tag }) => tag === '!sealed' || tag === '!secret' || tag === '!generate');
 }
 
-/** List items are not compared, because they may have moved. */
+/**
+ * Returns the paths of secret fields that would become plain values. List items are skipped, because they may have
+ * moved.
+ */
 export function unsealedFields(before: Value, after: Value): string[] {
   return markersIn(before).flatMap(({ tag, path }) => {
     const keys = path.filter((step) => typeof step === 'string');
@@ -46,7 +49,7 @@ export function unsealedFields(before: Value, after: Value): string[] {
   });
 }
 
-/** A generated value is lost when its recipe moves to another path. */
+/** Returns the paths of generated values that would be lost. Moving a recipe to another path also loses its value. */
 function droppedRecipes(before: Value, after: Value): string[] {
   const [old = [], kept = []] = [before, after].map((outline) =>
     markersIn(outline)

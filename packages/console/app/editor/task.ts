@@ -22,7 +22,6 @@ export type CreateTask = {
   hiddenBelow?: readonly string[];
 };
 
-/** The task that the editor was opened for. */
 export type Task = ChangeTask | FieldTask | CreateTask;
 export type MinionId = { master: string; minion_id: string };
 

@@ -34,7 +34,7 @@ function readAddress(): { path: string[]; query: Query } {
   };
 }
 
-/** A truncated link may end in the middle of an escape sequence. */
+/** Decodes part of a URL, tolerating a truncated link that ends in the middle of an escape sequence. */
 function decodePart(part: string): string {
   try {
     return decodeURIComponent(part);

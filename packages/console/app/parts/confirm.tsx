@@ -12,7 +12,6 @@ import { announceProposed } from './toast.tsx';
 
 type ConfirmProps = {
   title: string;
-  /** The text of the main button. */
   action: string;
   /** If this is undefined, the main button is disabled. The reason is empty if the user gives none. */
   onConfirm: ((reason: string) => Promise<unknown>) | undefined;

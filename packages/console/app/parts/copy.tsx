@@ -15,7 +15,6 @@ type CopyProps = {
   isBare?: boolean;
 };
 
-/** Copies a string to the clipboard verbatim. */
 export function CopyButton({ text, label, isBare }: CopyProps) {
   const { run, error } = useAction();
   const [isCopied, setCopied] = useState(false);
@@ -26,7 +25,7 @@ export function CopyButton({ text, label, isBare }: CopyProps) {
   }, [isCopied]);
   const copy = async () => {
     if (!isSecureContext) throw new Error('the browser allows copying only over https or on localhost');
-    // Safari allows a write only during the click, so the clipboard gets a promise of the text.
+    // Safari allows clipboard writes only during the click, so pass a promise for the text.
     const blob = Promise.resolve(text()).then((copied) => new Blob([copied], { type: 'text/plain' }));
     await Promise.all([blob, navigator.clipboard.write([new ClipboardItem({ 'text/plain': blob })])]);
     setCopied(true);

@@ -30,7 +30,6 @@ export function TextField({ label, value, onChange, hint }: Props<string>) {
 
 type Options<T> = { options: readonly (readonly [value: T, text: string])[] };
 
-/** A labeled dropdown. */
 export function Choice<T extends string>({ label, value, onChange, hint, options }: Props<T> & Options<T>) {
   const id = useId();
   // Avoid rerendering thousands of options on every keystroke in another field.
@@ -61,7 +60,6 @@ export function Choice<T extends string>({ label, value, onChange, hint, options
 
 type ChecksProps<T> = Options<T> & { label: string; value: readonly T[]; onChange: (value: T[]) => void };
 
-/** A labeled group of checkboxes. */
 export function Checks<T extends string>({ label, value, onChange, options }: ChecksProps<T>) {
   const toggle = (one: T) => (value.includes(one) ? value.filter((other) => other !== one) : [...value, one]);
   return (

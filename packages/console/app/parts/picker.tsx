@@ -1,6 +1,5 @@
 import { useId, useLayoutEffect, useState } from 'preact/hooks';
 
-/** The maximum number of options that a picker shows. */
 const PICKER_ROWS = 6;
 
 const STEPS: Record<string, number> = { ArrowDown: 1, ArrowUp: -1 };

@@ -19,8 +19,8 @@ export type Reversal = {
 };
 
 /**
- * Whether the API can restore a version. Its value must still be stored, and it must be a whole secret exactly when the
- * current version is.
+ * Whether the API can restore a version. Its value must still be stored, and either both or neither of the two versions
+ * must be a whole secret.
  */
 export function canRestore(seen: Version, wanted: Version): boolean {
   return (
@@ -31,7 +31,7 @@ export function canRestore(seen: Version, wanted: Version): boolean {
   );
 }
 
-/** Previews and saves the restore of a version. */
+/** Shows a preview of restoring a version, and restores it on confirmation. */
 export function PutBack({ reversal, onClose }: { reversal: Reversal; onClose: (isSaved?: boolean) => void }) {
   const [{ pid, seen, wanted, inherited }] = useState(reversal);
   const [from, to] = [stateOfVersion(seen), stateOfVersion(wanted)];

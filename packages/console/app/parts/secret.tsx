@@ -18,7 +18,6 @@ type SecretProps = {
   field?: string;
   /** The scope and name of the secret's pillar. */
   place: { pillarenv: string; name: string };
-  /** Additional buttons. */
   children?: ComponentChildren;
 };
 

@@ -29,7 +29,6 @@ export function Await<T>({
   );
 }
 
-/** An empty state that explains why there is nothing to show. */
 export function EmptyState({
   kind = 'empty',
   title,
@@ -107,7 +106,7 @@ export function ActionError({ error }: { error: Error | undefined }) {
  */
 function causeOf(error: Error): string {
   const { permission, place } = detailsOf(error, 'needs_right') ?? {};
-  // For any other place, the message explains why the permission is needed.
+  // For other kinds of denial, keep the API's message, which explains why the permission is needed.
   if (place !== 'target' && place !== 'estate') return escapeInvisible(error.message);
   return `you lack the permission ${permission} ${place === 'target' ? 'here' : 'for the whole estate'}`;
 }

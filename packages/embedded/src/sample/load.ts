@@ -75,7 +75,7 @@ async function readMaster(dir: string, id: string): Promise<MasterCredentials | 
 }
 
 /**
- * Registers a master. The API returns its token and password only this once.
+ * Registers a master. The API returns its token and password only once.
  * @throws ColonnadeError
  */
 export async function registerMaster(

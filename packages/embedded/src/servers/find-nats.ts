@@ -7,7 +7,9 @@ import { type FindOptions, type FoundServer, findServer } from './find-server.ts
 import { findOnPath, installerEnv, runCommand } from './tools.ts';
 
 const wheelVersion = '2.15.1';
-/** Earlier versions can empty a replica of AUDIT when its leader changes. Later versions need Go 1.27. */
+/**
+ * Earlier versions can lose all messages in a replica of AUDIT when its leader changes. Later versions need Go 1.27.
+ */
 const moduleVersion = '2.15.3';
 /** Go's checksum of that version's source, which in turn pins its dependencies. */
 const moduleSum = 'h1:IgHIKL4DYN9mEfwtPcdM39muvXG8v9FBADQn0f4Whs0=';

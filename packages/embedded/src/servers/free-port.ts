@@ -10,8 +10,8 @@ const TRIES = 1000;
 const HOST = '127.0.0.1';
 
 /**
- * Finds a free TCP port on 127.0.0.1 for a server that this process runs. An ephemeral port could go to another process
- * while the server restarts, so this process reserves the port by holding the UDP port with the same number until it
+ * Finds a free TCP port on 127.0.0.1 for a server that this process runs. Another process could take an ephemeral port
+ * while the server restarts, so this one is reserved by holding the UDP port with the same number until this process
  * exits.
  * @throws ColonnadeError `unavailable` if no port is free
  */

@@ -32,8 +32,8 @@ export function redisConfigText({ dir, aclFile, port, unixSocket, maxMemoryMb, e
     'crash-log-enabled no',
     'crash-memcheck-enabled no',
     'slowlog-log-slower-than -1',
-    // Limit how much memory one client can use on this server and the mergers. See packages/contracts/src/limits.ts for
-    // the calculation.
+    // Limit how much memory one client can consume in Redis and in the mergers. See packages/contracts/src/limits.ts
+    // for the calculation.
     `proto-max-bulk-len ${LIMITS.redisBulkBytes}`,
     `client-query-buffer-limit ${LIMITS.redisQueryBufferBytes}`,
     `maxmemory-clients ${LIMITS.redisClientsBytes}`,

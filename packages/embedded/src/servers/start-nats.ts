@@ -61,8 +61,8 @@ async function launch({ binary, dir, report, stopSignal }: NatsOptions, storeDir
 }
 
 /**
- * The server writes this file once it accepts connections. A partly written file yields undefined, so the caller
- * retries.
+ * Reads the port file, which the server writes once it accepts connections. Returns undefined for a partly written
+ * file, so that the caller retries.
  */
 async function readPort(file: string): Promise<number | undefined> {
   const text = await readFile(file, 'utf8').catch(() => '');

@@ -60,7 +60,7 @@ export function superviseServer(
 }
 
 export type WaitOptions = {
-  /** By default, waits for as long as the process is alive. */
+  /** The timeout. By default, the wait continues for as long as the process is alive. */
   limitMs?: number;
   /** Receives periodic progress messages while the process is starting. */
   report?: Report | undefined;

@@ -121,7 +121,7 @@ export function describeAction(record: AuditAction): { deed: string; object: str
 function phraseOf(record: AuditAction): string {
   const { verb, name, kind, notes } = record;
   const [resource = '', part] = record.resource.split('/');
-  // An import record names the minion, but a direct request has only the last path segment as its name, if any.
+  // An import's record includes the minion's name. For a direct request, the name is at most the last path segment.
   if (resource === 'inventories' && verb !== 'list' && !record.uri.startsWith('/inventories'))
     return `${actOf(record)} the inventory of *`;
   // crypto-kms records its part of `create keys/undestroy` with the verb `key.undestroy`.

@@ -71,7 +71,7 @@ function useWaiting(filter: EntryFilter, shown: Entry[] | undefined): number {
     const timer = setTimeout(() => setSettledClock(latestClock.value), EAGER_FOR_MS);
     return () => clearTimeout(timer);
   }, [latestClock.value]);
-  // Don't poll the list of all requests, where each poll would find the previous one.
+  // Don't poll the unfiltered list of requests, because each poll would show up in the next one.
   const isWatched =
     shown !== undefined && filter.show !== 'all' && filter.show !== 'deleted' && filter.until === undefined;
   const { data, isStale } = useLoad(

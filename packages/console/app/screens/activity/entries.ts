@@ -79,7 +79,10 @@ function mapPage<T>(
   return { items: items.map(toEntry), next_cursor };
 }
 
-/** The API lists deleted pillars by pid, so the newest may be missing if there are too many to read. */
+/**
+ * Reads deleted pillars, newest first. The API sorts them by pid, so recent ones may be missing if there are too many
+ * to read.
+ */
 async function readDeleted(name: string | undefined, signal?: AbortSignal): Promise<Page> {
   const all = await readPages(
     (cursor) => call('GET /history/deleted', { query: { name, cursor, limit: PAGE_ROWS }, signal }),

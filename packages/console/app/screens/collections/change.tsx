@@ -31,7 +31,7 @@ export function ChangeCollection({ tree, collection, onClose }: Props) {
   const isReady = name.trim() !== '' && fault === undefined && (isMoved ? !trial.isStale : isRenamed);
   const shown = showName(collection.id);
   const save = async (reason: string) => {
-    // Sending a parent requires permission on it, even if it is unchanged.
+    // Send the parent only if it changed, because sending it at all requires permission on the parent.
     const fieldsOf = (one: Placement) => ({ name: one.name, parent_id: isMoved ? one.parent_id : undefined });
     const saved = await changeCollection(
       collection,

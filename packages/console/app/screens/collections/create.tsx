@@ -62,7 +62,6 @@ export function CreateCollection({ tree, below, onClose }: Props) {
   );
 }
 
-/** Returns the problem with a display name, if there is one. */
 export function findNameFault(typed: string): string | undefined {
   const name = typed.trim();
   return showName(name) === name ? undefined : `This name has an invisible character: ${showName(name)}`;

@@ -5,7 +5,7 @@ import { escapeInvisible, orderedText, showName, tryJson } from '@colonnade/valu
 export const MAX_DEPTH: typeof LIMITS.ruleDepth = 4;
 const MAX_CONDITIONS: typeof LIMITS.ruleConditions = 64;
 
-/** `properties` is followed by a path. */
+/** A field that a rule can test. `properties` also needs a path to the property. */
 export type Field = (typeof RULE_FIELDS)[number] | 'properties';
 export type Op = RuleCondition['op'];
 
@@ -39,7 +39,7 @@ export const OPS: Record<Op, string> = {
 
 /** `stored` is kept until the user edits the condition, so that a rule is saved exactly as it was read. */
 export type ConditionDraft = { field: Field; path: string; op: Op; text: string; stored?: RuleCondition };
-/** `none` is `not` around `any`, or around a single part. */
+/** `none` is stored as a `not` around an `any` or around a single part. */
 export type GroupDraft = { join: 'all' | 'any' | 'none'; parts: readonly RuleDraft[] };
 export type RuleDraft = ConditionDraft | GroupDraft;
 

@@ -5,7 +5,6 @@ import { DAY_MS, formatNumber } from '../../lib/format.ts';
 /** `isUrgent` marks a figure that needs attention. */
 type Figure = { label: string; value: number | string; isUrgent?: boolean };
 
-/** The summary figures at the top of the screen. */
 export function Figures({ report }: { report: HealthReport }) {
   return (
     <ul class="figures" aria-label="Figures">

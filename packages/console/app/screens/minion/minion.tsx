@@ -124,7 +124,8 @@ type TitleProps = { master: string; id: string; now?: Pillars; rows?: KeyRow[]; 
 function Title({ master, id, now, rows, policies }: TitleProps) {
   const host = hostOf(id);
   const memberships = now?.pillarenv.split(',').filter((env) => env.startsWith('collection:')) ?? [];
-  // An unset row is not one of the minion's pillars, but its deletion may be waiting for a generation.
+  // Count pillars that the minion doesn't have only in the waiting view, because a deletion can be waiting for a
+  // generation.
   const countOf = ({ id, has }: (typeof VIEWS)[number]) =>
     rows?.filter((row) => has(row) && (row.shown !== undefined || id === 'waiting')).length;
   return (

@@ -6,10 +6,10 @@ type Row = { shown: Holder | undefined; layers: readonly Holder[]; isMerged?: bo
 type Version = Holder & { name: string };
 
 /**
- * Builds the note shown next to a recently changed value. A bare "was" gives the value that the minion used to get.
- * When that is unknown, the note names the layer and describes only that layer.
+ * Builds the note shown next to a recently changed value. If the minion's previous value is known, the note says "was"
+ * and that value. Otherwise it names the layer that changed and describes only that layer.
  * @param layer the name of the scope that changed
- * @param isLatest whether no other layer changed at the same time or later
+ * @param isLatest true if no other layer changed at the same time or later
  */
 export function describeChange(
   { shown, layers, isMerged }: Row,

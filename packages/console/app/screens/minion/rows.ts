@@ -15,7 +15,6 @@ export type Change = Item<'GET /masters/:master/minions/:id/changes'>;
 /** `hasValues` is false while only the names are loaded, or if the values are too large for one response. */
 export type Pillars = Explained & { hasValues: boolean };
 
-/** One row in the table of a minion's pillars. */
 export type KeyRow = {
   name: string;
   /** Undefined if the minion does not have the pillar at the time shown. */
@@ -30,7 +29,7 @@ export type KeyRow = {
   note?: string;
   /** The last change that determined the value. */
   change?: Change;
-  /** Whether the pillar is saved but not yet delivered to the minion by a generation. */
+  /** Whether the pillar has been saved but is still waiting for a generation to deliver it to the minion. */
   isWaiting?: boolean;
 };
 

@@ -14,7 +14,6 @@ const MANY_KEYS = 1000;
 const CHANGES_SHOWN = '200';
 const PREVIEW_TRIES = 3;
 
-/** The time ranges that the timeline can cover. */
 export const SPANS = [
   { id: '', label: '12 hours', ms: 12 * HOUR_MS },
   { id: '1h', label: '1 hour', ms: HOUR_MS },
@@ -103,7 +102,7 @@ async function preview(
   }
 }
 
-/** Falls back to names only if the values do not fit in one response. */
+/** Loads the minion's pillars. If the values don't fit in one response, loads just the names. */
 async function explain(asked: MinionQuery, drafts: readonly Change[], signal: AbortSignal): Promise<Pillars> {
   const changes = drafts.map(({ pillar, value, asOutline }) => ({
     op: 'set' as const,

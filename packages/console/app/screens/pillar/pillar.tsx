@@ -147,7 +147,7 @@ function kindOf(version: Version): string {
   return version.hidden ? 'hidden value' : 'value with markers';
 }
 
-/** Without a minion to resolve it for, a reference could point to any pillar with this name. */
+/** Links to the possible targets of a reference. Without a specific minion, that could be any pillar with this name. */
 function Targets({ name, path }: { name: string; path: string }) {
   const { data } = useLoad(
     (signal) => call('POST /pillars/search', { body: { name, limit: 5n }, signal }),

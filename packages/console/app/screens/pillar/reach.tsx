@@ -20,7 +20,10 @@ export function Reach({ pid, name }: { pid: string; name: string }) {
   const linkOf = (one: { master: string; minion_id: string }) =>
     linkTo(['minions', one.master, one.minion_id], { key: name });
   const winners = new Map(impact?.overrides.map((one) => [linkOf(one), describeScope(one.pillarenv).short]));
-  /** The API names only the first overridden minions. If there are more, the unnamed minions get no mark. */
+  /**
+   * The API lists only the first few overridden minions. If there are more, the status of the unlisted minions is
+   * unknown.
+   */
   const otherMark = impact?.overridden === winners.size ? 'won' : 'unknown';
   return (
     <section class="reach">

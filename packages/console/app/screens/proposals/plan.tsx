@@ -44,7 +44,10 @@ function Sides({ before, after, secret, as }: SidesProps) {
   return <Difference before={old} after={fresh} />;
 }
 
-/** Whether reporting "no minions" could be wrong, because the plan has a note about something that the effects omit. */
+/**
+ * Whether it could be misleading to say that no minions are affected, because the plan's notes mention something that
+ * its effects leave out.
+ */
 export function hidesEffects({ effects, notes }: ProposalPlan): boolean {
   if (effects === undefined || effects.more || notes.length === 0) return false;
   const { affected, changes, broken, misfits = [] } = effects;

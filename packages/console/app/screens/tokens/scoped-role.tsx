@@ -7,7 +7,6 @@ import { Checks, Choice, TextField } from '../../parts/labelled.tsx';
 const ROLES = (['editor', 'viewer', 'secret-reader'] as const).map((role) => [role, role] as const);
 const TARGETS = Object.entries(TARGET_WORDS) as [TgtType, string][];
 
-/** A scoped role as entered in the form. */
 export type ScopeDraft = {
   role: ScopedRole['role'];
   collections: string;
