@@ -6,7 +6,10 @@ import { zMasterId, zMinionId, zTgtType } from './names.ts';
 
 /** hook-runner's record of the last generation that the hooks accepted for each minion. */
 
-/** The stored pillars behind each secret of a compiled pillar. crypto-kms needs a secret's target to decrypt it. */
+/**
+ * Identifies the stored pillars that each secret in a compiled pillar comes from. crypto-kms needs a secret's target to
+ * decrypt it.
+ */
 export const zSecretSources = z.array(
   z.strictObject({
     name: z.string(),
@@ -36,22 +39,22 @@ export type Accepted = z.output<typeof hooksAccepted.response>;
 
 export const zMinionGeneration = z.strictObject({
   /**
-   * The last generation that the hooks accepted. Null if there is none, or if it had no rule and was not meant to be
-   * served.
+   * The last generation that the hooks accepted. Null if there is none, or if that generation had no policy rule and
+   * was not meant to be served.
    */
   id: z.string().nullable(),
-  /** Names of the pillars that have changed since. */
+  /** The names of the pillars that have changed since that generation. */
   waiting: z.array(z.string()),
   /** Why those changes are waiting, if a recent generation failed for the minion. */
   reason: z.string().optional(),
 });
 
-/** A rule's directive that is either expected to report or discarded. */
+/** A directive of a policy rule. It is expected to report a result unless it was discarded. */
 const zExpected = z.strictObject({
   /** `RULE/DIRECTIVE` */
   id: z.string(),
   policy: z.string(),
-  /** The digest of its parameters and of its technique's files. */
+  /** A digest of the directive's parameters and its technique's files. */
   digest: z.string().optional(),
   /** Why the directive does not run. */
   discarded: z.string().optional(),

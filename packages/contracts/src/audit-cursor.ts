@@ -1,18 +1,18 @@
-// The cursor of an audit search is `PLACE~POSITION~LOG`, or only `PLACE` if it comes from an earlier release.
-// pillar-api writes it, but audit-sink reads it too, because an earlier pillar-api passes it on unchanged.
+// An audit search cursor has the form `PLACE~POSITION~LOG`, or just `PLACE` in earlier releases. pillar-api writes the
+// cursor. audit-sink also has to parse it, because an older pillar-api forwards it unchanged.
 import { ColonnadeError } from './errors.ts';
 
 /** Identifies a message in the AUDIT stream, and one line within that message. */
 export type StreamPosition = { storedAtNs: bigint; seq: number; index: number };
 
-/** The position of a search that has not passed any record of the stream yet. */
+/** The starting position of a search, before it has scanned any records. */
 export const NEWEST = 'newest';
 
-/** A search continues with the records before its position, in either log. */
+/** A search resumes with the records older than this position, which is valid in both logs. */
 export type AuditPosition = StreamPosition | typeof NEWEST;
 
 export type AuditCursor = {
-  /** A file and an offset, which only the log that wrote them understands. */
+  /** A file and an offset. They are meaningful only to the log that issued the cursor. */
   place?: string | undefined;
   /** The output of `formatPosition`. */
   position?: string | undefined;
@@ -28,7 +28,7 @@ export function formatAuditCursor({ place = '', position, log, isLastLog }: Audi
   return position === undefined ? place : `${place}~${position}~${log}${isLastLog ? LAST : ''}`;
 }
 
-/** Any other string is taken as a place, which the log then rejects. */
+/** Parses a cursor. A string in an unknown format is treated as a `place`, so the log rejects it. */
 export function parseAuditCursor(cursor: string | undefined): AuditCursor {
   const [, place, position, log, last] = /^([^~]*)~([^~]+)~(first|copy)(-only)?$/u.exec(cursor ?? '') ?? [];
   if (log !== 'first' && log !== 'copy') return { place: cursor, log: 'first', isLastLog: false };

@@ -24,8 +24,8 @@ export const GAP_REASONS = {
 } as const satisfies Record<AuditBackend, readonly string[]>;
 
 /**
- * `removed_by_rotation` is not a loss, because rotated files were deleted as configured. `reader_removed` means that an
- * operator removed the backend's reader while records were waiting for it.
+ * `removed_by_rotation` means that old files were deleted as configured, so it does not count as a loss.
+ * `reader_removed` means that an operator removed the backend's reader while records were waiting for it.
  */
 type GapReason = (typeof GAP_REASONS)[AuditBackend][number] | 'removed_by_rotation' | 'reader_removed';
 

@@ -4,7 +4,7 @@ import { defineEndpoint, subjectOf } from './endpoints.ts';
 import { zTimeInput } from './http/common.ts';
 import { LIMITS } from './limits.ts';
 
-/** The outcome of a recorded request. `read` covers everything else, including calls between services. */
+/** The outcomes of a recorded request. `read` is the catch-all, and includes calls between services. */
 export const AUDIT_KINDS = ['change', 'reveal', 'refused', 'failed', 'read'] as const;
 
 const zText = z.string().min(1, 'is empty').max(512, 'is longer than 512 characters');
@@ -43,7 +43,7 @@ export const zAuditEntry = z.strictObject({
   /** The HTTP status, or 0 if the record has none. */
   status: int({ min: 0 }),
   reason: z.string(),
-  /** Included on request: what the write did, the caller's reason, and `MASTER/ID` for a minion's pillar. */
+  /** Included only on request: a summary of the write, the caller's reason and, for a minion's pillar, `MASTER/ID`. */
   notes: z.strictObject({ summary: z.string(), reason: z.string(), minion: z.string() }).optional(),
 });
 export type AuditEntry = z.infer<typeof zAuditEntry>;
@@ -74,7 +74,10 @@ export const auditSearch = defineEndpoint({
     /** The number of lines skipped because they do not match the hash chain. */
     unverified: int({ min: 0 }),
     next: z.string().optional(),
-    /** Where the other log can continue. Without `next`, this log has ended and the other may reach further back. */
+    /**
+     * The position at which to resume in the other log. If `next` is absent, this log is exhausted, but the other may
+     * have older records.
+     */
     position: z.string().optional(),
   }),
 });

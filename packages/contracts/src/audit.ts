@@ -56,7 +56,7 @@ export const AUDIT_DIGEST = 'colonnade/digest';
 /** The proposal that a request creates or acts on, and the users whose approvals let it be applied. */
 export const AUDIT_PROPOSAL = 'colonnade/proposal';
 export const AUDIT_APPROVERS = 'colonnade/approvers';
-/** The protections that apply to a write, and any other names under which they count its caller. */
+/** The protections that apply to a write, and any other user names that they attribute the write to. */
 export const AUDIT_PROTECTIONS = 'colonnade/protections';
 export const AUDIT_COUNTS_AS = 'colonnade/counts-as';
 export const AUDIT_EMERGENCY = 'colonnade/emergency';

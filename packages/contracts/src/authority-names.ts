@@ -7,8 +7,8 @@ import { parseEnv } from './pillarenv.ts';
 const HOST_NAME = /^(?=.{1,253}$)[\w-]{1,63}(?:\.[\w-]{1,63})*$/u;
 
 /**
- * Returns the names for a certificate whose key is encrypted for this pillarenv. The pillarenv is part of the AAD, so
- * only that minion gets the key. Wildcards are never signed, because a minion chooses its own ID.
+ * Returns the names to put in a certificate whose key is encrypted for this pillarenv. The pillarenv is part of the
+ * AAD, so only the minion it names can get the key. Wildcards are rejected, because minions choose their own IDs.
  * @param asked defaults to the minion's ID
  * @throws ColonnadeError `unprocessable`
  */
@@ -26,7 +26,7 @@ export function allowedNames(
     if (!HOST_NAME.test(name) && (isIP(name) === 0 || name.includes('%')))
       throw refuse('a certificate name must be a host name or an IP address, without a wildcard');
     if (isHost && name === minion.minionId) continue;
-    // A minion chooses its id, so only `hosts` allows the default name.
+    // Minions choose their own IDs, so an ID used as the default name must be allowed by `hosts`, not by `names`.
     if (asked === undefined || !names.some((pattern) => matches(pattern.toLowerCase(), name.toLowerCase())))
       throw refuse(
         `the CA ${ca} does not allow the name ${name} here; "colonnade ca list" shows what it allows`,

@@ -44,7 +44,7 @@ export const BRIDGE_SUITE = new CipherSuite({
 /** The two keys that one worker of a master shares with the mergers. */
 export type SealKeys = { request: KeyObject; reply: KeyObject };
 
-/** The master's side of the exchange. Each of its requests begins with `start`. */
+/** The master's keys, plus the prefix (`start`) that begins each of its requests. */
 export type SenderSeal = SealKeys & { start: Buffer };
 
 /** The mergers' key pair, in base64. */
@@ -103,13 +103,13 @@ async function exportKeys(context: {
   return { request: await keyOf('request'), reply: await keyOf('reply') };
 }
 
-/** Whether a message claims to be sealed. */
 export function isSealed(message: Buffer): boolean {
   return message[0] === SEALED;
 }
 
 /**
- * Reads the unencrypted header of a sealed request, in hexadecimal. Requests with the same `context` share their keys.
+ * Reads the unencrypted header of a sealed request and returns its fields in hexadecimal. Requests with the same
+ * `context` use the same keys.
  * @returns undefined if the request is not sealed or is too short
  */
 export function headerOf(request: Buffer): { keyId: string; context: string } | undefined {
@@ -167,7 +167,10 @@ const NONCES_AT_ONCE = 256;
 let nonces = Buffer.alloc(0);
 let usedBytes = 0;
 
-/** Fetches random bytes for many nonces at once, because each call costs a third as much as an encryption. */
+/**
+ * Draws nonces from a pool of random bytes, because fetching them separately would add a third to the cost of an
+ * encryption.
+ */
 function nextNonce(): Buffer {
   if (usedBytes === nonces.length) [nonces, usedBytes] = [randomBytes(NONCES_AT_ONCE * NONCE_BYTES), 0];
   usedBytes += NONCE_BYTES;

@@ -20,7 +20,7 @@ export function bridgeRequestKey(master: string): string {
   return `colonnade:bridge:req:${master}`;
 }
 
-/** The key is derived from the entry's ID and never taken from a request. */
+/** The reply key is derived from the stream entry's ID, so a request cannot choose it. */
 export function bridgeReplyKey(master: string, entryId: string): string {
   return `colonnade:bridge:rep:${master}:${entryId}`;
 }
@@ -30,7 +30,6 @@ export function bridgeRefreshKey(master: string): string {
   return `colonnade:bridge:refresh:${master}`;
 }
 
-/** An entry in the refresh stream. */
 export const zBridgeRefresh = z.strictObject({
   v: int({ min: 1, max: 1 }),
   /** The name of the generation that changed the minions' policies. */
@@ -50,7 +49,7 @@ export const zBridgeRequest = z.strictObject({
   /** The master's Unix time in milliseconds. Required in sealed requests. */
   sent_at_ms: int({ min: 0 }).optional(),
   token: z.string().min(1).max(8192),
-  /** Counted from the timestamp in the stream entry's ID. */
+  /** The timeout, measured from the timestamp in the stream entry's ID. */
   ttl_ms: int({ min: LIMITS.bridgeTtlMinMs }),
   traceparent: z.string().max(64).optional(),
 });

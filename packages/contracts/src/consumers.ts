@@ -61,8 +61,8 @@ export const hooksConsumer: ConsumerDefinition = {
 };
 
 /**
- * A second reader of the same events, which notes the minions they affect. A hanging hook therefore delays later
- * events, but not generations.
+ * A second consumer of the same events, which records the minions that they affect. This way, a hook that hangs delays
+ * later events but does not delay generations.
  */
 export const touchesConsumer: ConsumerDefinition = { ...hooksConsumer, durable: 'hook-runner-touches' };
 

@@ -36,7 +36,7 @@ export const zDeadLetter = z.strictObject({
 export type DeadLetter = z.infer<typeof zDeadLetter>;
 
 /**
- * Marks a letter as a notice that the hooks of an earlier `hook_failed` letter with the same `seq` have now succeeded.
- * It is a header because older CLIs reject unknown fields.
+ * Marks a dead letter as a success notice: the hooks have now succeeded for the earlier `hook_failed` letter with the
+ * same `seq`. This is a header rather than a field because older CLIs reject unknown fields.
  */
 export const HEADER_HOOKS_SUCCEEDED = 'Colonnade-Hooks-Succeeded';

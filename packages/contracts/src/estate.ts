@@ -5,8 +5,8 @@ import { LIMITS } from './limits.ts';
 import { zCollectionId, zMasterId, zMinionId } from './names.ts';
 
 /**
- * Reports a minion that a merger sees for the first time. pillar-api registers it if the master's policy allows. The
- * call is idempotent, and it requires the master's token so that a merger cannot invent minions for other masters. With
+ * Reports a minion that a merger has not seen before. pillar-api registers it if the master's policy allows. The call
+ * is idempotent, and it requires the master's token so that a merger cannot invent minions for other masters. With
  * `register: false`, nothing is written, and the response lists the collections that an unknown minion would join.
  * Errors: unauthorized, unknown_master, unknown_minion (policy `refuse`).
  */

@@ -70,8 +70,8 @@ const zProposal = z.object({
 });
 
 /**
- * The events that pillar-api publishes. A type names a kind of record and what happened to it, and ends the NATS
- * subject.
+ * The events that pillar-api publishes. Each type consists of a kind of record and what happened to it, and forms the
+ * last part of the NATS subject.
  */
 export const ESTATE_EVENTS = {
   'pillar.created': zPillar,

@@ -56,7 +56,8 @@ export type CloudEvent = z.infer<typeof zCloudEvent>;
 export const ESTATE_SOURCE = 'urn:colonnade:estate';
 
 /**
- * Returns the subject for an event's type. Publish permissions apply to subjects, so readers check that the two match.
+ * Returns the subject that an event of this type belongs on. NATS permissions only restrict subjects, so readers must
+ * check that an event's type matches its subject.
  */
 export function subjectOfEvent({ type }: Pick<CloudEvent, 'type'>): string {
   return subjectOf('events', type.replace(/^colonnade\.(.+)\.v\d+$/u, '$1'));

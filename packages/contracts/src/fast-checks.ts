@@ -1,7 +1,7 @@
 import type { Value } from '@colonnade/value';
 
 /**
- * Whether an object has exactly `count` fields. A caller that checks that many fields knows that there are no others.
+ * Whether an object has exactly `count` fields. A caller that then validates `count` fields has ruled out unknown ones.
  */
 export function hasKeys(
   value: Value | undefined,

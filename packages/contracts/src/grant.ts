@@ -19,7 +19,6 @@ export const zGrantClaims = z.object({
 });
 export const zGrant = z.string().min(1).max(16384);
 
-/** An endpoint that requires a grant. */
 export type GrantedEndpoint<Req extends z.ZodType = z.ZodType, Res extends z.ZodType = z.ZodType> = Endpoint<
   Req,
   Res
@@ -32,7 +31,6 @@ export function defineGranted<Req extends z.ZodType, Res extends z.ZodType>(
   return { ...defineEndpoint(endpoint), grant: endpoint.grant };
 }
 
-/** An endpoint's request without its grant. */
 export type Ungranted<Req extends z.ZodType> = Omit<z.output<Req>, 'grant'>;
 
 /**

@@ -9,8 +9,8 @@ type HealthCheck = {
 };
 
 /**
- * Everything that can stop an installation. The lines of `colonnade health`, the label `check` of its metrics and the
- * alert rules all come from this list.
+ * The conditions that can bring an installation down. This list defines the lines of `colonnade health`, the `check`
+ * label of its metrics, and the alert rules.
  */
 export const HEALTH_CHECKS = {
   service: { kind: 'service', alert: 'PartDoesNotAnswer', summary: '@ is not responding to pillar-api.' },
@@ -84,7 +84,7 @@ export type HealthCheckName = keyof typeof HEALTH_CHECKS;
 export const RESTART_NATS =
   'Its disk is or was full. Free space, then restart nats-server: "systemctl restart colonnade-nats".';
 
-/** How to make a stream larger, in each kind of installation. */
+/** Returns advice on enlarging a stream, for each kind of installation. */
 export function adviseMoreSpace(stream: 'events' | 'audit'): string {
   const setting = `${stream.toUpperCase()}_MAX_MIB for "colonnade start" or "node lib/provision.cjs streams"`;
   return `For more space, raise ${setting}, or streams.${stream}_mib in colonnade.yaml.`;

@@ -17,7 +17,6 @@ export const zHookEventName = z
 
 const zPage = { limit: int({ min: 1, max: LIMITS.pageRows }), after: z.string().max(64).optional() };
 
-/** An executable in a hook folder. */
 const zHookView = z.strictObject({
   name: z.string(),
   warn_ms: int({ min: 0 }),
@@ -36,7 +35,7 @@ export const zHookFolder = z.strictObject({
   parameters: z.array(z.strictObject({ name: z.string(), meaning: z.string() })),
   /** In the order they run. */
   hooks: z.array(zHookView),
-  /** The folder's other entries, and why each is not a hook. */
+  /** The other entries in the folder, each with the reason why it is not a hook. */
   ignored: z.array(z.strictObject({ name: z.string(), why: z.string() })),
   /** Why the folder cannot be read. */
   fault: z.string().optional(),
@@ -102,7 +101,7 @@ export const zHookRunView = z.strictObject({
   run: z.string(),
   event: z.string(),
   subject: z.string(),
-  /** The id that a service gave its event. */
+  /** The event ID that the publishing service chose. */
   event_id: z.string().optional(),
   begun_at: zTime,
   /** Null while the hooks are still running. */
@@ -215,7 +214,7 @@ export const hooksGeneration = defineEndpoint({
   subject: subjectOf('hooks', 'generation'),
   server: 'hook-runner',
   callers: ['pillar-api'],
-  /** The response includes `causes` and `timing` only with `explained`, because pillar-api 0.1 rejects them. */
+  /** The response includes `causes` and `timing` only if `explained` is set, because pillar-api 0.1 rejects them. */
   request: z.strictObject({ id: zTime, explained: z.boolean().optional() }),
   response: zGenerationDetail,
 });

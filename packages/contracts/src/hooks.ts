@@ -35,8 +35,8 @@ export const zHookRun = z.strictObject({
 export type HookRun = z.infer<typeof zHookRun>;
 
 /**
- * Runs an event's hooks and waits for them. While they run, a second request with the same `run` shares the result. A
- * later one runs them again, since what they check may have changed. Errors: `unavailable` (there is no leader).
+ * Runs an event's hooks and waits for them. A concurrent request with the same `run` shares the result. A later request
+ * runs the hooks again, since the conditions they check may have changed. Errors: `unavailable` (there is no leader).
  */
 export const hooksRun = defineEndpoint({
   subject: subjectOf('hooks', 'run'),
@@ -82,8 +82,11 @@ export const hooksRetry = defineEndpoint({
   response: z.strictObject({}),
 });
 
-/** With HOOKS_HISTORY_COPY: one message for each row of hook-runner's history, and the lease. */
+/** Used with HOOKS_HISTORY_COPY. Holds one message for each row of hook-runner's history, plus the leader's lease. */
 export const HOOK_HISTORY_STREAM = 'HOOK_HISTORY';
 export const HOOK_HISTORY_PREFIX = 'colonnade.hook-history.v1';
-/** Names the leading hook-runner. It looks like a row's subject, so that earlier releases skip it. */
+/**
+ * The subject of the lease that names the leading hook-runner. It has the form of a history row's subject, so that
+ * earlier releases skip it.
+ */
 export const HOOK_LEASE_SUBJECT = `${HOOK_HISTORY_PREFIX}.lease.0`;

@@ -3,7 +3,6 @@ import { z } from 'zod';
 /** A host's long-lived key: its enrollment ID, followed by its own secret or a token from a trusted platform. */
 export const HOST_KEY = /^colk_([A-Za-z0-9-]{16,64})_([A-Za-z0-9._-]{32,8192})$/u;
 
-/** Builds the key for enrollment `sid` from a secret or a platform token. */
 export function hostKey(sid: string, proof: string): string {
   return `colk_${sid}_${proof}`;
 }

@@ -48,7 +48,7 @@ export const kmsListAuthorities = defineEndpoint({
   response: z.strictObject({ authorities: z.array(zAuthority) }),
 });
 
-/** Creates a CA, with an admin's grant for exactly these names. */
+/** Creates a CA. Requires an admin's grant for exactly these names. */
 export const kmsCreateAuthority = defineGranted({
   subject: subjectOf('kms', 'authorities-create.api'),
   server: 'crypto-kms',
@@ -58,7 +58,10 @@ export const kmsCreateAuthority = defineGranted({
   response: zAuthority,
 });
 
-/** Performs the step after `step`, with an admin's grant. A second request for the same step fails with `conflict`. */
+/**
+ * Performs the rotation step that follows `step`. Requires an admin's grant. Repeating the request fails with
+ * `conflict`.
+ */
 export const kmsRotateAuthority = defineGranted({
   subject: subjectOf('kms', 'authorities-rotate.api'),
   server: 'crypto-kms',

@@ -29,12 +29,15 @@ export const kmsBundle = defineEndpoint({
   response: z.strictObject({ label: zBundleLabel, sealed_b64: z.string() }),
 });
 
-/** For messages without pillar values, whose numbers are all integers. The reader still checks them against the schema. */
+/**
+ * Serializes a message that has no pillar values, and therefore only integer numbers. The receiver still validates it
+ * against the schema.
+ */
 const writeJson = (message: unknown): Uint8Array => Buffer.from(JSON.stringify(message));
 
 /**
- * Records merges in the audit log, then returns the keys for their bundles. Each merge succeeds or is refused on its
- * own.
+ * Records merges in the audit log, then returns the keys for their bundles. Each merge is allowed or refused
+ * independently.
  */
 export const kmsRelease = defineEndpoint({
   subject: subjectOf('kms', 'release.merger'),

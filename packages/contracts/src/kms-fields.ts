@@ -9,8 +9,8 @@ import { zRecipe } from './recipes.ts';
 const zFieldId = z.string().regex(FIELD_ID);
 
 /**
- * Changes the secret fields of outlines. Each item gets a new `$enc` for the same place, with the fields that it keeps,
- * sets and generates. No plaintext leaves crypto-kms, so it needs no grant.
+ * Changes the secret fields of outlines. Each item gets a new `$enc` for the same location, containing the fields from
+ * `keep`, `set` and `generate`. No plaintext leaves crypto-kms, so no grant is needed.
  */
 export const kmsFields = defineEndpoint({
   subject: subjectOf('kms', 'fields.api'),

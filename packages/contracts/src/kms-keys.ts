@@ -43,7 +43,7 @@ export const kmsListKeys = defineEndpoint({
   }),
 });
 
-/** Creates the next version of a key, with an admin's grant for this key. */
+/** Creates the next version of a key. Requires an admin's grant for this key. */
 export const kmsRotateKey = defineGranted({
   subject: subjectOf('kms', 'keys-rotate.api'),
   server: 'crypto-kms',
@@ -59,7 +59,7 @@ const zOneVersion = z.strictObject({
   version: int({ min: 1, max: 999_999 }),
 });
 
-/** Sets the oldest version of a key that can decrypt, with an admin's grant for this key and version. */
+/** Sets the oldest version of a key that can decrypt. Requires an admin's grant for this key and version. */
 export const kmsSetMinVersion = defineGranted({
   subject: subjectOf('kms', 'keys-min-version.api'),
   server: 'crypto-kms',
@@ -69,7 +69,7 @@ export const kmsSetMinVersion = defineGranted({
   response: z.strictObject({}),
 });
 
-/** Schedules a barred version for permanent erasure, with an admin's grant for this key and version. */
+/** Schedules a barred version for permanent erasure. Requires an admin's grant for this key and version. */
 export const kmsDestroyKey = defineGranted({
   subject: subjectOf('kms', 'keys-destroy.api'),
   server: 'crypto-kms',

@@ -4,7 +4,7 @@ import { defineGranted, zGrant } from './grant.ts';
 import { LIMITS } from './limits.ts';
 import { zCiRuleName } from './sign-in-settings.ts';
 
-/** The fields that crypto-kms needs about the API token of a new sign-in. */
+/** The fields that describe a new sign-in's API token to crypto-kms. */
 const NEW_TOKEN = {
   token_id: z.string().regex(/^[0-9a-f]{32}$/u),
   grant_key_hex: z.string().regex(/^[0-9a-f]{64}$/u),
@@ -28,7 +28,8 @@ export const kmsSignIn = defineEndpoint({
 });
 
 /**
- * Registers a short-lived sign-in with the permissions of the granting API token, for as long as that token has them.
+ * Registers a short-lived sign-in that inherits the permissions of the API token that signed the grant. It keeps them
+ * only as long as that token does.
  */
 export const kmsTradeToken = defineGranted({
   subject: subjectOf('kms', 'sign-in-trade.api'),

@@ -35,7 +35,7 @@ export const kmsSeal = defineEndpoint({
   response: z.strictObject({ items: z.array(itemResult(zEnc)) }),
 });
 
-/** Reveals one secret, with a grant from the requesting user. */
+/** Reveals one secret. Requires a grant from the requesting user. */
 export const kmsOpenForApi = defineGranted({
   subject: subjectOf('kms', 'open.api'),
   sealedAnswer: true,
@@ -67,8 +67,8 @@ export const kmsVerifyForApi = defineGranted({
 
 /**
  * Decrypts each value under one AAD and encrypts it under another, for a rename or a move. No plaintext leaves the KMS.
- * The grant covers exactly these locations, in this order. Its user must be allowed to read secrets, because choosing a
- * secret's location chooses its readers.
+ * The grant covers exactly these locations, in this order. The user must be allowed to read secrets, because a secret's
+ * location determines who can read it.
  */
 export const kmsReseal = defineGranted({
   subject: subjectOf('kms', 'reseal.api'),
@@ -95,8 +95,8 @@ export const kmsCheck = defineEndpoint({
 });
 
 /**
- * Returns the type of each stored value, so that a replacement cannot change it unnoticed. It shows no content, so it
- * needs no grant.
+ * Returns the type of each stored value, so that callers can detect a replacement that changes the type. It reveals no
+ * content, so it needs no grant.
  */
 export const kmsTypes = defineEndpoint({
   subject: subjectOf('kms', 'types.api'),
@@ -157,7 +157,7 @@ export const kmsMac = defineEndpoint({
 
 /** `task` allows issuing task identities. */
 export const READER_RIGHTS = ['reveal', 'admin', 'task'] as const;
-/** Registers the grant key of a new API token, with an admin's grant. */
+/** Registers the grant key of a new API token. Requires an admin's grant. */
 export const kmsPutReader = defineGranted({
   subject: subjectOf('kms', 'readers-put.api'),
   server: 'crypto-kms',
@@ -273,7 +273,10 @@ export const zPublicJwk = z.union([
 ]);
 export type PublicJwk = z.output<typeof zPublicJwk>;
 
-/** The public keys of all identities, RFC 7517; also at `GET /.well-known/jwks.json`. */
+/**
+ * Returns the public keys for all identities as a JWKS (RFC 7517). They are also served at `GET
+ * /.well-known/jwks.json`.
+ */
 export const kmsJwks = defineEndpoint({
   subject: subjectOf('kms', 'jwks'),
   server: 'crypto-kms',

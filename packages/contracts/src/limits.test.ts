@@ -59,7 +59,7 @@ test('a reply with its envelope fits in one Redis argument, which fits in the qu
 });
 
 test('a full queue of the longest requests stays within the memory limit', () => {
-  // A node of a stream holds at least one entry; its allocation may be a quarter larger than the entry.
+  // Each node of a Redis stream holds at least one entry, and may take up 25% more memory than the entry.
   const entry = Math.ceil((LIMITS.bridgeRequestBytes + 256) * 1.25);
   assert.ok(LIMITS.bridgeQueueLength * entry <= LIMITS.bridgeQueueBytes);
 });

@@ -10,7 +10,7 @@ import { zCollectionId, zMasterId, zMinionId, zPillarName, zTgtType } from './na
 /** The placeholder shown instead of a secret's value. */
 export const SECRET_MASK = '*******';
 
-/** A pillarenv as a master sends it: one or several environments, separated by commas, or `auto`. */
+/** A pillarenv as a master sends it: either `auto` or a comma-separated list of environments. */
 export const zPillarenvRequest = z
   .string()
   .min(1, 'pillarenv is empty')
@@ -20,7 +20,6 @@ export const zPillarenvRequest = z
   )
   .refine((s) => !/[\u0000-\u001f\u007f]/u.test(s), 'pillarenv contains a control character');
 
-/** Where a value comes from. */
 export const zOrigin = z.strictObject({
   /** Null if a previewed change would create the pillar. */
   pid: z.string().nullable(),
@@ -32,7 +31,10 @@ export const zOrigin = z.strictObject({
 });
 export type Origin = z.infer<typeof zOrigin>;
 
-/** An unsaved value could turn out to be a secret, so it is treated as one, as it is in the preview's request. */
+/**
+ * Whether the value comes from an unsaved change. Such a value could turn out to be a secret, so it is treated as one,
+ * just as in the preview request.
+ */
 function isOfUnsavedChange({ winner, overrode, merge }: Readonly<Record<string, unknown>>): boolean {
   const origins = [winner, merge === undefined ? [] : overrode].flat();
   return origins.some((origin) => (origin as { change?: unknown } | undefined)?.change !== undefined);
@@ -62,7 +64,7 @@ export const zExplanation = z.strictObject({
 });
 export type Explanation = z.infer<typeof zExplanation>;
 
-/** An unsaved change, resolved and without its value, which stays with the caller. */
+/** An unsaved change with its target resolved. The value is not sent to the merger. */
 export const zUnsavedChange = z.strictObject({
   op: z.enum(['set', 'delete']),
   tgt_type: zTgtType,
@@ -73,7 +75,7 @@ export const zUnsavedChange = z.strictObject({
 });
 export type UnsavedChange = z.infer<typeof zUnsavedChange>;
 
-/** A scope's past contents, without the values, which stay with the caller. */
+/** A scope's past contents. The values are not sent to the merger. */
 export const zPastScope = z.strictObject({
   pillarenv: z.string(),
   pillars: z.array(

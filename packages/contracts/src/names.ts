@@ -30,7 +30,8 @@ export const zCollectionId = identifier('collection id').refine(
 );
 export const zTemplateId = identifier('task template id');
 /**
- * A new template's ID must be safe in URLs, like a minion's. Values encrypted under older IDs can still be decrypted.
+ * A new template's ID must be safe in URLs, like a minion ID. Values encrypted under IDs that predate this rule can
+ * still be decrypted.
  */
 export const zNewTemplateId = zTemplateId
   .refine((s) => !/[/\\]/u.test(s), 'task template id contains a slash')
@@ -40,7 +41,7 @@ export const zTaskId = identifier('task id');
 export const zEnvName = identifier('environment name');
 /** A plain environment that can hold pillars. */
 export const zOwnEnv = zEnvName.refine((s) => s !== 'auto', 'environment name "auto" is reserved');
-/** Salt refuses minion ids with a path separator; so do we. */
+/** Like Salt, we reject minion IDs that contain a path separator. */
 export const zMinionId = identifier('minion id')
   .refine((s) => !/[/\\]/u.test(s), 'minion id contains a slash')
   .refine((s) => s !== '.' && s !== '..', 'minion id is "." or "..", which cannot be part of a URL');

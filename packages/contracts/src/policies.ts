@@ -4,13 +4,13 @@ import { int } from './codec.ts';
 /** How a technique runs on a minion: for only `one` directive, once with all directives `merged`, or `many` times. */
 export const zInstances = z.enum(['one', 'merged', 'many']);
 
-/** A directive as one rule applies it. */
+/** A directive as applied by one rule. */
 const zUse = z.strictObject({
   rule: z.string(),
   rule_name: z.string(),
   directive: z.string(),
   directive_name: z.string(),
-  /** 0 is the highest. Absent if the minion lacks the directive. */
+  /** 0 is the highest priority. Absent if the minion does not have the directive. */
   priority: int().optional(),
 });
 
@@ -28,7 +28,10 @@ export const zExplainedPolicies = z.strictObject({
       discarded: z.array(zUse.extend({ reason: z.string() })),
     }),
   ),
-  /** Pillars that are named like a technique, directive or rule but are not one. The minion gets them unchanged. */
+  /**
+   * Pillars that have the name of a technique, directive or rule, but are not valid definitions. The minion gets them
+   * unchanged.
+   */
   ignored: z.array(z.strictObject({ name: z.string(), reason: z.string() })),
 });
 export type ExplainedPolicies = z.infer<typeof zExplainedPolicies>;

@@ -73,7 +73,10 @@ function positionsIn(value: Value): number[] {
   ];
 }
 
-/** Earlier releases replace a value but leave its old order in the store. Comparing nonces detects this. */
+/**
+ * Returns the stored key positions, unless they are stale. Earlier releases leave the old order behind when they
+ * replace a value, which shows up as a nonce mismatch.
+ */
 function storedPositions(stored: Value): string | undefined {
   const [nonce, positions] = splitOrder(stored).order?.split(' ') ?? [];
   return positions !== undefined && nonce === nonceOf(stored) ? positions : undefined;

@@ -35,5 +35,8 @@ export const zTaskEntry = z.strictObject({
 });
 export type TaskEntry = z.infer<typeof zTaskEntry>;
 
-/** A heartbeat is written after all the states known at that time, so a reader that has seen it has seen those too. */
+/**
+ * A heartbeat is written after all the task states known at the time, so a reader that has seen it has also seen those
+ * states.
+ */
 export const zTaskBeat = z.strictObject({ v: int({ min: 1, max: 1 }), count: int({ min: 0 }) });

@@ -46,7 +46,10 @@ export const zTlsReport = z.strictObject({
   source: z.strictObject({
     namespace: z.string(),
     name: z.string(),
-    /** The leaf's SHA-256, and the earliest expiry in its chain. Absent if the source has never been valid. */
+    /**
+     * The SHA-256 of the leaf certificate, and the earliest expiry in its chain. Absent if the source has never been
+     * valid.
+     */
     fingerprint: z.string().optional(),
     not_after: z.string().optional(),
   }),
@@ -139,9 +142,9 @@ export const TLS_PLAN_STEPS = 5000;
 
 export const zTlsPlan = z.strictObject({
   name: z.string(),
-  /** Why a pass could not complete now, worded like a status condition. Null if it could. */
+  /** Why a pass would fail now, worded like a status condition. Null if nothing blocks it. */
   blocked: z.strictObject({ reason: z.string(), message: z.string() }).nullable(),
-  /** In the order in which they would be done. */
+  /** The steps, in the order they would run. */
   steps: z.array(zTlsStep).max(TLS_PLAN_STEPS),
   steps_left_off: int({ min: 0 }),
   /** The number of nodes that need no work. `targets` and `failures` predict the status of the Secrets. */

@@ -19,27 +19,27 @@ export const zVitals = z.object({
   certificates: z.array(z.object({ name: z.string(), is_ca: z.boolean(), ends_at_ms: int() })),
   /** The tokens that Salt masters have used recently. */
   master_tokens: z.array(z.object({ master: z.string(), id: z.string(), ends_at_ms: int() })),
-  /** Only pillar-merger sends this: when it started, and when each master last got a pillar. */
+  /** Sent only by pillar-merger: when the process started, and when it last served a pillar to each master. */
   served: z
     .object({ since_ms: int(), last: z.array(z.object({ master: z.string(), at_ms: int() })) })
     .optional(),
   /** The streams that did not acknowledge the process's last message, and when that message was sent. */
   unanswered: z.array(z.object({ stream: z.string(), sent_at_ms: int() })),
   /**
-   * Only hook-runner sends this. It counts the events whose hooks failed: those it is still retrying, and those it gave
+   * Sent only by hook-runner: the number of events with failed hooks that it is still retrying, and the number it gave
    * up on.
    */
   failed_events: z.object({ waiting: zAmount, given_up: zAmount }).optional(),
   /**
-   * Only hook-runner sends this, since 0.4.0; an earlier one answers only while it leads. `can_lead` is false for a standby
-   * that could not take over now. `hooks_digest` covers the names and contents of its enabled hooks.
+   * Sent only by hook-runner, since 0.4.0. Earlier versions respond only while they are the leader. `can_lead` is false
+   * for a standby that could not take over now. `hooks_digest` covers the names and contents of the enabled hooks.
    */
   hook_runner: z
     .object({ role: z.enum(['leader', 'standby']), can_lead: z.boolean(), hooks_digest: z.string() })
     .optional(),
-  /** Only a merger sends this. It says why the merger cannot answer on Salt.Box's channel. */
+  /** Sent only by pillar-merger: why it cannot respond on Salt.Box's channel. */
   salt_box_fault: z.string().optional(),
-  /** Only a merger sends this, since 0.4.0: the merges that failed because of their data. */
+  /** Sent only by pillar-merger, since 0.4.0: the merges that failed because of invalid data. */
   failed_merges: z
     .array(z.object({ master: z.string(), minion: z.string(), pillarenv: z.string(), cause: z.string() }))
     .optional(),

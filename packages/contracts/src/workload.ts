@@ -25,7 +25,7 @@ export const zWorkloadAlgorithm = z.enum(
 export type WorkloadAlgorithm = (typeof WORKLOAD_ALGORITHMS)[number];
 /** The allowed clock skew between hosts. */
 export const WORKLOAD_SKEW_S = 5;
-/** The maximum age of the public keys that a service verifies with or publishes. */
+/** The maximum age of the cached public keys that a service publishes or uses for verification. */
 export const JWKS_MAX_AGE_MS = 15_000;
 /**
  * How long services keep trusting keys that they cannot refresh. After that they reject all identities, since a key may
@@ -150,7 +150,7 @@ const zIssued = z.strictObject({
   expires_at_ms: int({ min: 0 }),
 });
 
-/** Issues the identity of a task. The user of the grant becomes its owner. */
+/** Issues a task's identity. The user who signed the grant becomes its owner. */
 export const kmsIssueTask = defineGranted({
   subject: subjectOf('kms', 'identity-task.api'),
   sealedAnswer: true,
@@ -205,7 +205,7 @@ export type IdentityBlock = z.output<typeof zIdentityBlock>;
 export const zTaskDelivery = z.strictObject({ ...tokenForm, permit: z.string().regex(/^[0-9a-f]{64}$/u) });
 export type TaskDelivery = z.output<typeof zTaskDelivery>;
 
-/** Allows masters to fetch a task's tokens for its minions, with a grant from the task's creator. */
+/** Allows masters to fetch a task's tokens for its minions. Requires a grant from the task's creator. */
 export const kmsPermitDelivery = defineGranted({
   subject: subjectOf('kms', 'delivery-permit.api'),
   server: 'crypto-kms',
@@ -215,7 +215,7 @@ export const kmsPermitDelivery = defineGranted({
   response: zTaskDelivery,
 });
 
-/** Issues a master a token for a live task whose delivery was permitted. */
+/** Issues a live task's token to a master, provided that delivery was permitted. */
 export const kmsDeliverTask = defineEndpoint({
   subject: subjectOf('kms', 'delivery-use.api'),
   sealedAnswer: true,
@@ -229,7 +229,7 @@ export const ENROLMENT_TOKEN = /^cole_([A-Za-z0-9-]{16,64})_([A-Za-z0-9_-]{43})$
 /** The maximum lifetime of a one-time token. */
 export const ENROLMENT_LIFETIME_MAX_S = 7 * 86_400;
 
-/** Creates a one-time token, with an admin's grant. The token is shown once, and only its hash is stored. */
+/** Creates a one-time token. Requires an admin's grant. The token is shown once, and only its hash is stored. */
 export const kmsMakeEnrolment = defineGranted({
   subject: subjectOf('kms', 'enrolment-make.api'),
   sealedAnswer: true,
@@ -242,8 +242,8 @@ export const kmsMakeEnrolment = defineGranted({
     sid: zSid,
     lifetime_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }),
     /**
-     * Enrolls the holders of these platform tokens until revoked. The response then has their key prefix in `token`,
-     * and an expiry of 0.
+     * Lets any host with a matching platform token enroll, until the enrollment is revoked. In the response, `token` is
+     * then the prefix of the host key, and the expiry is 0.
      */
     trust: zPlatformTrust.optional(),
   }),
@@ -251,7 +251,8 @@ export const kmsMakeEnrolment = defineGranted({
 });
 
 /**
- * Exchanges a one-time token for a host's first identity. With a secret, the host gets a long-lived key and can retry.
+ * Exchanges a one-time token for a host's first identity. A host that sends `secret` also gets a long-lived key, and
+ * can retry the request.
  */
 export const kmsEnrol = defineEndpoint({
   subject: subjectOf('kms', 'enrolment-use.api'),

@@ -16,8 +16,8 @@ export type Renderer = {
 };
 
 /**
- * The SLS files read so far in one rendering, by name. Like Salt, we reuse only a file's own keys when it is included
- * again.
+ * The SLS files read so far in one rendering, by name. As in Salt, including a file a second time contributes only its
+ * own keys.
  */
 type Seen = Map<string, ValueObject>;
 

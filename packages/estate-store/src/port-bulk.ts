@@ -4,8 +4,6 @@ import type { PillarRecord } from './records/pillars.ts';
 import type { Records } from './records/records.ts';
 import type { Clock } from './records/traces.ts';
 
-/** The store's bulk operations: imports, exports and search. */
-
 /**
  * An import is staged in small transactions that readers cannot see and that do not advance the clock. It is then
  * applied in a single transaction. An import that is never applied is dropped, or swept up later.
@@ -14,8 +12,8 @@ export interface ImportWrites {
   /** Appends changes to the import with this ID, at most LIMITS.importStageRows at a time. */
   stageImport(id: string, changes: readonly ImportChange[]): Promise<void>;
   /**
-   * Applies all staged changes in one transaction with one tick: everything except pillars in order, then the pillars.
-   * The staged changes are deleted afterward.
+   * Applies all staged changes in one transaction, as one tick. Pillars are applied last, and all other changes in
+   * order. The staged changes are deleted afterward.
    * @throws ColonnadeError `precondition_failed` if anything is no longer as expected, `conflict` if the import is only
    * partly staged, or a mutation's error about its target. Nothing is changed in any of these cases
    */
@@ -81,7 +79,6 @@ export type PillarSearch = {
 };
 
 export interface BulkReads extends PickReads {
-  /** Opens a view of the estate's current state. */
   openView(): Promise<EstateView>;
   /**
    * Scans the next SEARCH_SLICE pillars in pid order and returns the matches. A page can be empty even though more

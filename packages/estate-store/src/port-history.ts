@@ -3,8 +3,6 @@ import type { HistoryFloor, PillarVersion, VersionMark } from './records/pillars
 import type { Clock } from './records/traces.ts';
 import type { Page, PageRequest } from './rules/page.ts';
 
-/** The store's history operations. */
-
 /** A consistent read of every version of every pillar that was ever in a scope. */
 export type ScopeHistory = {
   clock: Clock;
@@ -17,7 +15,10 @@ export type ScopeHistory = {
 export type ScopePage = {
   clock: Clock;
   historyFloor: HistoryFloor;
-  /** Sorted by pid and tick. Each pillar has its first version, its last one up to the given clock, and its newest. */
+  /**
+   * Sorted by pid and tick. Includes three versions of each pillar: the first, the one in effect at the given clock,
+   * and the newest.
+   */
   marks: readonly VersionMark[];
   /** The last pid scanned, if there may be more. */
   next: string | undefined;
@@ -47,7 +48,7 @@ export interface HistoryStore {
   getVersion(pid: string, tick?: number): Promise<PillarVersion | undefined>;
   /** The newest version of a pillar that is older than a tick. */
   getVersionBefore(pid: string, tick: number): Promise<PillarVersion | undefined>;
-  /** The last version of each deleted pillar, by pid. A page may be short, or empty, and still have a next one. */
+  /** Lists the last version of each deleted pillar, in pid order. A short or empty page is not necessarily the last. */
   listDeleted(filter: { name?: string }, page: PageRequest): Promise<Page<PillarVersion>>;
   /** Returns at most `limit` versions, restricted to `pids` if given. */
   readScopeHistory(
@@ -61,7 +62,7 @@ export interface HistoryStore {
     pillarenv: string,
     options: { pids: readonly string[] | undefined; at: number; after: string | undefined; limit: number },
   ): Promise<ScopePage>;
-  /** Returns the first tick after a time (epoch ms) that changed a pillar that was ever in the scope. */
+  /** Returns the first tick after the given time (epoch ms) that changed any current or former pillar of the scope. */
   findScopeChange(
     pillarenv: string,
     options: { pids: readonly string[] | undefined; afterMs: number },
@@ -79,8 +80,8 @@ export interface HistoryStore {
   readReasons(ticks: readonly number[]): Promise<ReadonlyMap<number, string>>;
   /**
    * Removes a small batch of versions that the retention policy does not keep, continuing after the given pid. The
-   * oldest go first, so the remaining history has no gaps. This does not count as a change to the estate, and makes no
-   * tick.
+   * oldest go first, so the remaining history has no gaps. This does not count as a change to the estate, and does not
+   * advance the clock.
    */
   trimHistory(
     retention: Retention,

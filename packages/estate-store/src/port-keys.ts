@@ -45,7 +45,7 @@ export interface KeyWrites {
   /**
    * Replaces each value with its rewrapped form, in the pillar and all its versions, wherever it still matches exactly.
    * This does not count as a change to the estate: there is no tick, version or event, and readers keep their caches.
-   * @returns the number of swaps that found their value
+   * @returns the number of swaps that matched a stored value
    */
   swapSealed(swaps: readonly { pid: string; from: Value; to: Value }[]): Promise<number>;
   /**

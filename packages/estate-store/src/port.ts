@@ -25,7 +25,7 @@ import type { Page, PageRequest } from './rules/page.ts';
 export type EstateQuery = {
   /** Report the changes after this clock. Undefined reports everything as changed. */
   since: Clock | undefined;
-  /** The pillarenvs whose pillars should all be read. */
+  /** The pillarenvs to read in full. */
   scopes: readonly string[];
   collections: boolean;
   masters: readonly string[];
@@ -38,7 +38,7 @@ export type EstateQuery = {
   inventories?: readonly string[];
 };
 
-/** One consistent snapshot: the clock, what changed since, and the rows asked for, all from the same moment. */
+/** A consistent snapshot of the clock, the changes after the query's `since`, and the requested rows. */
 export type EstateSnapshot = {
   clock: Clock;
   /** `all` if too much changed, the change list was trimmed, or the incarnation differs. */

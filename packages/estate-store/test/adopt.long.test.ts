@@ -302,7 +302,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
     const many = Array.from({ length: 110 }, (_, i) => root(`n${i}`));
     await insert([...many, root('secret', { $enc }, { is_secret: true })], 'theirs');
     const first = await planAdoption({ ...options, ...THEIRS });
-    // Another writer takes the place of one of the last documents during the adoption.
+    // During the adoption, another writer creates a pillar that collides with one of the last documents.
     let isTaken: Promise<unknown> | undefined;
     const onCommand = ({ commandName, command }: { commandName: string; command: Document }) => {
       if (commandName !== 'insert' || command.insert !== 'pillars') return;
@@ -310,7 +310,7 @@ describe("adopting another program's collection", { skip: await skipWithoutMongo
         .collection('pillars')
         .insertOne({ ...root('n109'), pid: 'p1', tick: Long.fromNumber(1) });
     };
-    // Pause the adoption until the place has been taken.
+    // Pause the adoption until the colliding pillar has been written.
     const { insertMany } = Collection.prototype;
     t.mock.method(Collection.prototype, 'insertMany', async function (this: Collection, ...given: unknown[]) {
       await isTaken;

@@ -275,8 +275,8 @@ describe("an estate's MongoDB database", { skip: await skipWithoutMongo() }, () 
       await db.collection<{ _id: unknown }>('colonnade_writers').insertOne({ _id: session.id?.id });
       await hold();
       assert.equal((await store.write(batch)).clock.tick, 3);
-      // The store must have killed the transaction, because its write would have timed out long before the server's
-      // one-minute limit.
+      // The write succeeded well within the server's one-minute transaction limit, so the store must have killed the
+      // transaction.
       await assert.rejects(session.commitTransaction());
     });
   }

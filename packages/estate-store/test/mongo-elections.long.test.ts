@@ -151,7 +151,7 @@ describe('a replica set', { skip: await skipWithoutMongod() }, () => {
     const { clock: since } = await quiet.snapshot(look);
     const readQuietly = async () => (await quiet.snapshot({ ...look, since })).scopes.get('base')?.length;
     await readQuietly();
-    // Only one of the two remaining members has everything.
+    // Only one of the two remaining members has all the writes.
     await lagging?.kill('SIGCONT');
     await primary.kill('SIGKILL');
     const counts = [read, readQuietly].map((count) => waitFor('a snapshot', count, WAIT));

@@ -12,7 +12,7 @@ const PATIENCE_MS = 60_000;
 test("a page of pillars can exceed MongoDB's limit for sorting in memory", { skip }, async () => {
   await using set = await startReplicaSet({ members: 1 });
   await using client = new MongoClient(set.url);
-  // MongoDB 5.0 sorts on disk only when it is asked to. Its limit of 100 MiB is less than the largest page.
+  // MongoDB 5.0 sorts on disk only when asked to, and the largest page exceeds its 100 MiB limit for sorting in memory.
   const limits = { allowDiskUseByDefault: false, internalQueryMaxBlockingSortMemoryUsageBytes: 200_000 };
   await client.db('admin').command({ setParameter: 1, ...limits });
   const patience = { selectTimeoutMs: PATIENCE_MS, writeTimeoutMs: PATIENCE_MS };

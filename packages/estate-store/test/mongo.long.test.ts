@@ -20,11 +20,12 @@ after(() => mongo?.[Symbol.asyncDispose]());
 /** On a busy machine, a write or member discovery can take longer than the normal timeouts. */
 const PATIENCE_MS = 60_000;
 /**
- * Databases from finished tests. They are reused because creating one takes a second, and emptying one a tenth of that.
+ * Databases from finished tests. They are reused because creating one takes a second, ten times as long as emptying
+ * one.
  */
 const used: string[] = [];
 
-/** One server for the file, an empty database for each test. */
+/** All tests in this file share one server, and each gets an empty database. */
 async function createHarness(): Promise<EstateHarness> {
   mongo ??= await mongoForTests();
   const { url, user, password, freshDatabase } = mongo;

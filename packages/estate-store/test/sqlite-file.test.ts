@@ -336,7 +336,7 @@ describe('the estate file', () => {
     await create(store, 'p0');
     const other = new DatabaseSync(path);
     other.exec('BEGIN IMMEDIATE');
-    // If they waited in turn, the test would time out.
+    // If each write waited for the lock in turn, the test would time out.
     const writes = Array.from({ length: 1500 }, (_, i) => create(store, `q${i}`));
     await Promise.all(writes.map((write) => assertRefused(write, 'unavailable', /locked/u)));
     other.exec('ROLLBACK');

@@ -31,7 +31,6 @@ export function explainRefusal(thrown: unknown, subject: string, not: string): C
   return new ColonnadeError('internal', `${subject} could not be checked`, { cause: thrown });
 }
 
-/** The rules for verifying one kind of token. */
 type TokenRules<K extends VerifyKey, T> = {
   /** See `explainRefusal` for `subject` and `not`. */
   subject: string;

@@ -11,7 +11,7 @@ import { shareRun } from '@colonnade/service-kit';
 /** The active tasks, for a service that does not read the estate. */
 export type TaskView = {
   /**
-   * Reads new entries from the bucket. A job must call this well within every `staleMs`.
+   * Reads new entries from the bucket. A job must call this at intervals much shorter than `staleMs`.
    * @throws whatever `read` throws
    */
   refresh(): Promise<void>;
@@ -47,7 +47,8 @@ export function createTaskView(options: TaskViewOptions): TaskView {
 
   const isStale = () => performance.now() - beatAtMs > staleMs;
   const readNews = async (): Promise<void> => {
-    // A recreated bucket restarts its sequence at one, which looks like silence, so read from the beginning.
+    // A recreated bucket restarts its sequence at 1, so it would appear to have no new entries. Read from the
+    // beginning.
     if (isStale()) [seq, live] = [0, new Map()];
     const askedAtMs = performance.now();
     for (const entry of await read(seq)) {

@@ -21,7 +21,10 @@ export function readerRights({ roles, scopedRoles }: HeldRoles): (typeof READER_
   return [...reveal, ...admin, ...task];
 }
 
-/** crypto-kms limits a token's reveals to its scopes, as far as it can check them without the estate. */
+/**
+ * Returns the scopes in which a token may reveal secrets. crypto-kms enforces them as far as it can without reading the
+ * estate.
+ */
 export function revealScopes({ roles, scopedRoles }: HeldRoles): { reveal_scopes?: Scope[] } {
   const reveals = (role: Role) => permissionsOf([role]).has('secret:reveal');
   if (roles.some(reveals)) return {};

@@ -19,7 +19,7 @@ export type WorkloadIdentity = {
   workload: Workload;
   sub: string;
   jti: string;
-  /** The enrolment that the token came from. Undefined for a task. */
+  /** The enrollment that the token came from. Undefined for a task. */
   sid: string | undefined;
   kid: string;
   /** The key version that signed the first token in this chain of renewals, according to the token. */
@@ -81,7 +81,7 @@ export function createWorkloadCheck<K extends VerifyKey>({
 export type MasterCredential = {
   sub: string;
   tokenId: string;
-  /** Set only for a token that an admin created, because an identity renews itself. */
+  /** Set only for a token that an admin created, because a host's identity is renewed automatically. */
   expiresAtMs?: number;
 };
 

@@ -25,7 +25,6 @@ const zKeyChange = z.strictObject({
 type KeyChange = z.output<typeof zKeyChange>;
 export type KeyDecision = Pick<KeyChange, 'op' | 'version' | 'erase_after_ms'>;
 
-/** The destruction status of a key version. */
 type KeyDestruction = { destroyedAtMs: number; eraseAfterMs: number; isErased: boolean };
 export type KeyRules = { minVersion: number; ends: ReadonlyMap<number, KeyDestruction> };
 

@@ -163,7 +163,7 @@ test('does not wait for a version created by a clock that is a year fast', async
   await ring.refresh();
   assert.deepEqual([states(ring), ring.ageMs()], [['pillars-v1 active', 'pillars-v2 prepublished'], 0]);
   await ring.rotate();
-  // The version just created blocks both manual and age-based rotation, and is also next in line on the fast clock.
+  // The new version blocks both manual and age-based rotation. The replica with the fast clock also switches to it.
   await assert.rejects(ring.rotate(), { code: 'conflict' });
   assert.equal(ring.ageMs(), undefined);
   world.clock.ms += 1000;

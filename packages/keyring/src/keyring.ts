@@ -31,8 +31,8 @@ export type Keyring = Keys & {
   /** The oldest version that may decrypt. */
   minVersion(): number;
   /**
-   * How long the active version has been active. Undefined while a new version is pending, or if a different root key
-   * must create the next one.
+   * The time since the active version was activated. Undefined while a new version is pending, or if the next version
+   * must be created with a different root key.
    */
   ageMs(): number | undefined;
   /** Whether another process has changed the root key, in which case this process must not create any new keys. */
@@ -58,7 +58,7 @@ export type Keyring = Keys & {
    */
   undestroy(version: number): Promise<KeyVersion>;
   /**
-   * Erases and returns the versions that are due, including any that a replica was killed while erasing.
+   * Erases and returns the versions that are due, including any whose erasure was interrupted by a crash.
    * @param record wraps each erasure
    */
   eraseDue(record?: RecordErasure): Promise<readonly KeyVersion[]>;
@@ -82,9 +82,9 @@ export type KeyringOptions = {
 };
 
 /**
- * If a version's activation is further away than both this and twice `prepublishMs`, assume that the clock that created
- * it was wrong. The limit can't be lower: to a slow clock every pending version looks far away, and its replacement
- * would become active immediately on the other replicas.
+ * A version that activates further in the future than both this and twice `prepublishMs` is assumed to come from a
+ * wrong clock. Don't lower the limit: a replica with a slow clock would then replace valid pending versions, and the
+ * replacements would become active immediately on the other replicas.
  */
 const MAX_PENDING_MS = 3_600_000;
 

@@ -12,7 +12,6 @@ export const zKeyName = z
 /** The key that encrypts every key in the keyring. It never encrypts pillar values, and never leaves this service. */
 export type RootKey = { id: string; key: KeyObject };
 
-/** An encrypted key as it is stored on disk. */
 export const zSealedKey = z.strictObject({
   v: int({ min: 1, max: 1 }),
   root: z.string(),

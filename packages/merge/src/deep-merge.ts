@@ -12,7 +12,10 @@ import {
 type IsLeaf = (mapping: ValueObject) => boolean;
 const NO_LEAF: IsLeaf = () => false;
 
-/** Merges one or more values, the most general first. A key stays where it first appeared, as in Salt. */
+/**
+ * Merges one or more values, given from most general to most specific. As in Salt, a key keeps the position where it
+ * first appeared.
+ */
 export function mergeValues(values: readonly Value[], strategy: MergeStrategy, isLeaf = NO_LEAF): Value {
   return values.reduce((below, above) => {
     if (!combines(below, above, strategy, isLeaf)) return above;
@@ -28,8 +31,8 @@ export function mergeValues(values: readonly Value[], strategy: MergeStrategy, i
 export type Layer<T> = { origin: T; value: Value | undefined };
 
 /**
- * Lists the origins of each innermost key of the merged value. An unknown value may override or extend anything below
- * it, so it is reported together with those layers under the empty path.
+ * Lists the origins of each leaf key in the merged value. An unknown value could override or extend any earlier layer,
+ * so it is reported together with those layers under the empty path.
  */
 export function traceMerge<T>(
   layers: readonly Layer<T>[],

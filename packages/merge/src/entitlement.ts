@@ -65,7 +65,10 @@ function isForMinion(
   );
 }
 
-/** An environment without a user refers to records in the old format, which can't belong to another tree. */
+/**
+ * Whether the user in a collection's environment is its owner. An environment without a user also passes, because it
+ * refers to old-format records, which can't belong to another tree.
+ */
 function isOwner(userSub: string | undefined, owner: string | undefined): boolean {
   return userSub === undefined || userSub === owner;
 }

@@ -11,7 +11,6 @@ import { resolveScopes } from './scopes.ts';
 import type { CollectionTree } from './tree.ts';
 import { type Merged, mergeScopes } from './winners.ts';
 
-/** A snapshot of the estate. */
 export type EstateView = {
   master(id: string): MasterRecord | undefined;
   minion(master: string, id: string): MinionRecord | undefined;

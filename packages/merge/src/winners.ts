@@ -1,6 +1,6 @@
 import type { PillarRecord } from '@colonnade/estate-store';
 
-/** One name of a merged pillar: the record that won and those it overrode, nearest first. */
+/** The records for one name in a merged pillar: the winner, and the records it overrode, nearest first. */
 export type MergedKey = { winner: PillarRecord; overrode: readonly PillarRecord[] };
 export type Merged = ReadonlyMap<string, MergedKey>;
 

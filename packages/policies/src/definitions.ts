@@ -52,7 +52,7 @@ const SCHEMAS = {
   directive: z.strictObject({
     ...common,
     technique: zTechniqueId,
-    /** 0 is the highest. */
+    /** 0 is the highest priority. */
     priority: int({ min: 0, max: 10 }).default(DEFAULT_PRIORITY),
     parameters: zMapping.optional(),
   }),
@@ -61,7 +61,7 @@ const SCHEMAS = {
 
 type Of<K extends Kind> = z.output<(typeof SCHEMAS)[K]> & {
   kind: K;
-  /** The pillar's name without the kind. */
+  /** The pillar's name without its kind prefix. */
   id: string;
   name: string;
   /** A hash of what the minion runs: a technique's files or a directive's parameters. */

@@ -4,8 +4,8 @@ import { type Definition, readDefinition } from './definitions.ts';
 import { orderPolicies, type Policy } from './order.ts';
 
 /**
- * Replaces the techniques, directives and rules in a merged pillar with the one ordered list that the minion gets.
- * Secrets and malformed definitions remain ordinary pillars.
+ * Replaces the techniques, directives and rules in a merged pillar with a single ordered list of policies for the
+ * minion. Secrets and malformed definitions remain ordinary pillars.
  * @param options if `hasBase` is false, the techniques (which live in `base`) are missing, so no list is produced
  */
 export function foldPolicies(

@@ -57,7 +57,7 @@ function listUses(definitions: readonly Definition[]): Use[] {
 }
 
 /**
- * Folds each character separately, as Rudder does: no locale, no numeric ordering, and no special case for a final
+ * Case-folds each character separately, as Rudder does: no locale, no numeric ordering, and no special case for a final
  * sigma.
  */
 function foldCase(name: string): string {

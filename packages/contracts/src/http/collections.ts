@@ -144,7 +144,6 @@ function ruleOfDepth(depth: number): z.ZodType {
   ]);
 }
 
-/** `PUT /collections/{id}/rule` */
 export const zCollectionRule = ruleOfDepth(LIMITS.ruleDepth).refine(
   (rule) => countConditions(rule as CollectionRule) <= LIMITS.ruleConditions,
   `a rule can have at most ${LIMITS.ruleConditions} conditions`,
@@ -164,11 +163,10 @@ export function usesNewerOperators(rule: CollectionRule): boolean {
 
 const zSomeMinions = z.strictObject({
   count: int(),
-  /** The first hundred, as `master/id`. */
+  /** The first 100 minions, as `master/id`. */
   minions: z.array(z.string()),
 });
 
-/** `POST /collections/{id}/rule/preview` */
 const zRulePreview = z.strictObject({
   matching: zSomeMinions,
   /** Minions that match but are not members yet. */

@@ -29,7 +29,7 @@ export function secretField<S extends z.ZodType>(
   return own;
 }
 
-/** A refused request's value counts as a secret, since it may have been meant for an existing secret. */
+/** Treats the value in a rejected request as secret, since it may have been meant for an existing secret. */
 export function secretIfRefused(parent: Readonly<Record<string, unknown>>, accepted: boolean): boolean {
   return !accepted || secretIfMarked(parent);
 }

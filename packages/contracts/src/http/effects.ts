@@ -16,7 +16,7 @@ const AFFECTED_MINIONS = {
   count: int(),
   /** The first ten, as `master/id`. */
   minions: z.array(z.string()),
-  /** Whether the row also applies to a new minion without memberships. */
+  /** Whether the row would also apply to a new minion that is in no collection. */
   new_minion: z.boolean(),
 };
 

@@ -35,7 +35,7 @@ export const zFilesHead = z.strictObject({
   records: int({ max: LIMITS.importRecords }),
   /** The clock at which the files were pulled. */
   seen: int(),
-  /** Only in a pull: whether a plan based on the requested clock would be blocked by drift. */
+  /** Set only in a pull. Whether drift would block a plan based on the requested clock. */
   drifted: z.boolean().optional(),
   /** If omitted, the files are compared with the whole estate and cannot be applied. */
   repository: zRepositoryId.optional(),
@@ -72,8 +72,8 @@ export const zFileRecord = z.discriminatedUnion(
       scope: zFileScope,
       name: zPillarName,
       /**
-       * The pillar's file form: an outline without the state of generated values, and with `!secret` for stored
-       * secrets.
+       * The pillar as it is written in a file: an outline that omits the state of generated values and shows stored
+       * secrets as `!secret`.
        */
       form: zValue,
       hidden: z.boolean(),
@@ -122,7 +122,7 @@ export const zPlan = z.strictObject({
   digest: z.string(),
   /** Pillars, schemas, collections, and minions whose memberships change. */
   counts: z.strictObject({ created: int(), updated: int(), deleted: int() }),
-  /** Deletions and secrets come first. Values are file forms, so they hold no secret. */
+  /** Deletions and secrets come first. Values appear as they do in the files, so they contain no secrets. */
   changes: z.array(zChangeRow),
   /** The number of changes omitted from `changes`. */
   changes_more: int(),

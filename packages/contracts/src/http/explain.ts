@@ -20,16 +20,15 @@ const zExplainRequest = z.strictObject({
   layers: z.enum(['show', 'omit'], 'must be "show" or "omit"').optional(),
 });
 
-/** `GET /explain` */
 export const zExplainQuery = zExplainRequest.extend({
   /** Uses pillars, memberships and collections as they were at this clock or time. Tasks are always current. */
   at: z.union([zTickText, zTimeInput], 'must be a clock or an RFC 3339 time').optional(),
 });
 
 const zVersionedOrigin = zOrigin.extend({
-  /** With `at` or `layers`: the clock of the version that was in effect. */
+  /** Set with `at` or `layers`: the clock of the version that was in effect. */
   version: int().optional(),
-  /** With `layers`: who wrote that version and when, and its value unless that is omitted or purged. */
+  /** Set with `layers`: the author and time of that version, and its value unless it was omitted or purged. */
   by: z.string().optional(),
   at: zTime.optional(),
   reason: z.string().optional(),
@@ -38,7 +37,7 @@ const zVersionedOrigin = zOrigin.extend({
   ...OUTLINE_FIELDS,
 });
 
-/** A leaf field of a key that has an outline. */
+/** A leaf field in the outline of a pillar. */
 const zExplainedField = z.strictObject({
   /** The field's path below the key, in the CLI's syntax. Empty for the whole value. */
   path: z.string(),
@@ -69,22 +68,26 @@ export type ExplainedField = z.infer<typeof zExplainedField>;
 export const zExplained = zExplanation.extend({
   /** With `at`: the clock at which the pillars were read. Tasks are read at `clock`. */
   at: int().optional(),
-  /** With `at`: gaps in the history of memberships and collections at that clock. */
+  /** Set with `at`: the gaps in the history of memberships and collections at that clock. */
   gaps: z.array(z.string()).optional(),
-  /** Absent without rules, and with `values=omit`. */
+  /** Omitted if there are no policy rules, or if the request has `values=omit`. */
   policies: zExplainedPolicies.optional(),
-  /** Only for a master with `serve: generation`. `keys` always shows current values, even those still waiting. */
+  /**
+   * Set only for a master with `serve: generation`. `keys` always shows the current values, even if they are still
+   * waiting for a generation.
+   */
   generation: z.union([zMinionGeneration, z.strictObject({ error: z.string() })]).optional(),
   keys: z.array(
     zExplainedKey.extend({
-      /** With `at`: the value was purged from the history. */
+      /** Set with `at`: whether the value was purged from the history. */
       purged: z.boolean().optional(),
       winner: zVersionedOrigin,
       overrode: z.array(zVersionedOrigin),
       /** How `winner` is merged with `overrode`. If absent, the winner replaces them. */
       merge: z.enum(MERGE_STRATEGIES).optional(),
       /**
-       * With `merge`: the environments that supply each nested key. The empty path covers everything inside a secret.
+       * Set with `merge`: the environments that supply each nested key. The contents of a secret are all reported under
+       * the empty path.
        */
       paths: secretField(
         z.array(z.strictObject({ path: z.array(z.string()), from: z.array(z.string()) })),
@@ -112,18 +115,18 @@ const zPreviewChange = z.strictObject({
     name: true,
   }).shape,
   /**
-   * The new value of a plain pillar. It is never recorded, because without `is_secret` the stored pillar could be a
-   * secret.
+   * The new value of a plain pillar. It is never recorded, because the stored pillar could be a secret even if the
+   * request omits `is_secret`.
    */
   value: secretField(zValue.optional()),
-  /** In place of `value`, as in `PUT /pillars/:pid/outline`. */
+  /** An alternative to `value`, as in `PUT /pillars/:pid/outline`. */
   ...OUTLINE_FIELDS,
   /** Defaults to the stored pillar's setting, or false for a new pillar. */
   is_secret: z.boolean('must be true or false').optional(),
 });
 export type PreviewChange = z.infer<typeof zPreviewChange>;
 
-/** `POST /explain/preview`; the answer is that of `GET /explain`. */
+/** `POST /explain/preview`. The response is the same as for `GET /explain`. */
 export const zExplainPreview = z.strictObject({
   ...zExplainRequest.shape,
   at: zPast.optional(),

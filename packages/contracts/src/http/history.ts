@@ -18,7 +18,6 @@ export const zPast = z.union(
 );
 const zPid = z.string().min(1, 'pid is empty').max(128, 'pid is too long');
 
-/** Path of `GET /pillars/{pid}/versions/{tick}`. */
 export const zVersionPath = z.strictObject({ pid: zPid, tick: zTickText });
 
 /** `GET /pillars/{pid}/diff`. `to` defaults to the newest version. */
@@ -48,7 +47,7 @@ export const zPillarVersion = z.strictObject({
   by: z.string(),
   at: zTime,
   clock: int(),
-  /** Only in `GET /pillars/{pid}/versions` and its subpaths. */
+  /** Returned only by `GET /pillars/{pid}/versions` and its subpaths. */
   reason: z.string().optional(),
 });
 export const zPillarVersions = pageOf(zPillarVersion);
@@ -62,8 +61,8 @@ export const zPillarDiff = z.strictObject({
   /** Whether the value changed or, for a secret, was encrypted again. Null if a value was purged. */
   value_changed: z.boolean().nullable(),
   /**
-   * Empty for a whole secret. If a version has `hidden`, outlines are compared, and a different ID means a different
-   * secret.
+   * Empty for a whole secret. If either version has `hidden`, the outlines are compared, and a changed ID means that
+   * the secret changed.
    */
   changes: z.array(zChange),
   /** Whether some changes were omitted. */
@@ -76,7 +75,6 @@ export const zPillarRestore = z.strictObject({ tick: zTick });
 /** `POST /pillars/{pid}/replace`: the new value of a secret. */
 export const zPillarReplace = z.strictObject({ value: secretField(zValue) });
 
-/** `POST /pillars/{pid}/rename` */
 export const zPillarRename = z.strictObject({ name: zPillarName });
 
 /**
@@ -92,7 +90,7 @@ export const zPillarMove = zPillarCreate
     ),
   });
 
-/** `POST /scopes/restore`. Without `dry_run` it needs the ETag of a preview as If-Match. */
+/** `POST /scopes/restore`. Unless `dry_run` is set, If-Match must contain the ETag of a preview. */
 export const zScopeRestore = z.strictObject({
   pillarenv: z
     .string()
@@ -120,7 +118,7 @@ export const zScopeRestored = z.strictObject({
   /** The clock of the preview, or of the restore itself. */
   clock: int(),
   dry_run: z.boolean(),
-  /** All parts of a preview have the same ETag. A restored part gives the ETag for the next part. */
+  /** All parts of a preview have the same ETag. Restoring a part returns the ETag to use for the next part. */
   etag: z.string(),
   create: z.array(z.strictObject({ pid: z.string(), name: z.string(), version: int() })),
   update: z.array(z.strictObject({ pid: z.string(), name: z.string(), version: int(), now: int() })),
@@ -132,11 +130,10 @@ export const zScopeRestored = z.strictObject({
   next_cursor: zCursor.nullable(),
 });
 
-/** `GET /history/retention` */
 export const zRetention = z.strictObject({
   keep_versions: int().nullable(),
   keep_days: int().nullable(),
-  /** The interval between runs. With 0, retention runs only on request. */
+  /** The interval between runs. If it is 0, retention runs only on request. */
   run_ms: int(),
 });
 

@@ -15,7 +15,6 @@ import { zMasterId, zMinionId } from '../names.ts';
 import { zCursor, zPageLimitText, zPageQuery, zTime } from './common.ts';
 import { operation } from './operation.ts';
 
-/** `POST /generations` */
 export const zGenerationCreate = z
   .strictObject({ all: z.boolean('must be true or false').optional() })
   .optional();
@@ -24,7 +23,6 @@ export const zGenerationPath = z.strictObject({ id: zTime });
 
 export const zPoliciesPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
-/** `GET /hooks/runs` */
 export const zHookRunsQuery = z.strictObject({
   event: zHookEventName.optional(),
   limit: zPageLimitText.optional(),

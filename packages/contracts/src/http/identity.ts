@@ -13,7 +13,6 @@ export const zIdentityToken = z.strictObject({
   expires_at: zTime,
 });
 
-/** `GET /identity` */
 export const zIdentityView = z.strictObject({
   sub: z.string(),
   workload: zWorkload,
@@ -58,10 +57,8 @@ export const zOwnPillars = z.strictObject({
   clock: int(),
 });
 
-/** `GET /identity/minions` */
 export const zOwnMinionPage = pageOf(z.strictObject({ id: z.string(), collections: z.array(z.string()) }));
 
-/** `POST /masters/{id}/enrolments` */
 export const zEnrolmentCreate = z
   .strictObject({ expires_in_s: int({ min: 60, max: ENROLMENT_LIFETIME_MAX_S }).optional() })
   .optional();

@@ -30,8 +30,8 @@ export const BULK_MEDIA_TYPES = { yaml: 'application/yaml', json: 'application/x
 export type BulkFormat = keyof typeof BULK_MEDIA_TYPES;
 
 /**
- * The first and last record of an export. It is optional in an import, but since version 2, a file that starts with one
- * must also end with one.
+ * The first and last record of an export. They are optional in an import, but since version 2, a file that has the
+ * opening record must also have the closing one.
  */
 export const zEstateRecord = z.strictObject({
   kind: z.literal('estate'),
@@ -55,7 +55,7 @@ export const zCollectionRecord = z.strictObject({
   rule: zCollectionRule.nullable().optional(),
 });
 
-/** A master without its tokens, which are not stored. */
+/** A master. Its tokens are not included, because they are never stored. */
 export const zMasterRecord = z.strictObject({
   kind: z.literal('master'),
   id: zMasterId,
@@ -79,7 +79,7 @@ export const zInventoryRecord = z.strictObject({
 
 export const zTemplateRecord = zTemplateUpdate.extend({ kind: z.literal('template'), id: zNewTemplateId });
 
-/** A task in any state, including ended. Its minions and collections may no longer exist. */
+/** A task in any state, even one that has ended. Its minions and collections may no longer exist. */
 export const zTaskRecord = z.strictObject({
   kind: z.literal('task'),
   id: zTaskId,
@@ -127,7 +127,6 @@ export type BulkRecord = z.infer<typeof zBulkRecord>;
 
 const zFlag = z.enum(['true', 'false'], 'must be true or false');
 
-/** `POST /import` */
 export const zImportQuery = z.strictObject({
   dry_run: zFlag.optional(),
   effects: zFlag.optional(),
@@ -186,7 +185,7 @@ export const zImportReport = z.strictObject({
       is_secret: z.boolean().optional(),
       before: secretField(zValue, secretIfMarked).optional(),
       after: secretField(zValue, secretIfMarked).optional(),
-      /** Describes a secret that the file holds unencrypted: `text, 8 characters`. */
+      /** Describes a secret that is in the file as plaintext, for example `text, 8 characters`. */
       holds: secretField(z.string()).optional(),
     }),
   ),
@@ -203,12 +202,11 @@ export const zImportReport = z.strictObject({
   ),
   /** Up to 100 warnings about values that may not be stored as intended. Warnings about secrets come first. */
   warnings: z.array(z.strictObject({ line: int(), detail: z.string() })),
-  /** With `effects=true`, if no record is refused. */
+  /** Present only if the request has `effects=true` and no record was rejected. */
   effects: zEffects.optional(),
 });
 export type ImportReport = z.output<typeof zImportReport>;
 
-/** `GET /export` */
 export const zExportQuery = z.strictObject({
   format: z.enum(['yaml', 'json']).optional(),
   /** `sealed` exports secrets as they are stored, and requires permission to reveal them. `omit` leaves them out. */

@@ -40,7 +40,7 @@ export const zInventoryFacts = z.strictObject({
 });
 export type InventoryFacts = z.infer<typeof zInventoryFacts>;
 
-/** `POST /inventories`: a minion's facts, with its master, which is its policy server. */
+/** `POST /inventories`. Contains a minion's facts and names its master (its policy server). */
 export const zInventory = zInventoryFacts.extend({ master: zMasterId, minion_id: zMinionId });
 
 export const INVENTORY_STATES = ['pending', 'accepted'] as const;
@@ -59,7 +59,6 @@ export const zInventoryView = z.strictObject({
 });
 export const zInventoryPage = pageOf(zInventoryView);
 
-/** `GET /inventories` */
 export const zInventoryQuery = z.strictObject({
   master: zMasterId.optional(),
   state: zState.optional(),

@@ -28,7 +28,6 @@ export const zKeyVersionView = z.strictObject({
 });
 export const zKeyVersionPage = pageOf(zKeyVersionView);
 
-/** A request body that selects one version of a key. */
 export const zKeyVersionBody = z.strictObject({
   version: int({ min: 1, max: 999_999 }),
 });

@@ -15,7 +15,6 @@ const zServe = z.enum(['live', 'generation']);
 /** The lifetime of a master's token in seconds, with the same bounds as in crypto-kms. */
 const zTokenLifetime = int({ min: 60, max: 366 * 86400 });
 
-/** `POST /masters` */
 export const zMasterCreate = z.strictObject({
   id: zMasterId,
   envs: zEnvs.optional(),
@@ -24,7 +23,6 @@ export const zMasterCreate = z.strictObject({
   token_lifetime_s: zTokenLifetime.optional(),
 });
 
-/** `PUT /masters/{id}` */
 export const zMasterUpdate = z.strictObject({
   envs: zEnvs,
   on_unknown_minion: zOnUnknownMinion,
@@ -64,7 +62,6 @@ export const zMasterCreated = zMasterView.extend({
   }),
 });
 
-/** `POST /masters/{id}/tokens` */
 export const zMasterTokenCreate = z.strictObject({ token_lifetime_s: zTokenLifetime.optional() }).optional();
 
 export const MASTER_OPERATIONS = [

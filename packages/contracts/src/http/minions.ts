@@ -26,7 +26,6 @@ export const zMinionView = z.strictObject({
 });
 export const zMinionPage = pageOf(zMinionView);
 
-/** `GET /masters/{master}/minions` */
 export const zMinionQuery = z.strictObject({
   collection: zCollectionId.optional(),
   limit: zPageLimitText.optional(),
@@ -45,7 +44,6 @@ const zAllMinionsQuery = z.strictObject({
 
 export const zMinionPath = z.strictObject({ master: zMasterId, id: zMinionId });
 
-/** `POST /masters/{master}/minions/{id}/move` */
 export const zMinionMove = z
   .strictObject({ master: zMasterId.optional(), id: zMinionId.optional() })
   .refine(({ master, id }) => master !== undefined || id !== undefined, {
@@ -53,7 +51,7 @@ export const zMinionMove = z
     message: 'specify a new master, a new id, or both',
   });
 
-/** A minion's memberships, starting at a given clock. */
+/** A minion's memberships from a given clock onward. */
 const zMinionState = z.strictObject({
   clock: int(),
   /**

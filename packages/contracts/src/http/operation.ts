@@ -31,7 +31,7 @@ export type Example = {
   body?: Readonly<Record<string, unknown>>;
   /** A body that is not JSON. */
   text?: { type: string; body: string };
-  /** Sends `If-None-Match: *`. Other examples send the current ETag if their operation has `ifMatch`. */
+  /** Sends `If-None-Match: *`. Otherwise, the example sends the current ETag if its operation has `ifMatch`. */
   ifNoneMatch?: true;
   /** Sends this kept token instead of the default one. */
   bearer?: string;
@@ -47,15 +47,14 @@ export type Example = {
 
 /** Describes an operation. Its schemas validate both requests and responses. */
 type Description<P, Q, B, A> = {
-  /** A one-line description. */
   summary: string;
   /** `anonymous` operations need no token. */
   permission: Permission | 'anonymous';
   scope: OperationScope;
   /**
-   * The operation is recorded regardless of the audit policy, and does not respond until its record is stored. This is
-   * the default for every method but GET. Set it for a GET that shows credentials, and clear it for a query with a
-   * body.
+   * Whether the operation is recorded regardless of the audit policy, and waits for its record to be stored before
+   * responding. Defaults to true for every method except GET. Set it to true for a GET that shows credentials, and to
+   * false for a read-only request with a body.
    */
   floor?: boolean;
   /**
@@ -63,7 +62,8 @@ type Description<P, Q, B, A> = {
    */
   audited?: { verb?: string; resource?: string | null; subresource?: string | null };
   /**
-   * `kept` stores responses for repeated keys. `refused` is for responses that contain a secret. Defaults to `ignored`.
+   * With `kept`, the response is stored and replayed when an idempotency key is repeated. Use `refused` if the response
+   * contains a secret. Defaults to `ignored`.
    */
   idempotency?: 'kept' | 'refused' | 'ignored';
   /**
@@ -91,7 +91,9 @@ type Description<P, Q, B, A> = {
    * required unless `conditions` says otherwise. The CLI reads the ETag from this path.
    */
   ifMatch?: string;
-  /** Headers that only some requests need, and when. The handler checks them. */
+  /**
+   * The headers that only some requests need, each with a description of when it is needed. The handler checks them.
+   */
   conditions?: { 'If-Match'?: string; 'If-None-Match'?: string };
   /** Descriptions of the query and body fields that `field-texts.ts` does not cover. */
   fields?: Readonly<Record<string, string>>;
@@ -116,7 +118,7 @@ export type Operation<
   };
 type Defaulted = 'floor' | 'idempotency' | 'params' | 'query' | 'body' | 'answer' | 'status';
 
-/** The `conditions` of a PUT that creates a record or changes it. */
+/** The `conditions` for a PUT that either creates or updates a record. */
 export const CREATE_OR_CHANGE = {
   'If-Match': "The record's ETag. Required to change an existing record.",
   'If-None-Match': '`*`. Required to create the record.',
@@ -130,7 +132,8 @@ export function requiresIfMatch({ ifMatch, conditions }: Operation): boolean {
 const zSwitch = z.enum(['true', 'false'], 'must be "true" or "false"').optional();
 
 /**
- * These are query fields rather than headers, because an older pillar-api would ignore a header and perform the write.
+ * Adds `propose` and `emergency` to the query. They are not headers because an older pillar-api would ignore a header
+ * and perform the write.
  */
 function withReviewFields(query: z.ZodType | undefined): z.ZodType {
   const shape = query instanceof z.ZodObject ? query.shape : {};

@@ -26,7 +26,7 @@ const zHealthReport = z.strictObject({
   at: zTime,
   /** Urgent problems come first. */
   problems: z.array(zHealthProblem),
-  /** One for each process. */
+  /** One entry for each process. */
   services: z.array(z.strictObject({ name: z.string(), version: z.string(), started_at: z.string() })),
   /** Where each process runs, including standbys. Only hook-runner has a `role`. Absent before 0.4.0. */
   processes: z
@@ -98,7 +98,7 @@ export const OVERVIEW_OPERATIONS = [
     answer: z.strictObject({
       reached: zCount,
       overridden: zCount,
-      /** The first 500 overridden minions, each with the scope that wins. */
+      /** The first 500 minions for which the pillar is overridden, each with the scope that overrides it. */
       overrides: z.array(
         z.strictObject({ master: z.string(), minion_id: z.string(), pillarenv: z.string() }),
       ),

@@ -28,22 +28,20 @@ export const zPillarCreate = z.strictObject({
   hidden: z.boolean('must be true or false').optional(),
   is_secret: z.boolean('must be true or false').optional(),
   created_by: zUserSub.optional(),
-  /** With tgt_type root. */
+  /** Applies only if `tgt_type` is `root`. */
   env: zOwnEnv.optional(),
-  /** With tgt_type minion. */
+  /** Applies only if `tgt_type` is `minion`. */
   minion_id: zMinionId.optional(),
   master: zMasterId.optional(),
-  /** With tgt_type collection. */
+  /** Applies only if `tgt_type` is `collection`. */
   collection_id: zCollectionId.optional(),
   tgt_id: z.string().min(1, 'tgt_id is empty').max(512, 'tgt_id is too long').optional(),
   pillarenv: z.string().max(4096, 'pillarenv is too long').optional(),
 });
 export type PillarCreate = z.infer<typeof zPillarCreate>;
 
-/** `PUT /pillars/{pid}` */
 export const zPillarUpdate = z.strictObject({ value: secretField(zValue, secretIfRefused) });
 
-/** `PUT /pillars/{pid}/outline` */
 const zOutlineUpdate = z.strictObject({
   outline: secretField(zValue),
   hidden: z.boolean('must be true or false').optional(),
@@ -186,7 +184,6 @@ export const PILLAR_OPERATIONS = [
   }),
 ] as const;
 
-/** `POST /pillars/{pid}/reveal` */
 export const zPillarReveal = z.strictObject({
   pid: z.string(),
   name: z.string(),

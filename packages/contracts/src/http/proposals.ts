@@ -9,7 +9,7 @@ import { operation } from './operation.ts';
 export const PROPOSAL_STATES = ['open', 'applied', 'closed', 'overridden'] as const;
 export type ProposalState = (typeof PROPOSAL_STATES)[number];
 
-/** A write that needs or needed approval. The view includes no values. */
+/** A write that requires approval, or once did. The view includes no values. */
 export const zProposalView = z.strictObject({
   id: z.string(),
   state: z.enum(PROPOSAL_STATES),
@@ -28,7 +28,10 @@ export const zProposalView = z.strictObject({
   approvals: z.array(z.strictObject({ by: z.string(), at: zTime, digest: z.string() })),
   repository: z.string().optional(),
   commit: z.string().optional(),
-  /** The user who applied, closed or acknowledged the proposal. Absent if a seal or a purge closed it. */
+  /**
+   * The user who applied, closed or acknowledged the proposal. Absent if it was closed automatically because a pillar
+   * was encrypted or purged.
+   */
   ended: z.strictObject({ by: z.string(), at: zTime, reason: z.string().optional() }).optional(),
   clock: int(),
 });
@@ -42,7 +45,7 @@ export const zProposalPlan = z.strictObject({
   changes: z.array(zChangeRow),
   /** Consequences that `changes` and `effects` do not show. */
   notes: z.array(z.string()),
-  /** Left out for a caller who may not read the whole estate. */
+  /** Omitted unless the caller may read the whole estate. */
   effects: zEffects.optional(),
   /** The protections that currently apply. `approved_by` lists the approvals that count. */
   needs: z.array(

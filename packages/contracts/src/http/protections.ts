@@ -40,7 +40,7 @@ export const PROTECTION_OPERATIONS = [
     reviewable: true,
     params: z.strictObject({ id: zRepositoryId }),
     body: zProtectionUpdate,
-    /** `notes` lists the tokens that count under their own names, and the users who cannot act yet. */
+    /** `notes` lists the tokens that count as separate users, and the users who cannot act yet. */
     answer: zProtectionView.extend({ notes: z.array(z.string()) }),
     status: 201,
     otherStatus: 200,

@@ -24,7 +24,7 @@ export const zRepositoryScope = z.discriminatedUnion('kind', [
 ]);
 export type RepositoryScope = z.output<typeof zRepositoryScope>;
 
-/** Extra things that a CI job can be allowed to write, beyond what an editor can. */
+/** Additional write permissions that a CI job can be given on top of an editor's. */
 export const REPOSITORY_ALLOWANCES = ['salt-control', 'secret-refs'] as const;
 
 /** The permissions of the jobs that sign in through one CI rule. */

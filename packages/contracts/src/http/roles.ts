@@ -74,7 +74,8 @@ export type ScopeTarget = { tgtType: TgtType; tgtId: string; name?: string };
 
 /**
  * Whether a scoped role covers a target. For a collection, `branch` lists the IDs of the collection and its ancestors.
- * A role limited to name prefixes can read a target without a name, since it holds no value, but cannot write it.
+ * A role limited to name prefixes can read, but not write, a target that has no name, since such a target holds no
+ * value.
  */
 export function isInScope(
   scope: {

@@ -8,7 +8,7 @@ export const zChangesQuery = z.strictObject({ once: z.enum(['true', 'false']).op
 
 /** `GET /limits`. Lists every limit, so that nobody has to discover one by hitting it. */
 export const zLimits = z.strictObject({
-  /** Names end in their unit; those without one are counts. */
+  /** Each name ends with its unit. A name without a unit is a count. */
   limits: z.record(z.string(), int()),
   rates: z.strictObject({
     requests_per_minute: int(),
@@ -22,7 +22,6 @@ export const zLimits = z.strictObject({
   }),
 });
 
-/** `GET /whoami` */
 export const zWhoami = z.strictObject({
   sub: z.string(),
   /** Null for a bearer token from the OpenID Connect issuer. */

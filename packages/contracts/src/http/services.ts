@@ -22,14 +22,12 @@ const zServiceTypes = z
   .max(LIMITS.typesPerService, `more than ${LIMITS.typesPerService} types`)
   .refine((types) => new Set(types.map(({ type }) => type)).size === types.length, 'a type is listed twice');
 
-/** `POST /services` */
 export const zServiceCreate = z.strictObject({
   id: zServiceName,
   types: zServiceTypes,
   subscription: zSubscription.optional(),
 });
 
-/** `PUT /services/{id}` */
 export const zServiceUpdate = z.strictObject({ types: zServiceTypes });
 
 export const zServiceView = z.strictObject({

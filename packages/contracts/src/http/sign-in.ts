@@ -13,7 +13,7 @@ const zVerifier = z
 const zChallenge = z.string().regex(/^[\w-]{43}$/u, 'must be a SHA-256 hash in base64url');
 const zProof = z.string().min(1, 'is empty').max(LIMITS.oidcTokenChars, 'is too long');
 
-/** Builds a check that the given fields are exactly those of one of the forms. */
+/** Builds a check that an object has exactly the fields of one of these forms. */
 function hasOneForm(forms: readonly (readonly string[])[]) {
   return (given: object) => {
     const names = Object.keys(given);

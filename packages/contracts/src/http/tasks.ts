@@ -75,7 +75,6 @@ export const zTaskCreated = zTaskDetail.extend({
 });
 export const zTaskPage = pageOf(zTaskView);
 
-/** `GET /tasks` */
 export const zTaskQuery = z.strictObject({
   state: zTaskState.optional(),
   tpl_id: zTemplateId.optional(),
@@ -83,7 +82,6 @@ export const zTaskQuery = z.strictObject({
   cursor: zCursor.optional(),
 });
 
-/** `POST /tasks/{task_id}/state` */
 export const zTaskStateChange = z.strictObject({ state: zTaskState });
 
 export const TASK_OPERATIONS = [

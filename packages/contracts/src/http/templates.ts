@@ -16,7 +16,6 @@ export const zTemplateCreate = z.strictObject({
   schema: zValue,
 });
 
-/** `PUT /tasks/templates/{tpl_id}` */
 export const zTemplateUpdate = z.strictObject({ name: zTemplateName, schema: zValue });
 
 export const zTemplateView = z.strictObject({
@@ -32,7 +31,6 @@ export const zTemplateView = z.strictObject({
 });
 export const zTemplatePage = pageOf(zTemplateView);
 
-/** `GET /tasks/template/{tpl_id}/with-defaults`. */
 export const zWithDefaults = z.strictObject({
   id: z.string(),
   name: z.string(),
@@ -46,8 +44,8 @@ export const zWithDefaults = z.strictObject({
     z.strictObject({
       name: z.string(),
       /**
-       * The schema has no such property, the value violates it, or other defaults rule out every branch that has the
-       * property.
+       * Why the saved value was left out: the schema has no such property, the value violates the schema, or other
+       * defaults rule out every branch that has the property.
        */
       reason: z.enum(['no_property', 'breaks_schema', 'other_branch']),
     }),

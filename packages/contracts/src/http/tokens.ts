@@ -64,11 +64,11 @@ export type SignInIdentity = z.infer<typeof zSignInIdentity>;
 export const TOKEN_IDENTITY_FIELDS = {
   /** Present only for a sign-in. */
   identity: zSignInIdentity.optional(),
-  /** The signed-in person who created this API token, or the first token in the chain that led to it. */
+  /** The signed-in person who created this API token, either directly or through a chain of tokens. */
   made_by: zSignInIdentity.optional(),
 };
 
-/** The annotations of an audit record that say who is behind a token. */
+/** Returns the audit record annotations that identify the person or job behind a token. */
 export function identityNotes(caller: {
   identity?: SignInIdentity | undefined;
   madeBy?: SignInIdentity | undefined;

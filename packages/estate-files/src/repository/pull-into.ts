@@ -139,7 +139,7 @@ function distribute(stem: string, files: ScopeFiles['files'], want: Wanted): Map
   return contents;
 }
 
-/** Removes from `left` the pillars that this file's section already has, and returns them in the file's order. */
+/** Takes the pillars that this section of the file already defines out of `left`, and returns them in file order. */
 function takeKept(content: ValueObject, left: Record<Section, Members>, section: Section): [string, Value][] {
   return sectionOf(content, section).flatMap(([key]) => {
     const form = left[section].get(key);

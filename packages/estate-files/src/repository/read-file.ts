@@ -13,7 +13,6 @@ import { hasKeys } from '../read-sls.ts';
 export const BYTE_ORDER_MARK = '\ufeff';
 const CONFLICT_MARKER = /^(?:<{7}|>{7})(?: |\r?$)/u;
 
-/** A parsed YAML file from an estate folder. */
 export type ReadFile = {
   file: string;
   content: ValueObject;

@@ -140,7 +140,10 @@ function codeOf(thrown: unknown): number {
 
 const OUTDATED = Symbol('outdated');
 
-/** The error for a read that missed an acknowledged write, as on a primary that does not know it has been replaced. */
+/**
+ * The error for a read that missed an acknowledged write. This can happen on a primary that does not know it has been
+ * replaced.
+ */
 export function outdated(): ColonnadeError {
   return new ColonnadeError('unavailable', 'the database returned stale data: try again', {
     cause: OUTDATED,

@@ -129,7 +129,7 @@ async function createPillars(
 }
 
 /**
- * Checks all minions with one query, because there can be many.
+ * Checks that the targets exist. Minions are checked with a single query, because there can be many.
  * @param checked the other targets that earlier steps have already found
  */
 async function checkTargets(tx: Tx, targets: readonly ResolvedTarget[], checked: Set<string>): Promise<void> {

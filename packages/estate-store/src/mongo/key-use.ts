@@ -93,8 +93,8 @@ export async function listSealed(
 }
 
 /**
- * Swaps a document only if it still has the old value. One statement updates a whole table, but it reports only a
- * document count, so the matching swaps are looked up first.
+ * Replaces encrypted values in the documents that still have the old value. Each table is updated with one statement,
+ * which reports only a document count, so the matching swaps are looked up first.
  */
 export async function swapSealed(
   group: Group,
@@ -108,7 +108,7 @@ export async function swapSealed(
     const { value = null, value_json = null }: Document = packStoredValue(from);
     return [pid, value, value_json];
   });
-  // In an array, a missing field is null.
+  // Inside an array expression, a missing field evaluates to null.
   const swapIndex = { $indexOfArray: [{ $literal: before }, ['$pid', '$value', '$value_json']] };
   const pid = { $in: swaps.map((swap) => swap.pid) };
   const which = { pid, is_secret: true, $expr: { $gte: [swapIndex, 0] } };
@@ -129,10 +129,7 @@ export async function swapSealed(
   return found.size;
 }
 
-/**
- * Like every write, this runs in a transaction that updates the clock, so of two concurrent writes, one always sees the
- * other.
- */
+/** Like every write, this runs in a transaction that updates the clock, so it cannot race with another write. */
 export async function closeKids(group: Group, kids: readonly string[]): Promise<void> {
   await flush(group);
   const { tables, within, clock } = group;

@@ -7,8 +7,9 @@ import { INDEX } from './schema.ts';
 import { flush, type Group } from './transaction.ts';
 
 /**
- * Takes or renews a lease, by the server's clock. A holder that renews in time keeps its fence. Taking an expired lease
- * gives a higher fence, even to the same holder. It is one operation, and atomic outside a transaction too.
+ * Takes or renews a lease, using the server's clock. A holder that renews in time keeps its fence. Taking an expired
+ * lease gives a higher fence, even to the same holder. This is a single operation, so it is atomic even outside a
+ * transaction.
  * @throws ColonnadeError bad_request
  */
 export async function acquireLease(
@@ -46,7 +47,8 @@ export async function releaseLease(
 }
 
 /**
- * Also writes the lease, as the last step, so that the transaction fails if the holder changes in the meantime.
+ * Drops published outbox rows. It also writes the lease as the last step, so that the transaction fails if the holder
+ * changes in the meantime.
  * @throws ColonnadeError `conflict` if the fence is outdated, in which case nothing is dropped
  */
 export async function dropOutbox(

@@ -31,7 +31,7 @@ export function createTransaction(group: Group): Transaction {
       const stored = Long.fromNumber(tick);
       const claims = claimsOf(basis);
       if (claims.length > 0) group.clock = { ...group.clock, ...markClaims(group.clock, claims, tick) };
-      // This many keys are reported as `all` anyway, and might not fit in one document.
+      // A list this long would be reported as `all` anyway, and might not fit in one document.
       if (changed.size > MAX_CHANGED) group.clock = { ...group.clock, changesFloor: tick };
       else if (changed.size + claims.length > 0)
         appended.changes.push({

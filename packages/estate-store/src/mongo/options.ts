@@ -18,7 +18,6 @@ export type MongoOptions = {
         certificateKeyFile?: string | undefined;
       }
     | undefined;
-  /** The maximum number of connections. */
   poolSize?: number | undefined;
   /** How long to look for a primary before an operation fails with `unavailable`. */
   selectTimeoutMs?: number | undefined;

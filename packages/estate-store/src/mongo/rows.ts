@@ -40,10 +40,7 @@ const WRITE: { readonly [K in Kind]?: (field: never) => unknown } = {
   minions: (minions: readonly { master: string; id: string }[]) => minions.map(minionCursor),
 };
 
-/**
- * Whether the table uses its key as `_id`. A key that includes a master joins both parts, and also stores them as
- * fields.
- */
+/** Whether the table uses its key as `_id`. A `master/id` key is also stored as two separate fields. */
 const isNamed = (table: Table) => !['pillars', 'versions', 'marks', 'outbox'].includes(table);
 
 function nameOf(table: Table, name: string): string {
@@ -165,7 +162,10 @@ function addAfter(table: Table, filter: Document, after: string): Document {
   return { ...filter, master: range, $or: [{ master: { $gt: master } }, { master, id: { $gt: id } }] };
 }
 
-/** Returns the collection that holds a table. Marks are a partial view of versions, and fences of leases. */
+/**
+ * Returns the collection that holds a table. `marks` is a partial view of the versions, and `fences` is a partial view
+ * of the leases.
+ */
 export function collectionOf(tables: Tables, table: Table): Collection<Document> {
   const name = table === 'marks' ? 'versions' : table === 'fences' ? 'leases' : table;
   return tables[name] as unknown as Collection<Document>;
@@ -319,7 +319,10 @@ export function createRows(tables: Tables, within: object) {
       const change = { $max: { last_used_at: new Date(atMs) } };
       await tables.tokens.updateOne({ _id: id }, change, { ...within, hint: INDEX.id });
     },
-    /** Values are filtered here, because the server does not have their canonical text. It filters everything else. */
+    /**
+     * Filters by value in this process, because the server does not have the canonical text. The server applies all
+     * other filters.
+     */
     async search(where, { after, limit, among }) {
       const inOrder = { ...within, hint: INDEX.pillarPid, sort: INDEX.pillarPid } as const;
       const ends = { ...inOrder, skip: among - 1, limit: 1, projection: { pid: 1 } };

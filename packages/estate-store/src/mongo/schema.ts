@@ -10,8 +10,8 @@ import { TABLE_NAMES } from './table-names.ts';
 type Keys = Record<string, 1>;
 
 /**
- * Any query on more than one equality or list passes one of these as a hint. If the index is missing, the query then
- * fails instead of scanning the whole collection.
+ * Every query with more than one equality or list condition passes one of these indexes as a hint. If the index is
+ * missing, the query then fails instead of scanning the whole collection.
  */
 export const INDEX = {
   id: { _id: 1 },
@@ -41,10 +41,7 @@ export const INDEX = {
   importKid: { kid: 1 },
 } as const satisfies Record<string, Keys>;
 
-/**
- * The record of a writer session that was never closed expires after this time. A running writer keeps renewing its
- * own.
- */
+/** How long the record of an unclosed writer session is kept. A running writer keeps renewing its record. */
 const WRITER_KEPT_S = 24 * 60 * 60;
 
 type IndexPlan = { table: keyof Tables; keys: Keys; options?: CreateIndexesOptions };

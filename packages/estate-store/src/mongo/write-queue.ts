@@ -20,7 +20,7 @@ export type WriteJob<T> = (group: Group) => Promise<T>;
 
 export type WriteQueue = {
   /**
-   * Resolves after the commit.
+   * Queues a job, and resolves after the commit.
    * @param options `long` marks a job that takes seconds. It gets its own transaction, and after a conflict it is
    * retried in a way that makes other writers wait
    * @throws ColonnadeError from the job, or `unavailable` | `overloaded`
@@ -108,8 +108,8 @@ export function createWriteQueue(
 }
 
 /**
- * Times out the callers of a slow commit and those queued behind them, even while the driver is still looking for a
- * server that knows the outcome.
+ * Puts a time limit on a commit. When it expires, the jobs in the commit and those queued behind them are rejected,
+ * even if the driver is still looking for a server that knows the outcome.
  */
 function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: Waiting[]) {
   let timer: NodeJS.Timeout | undefined;
@@ -135,8 +135,8 @@ function createCommitLimit(limitMs: number, jobs: readonly Waiting[], waiting: W
 }
 
 /**
- * Rejects a long job as too large if the server aborts it because of its age, or aborts it twice with no other writer
- * to blame. Further retries would only keep the other writers waiting.
+ * Rejects a long job as too large if the server aborts it for running too long, or aborts it twice without a conflict
+ * with another writer. Further retries would only keep the other writers waiting.
  */
 function refuseTooMuch<T>(job: WriteJob<T>): WriteJob<T> {
   let failures = 0;
@@ -163,8 +163,8 @@ function nextGroup(waiting: readonly Waiting[]): Waiting[] {
 }
 
 /**
- * Settles the leading jobs that fit in one transaction, or runs them individually if one is refused. Returns the number
- * settled.
+ * Runs as many jobs from the front of the queue as fit in one transaction, or runs them individually if one is refused.
+ * Returns the number of jobs that were resolved or rejected.
  */
 async function settle(
   jobs: readonly Waiting[],

@@ -3,8 +3,8 @@ import { keyOf, type Records } from '../records/records.ts';
 import type { Tx } from './tx.ts';
 
 /**
- * Saves the previous state of a record that this tick changes or deletes. Every new tick of a record needs such a row,
- * because readers treat a missing one as a gap.
+ * Saves the previous state of a record that this tick changes or deletes. Every change to a record needs such a row,
+ * because readers treat a missing row as a gap in the history.
  * @param found undefined for a new record, which needs no row
  */
 export async function keepFormer<T extends keyof RecordsWithHistory>(

@@ -29,8 +29,8 @@ type Seen = {
 };
 
 /**
- * Makes a tick that commits only if no protection holds it. The guard checks the change keys that every write must
- * record for the mergers' caches, so no route can bypass it.
+ * Writes a tick, but commits it only if no protection requires approval. The guard checks the change keys that every
+ * write must record for the mergers' caches, so no route can bypass it.
  * @throws HeldError, ColonnadeError `conflict` (a rule in a protected tree uses facts), or any error from `run`
  */
 export async function makeGuardedTick(

@@ -12,7 +12,7 @@ import type { BatchHead, Transaction, WriteHead } from './transaction.ts';
 import type { Packed, Tx } from './tx.ts';
 
 type Additions = 'pillar.create' | 'pillar.update' | 'task.copy' | 'task.setState' | `${string}.put`;
-/** Only applying a repository's files produces these changes. */
+/** The changes that occur only when a repository's files are applied. */
 type OfRepository =
   | ('pillar.delete' | 'collection.delete' | 'schema.delete' | 'minion.ruled')
   | ('scope.requireUnchanged' | 'repository.applied');
@@ -28,7 +28,10 @@ export type PackedChange = Packed<ImportChange>;
 
 export type MinionChange = Extract<PackedMutation, { kind: 'minion.put' | 'minion.ruled' }>;
 
-/** A minion that is subject to a quota must count the ones before it, so it cannot be written in bulk. */
+/**
+ * A minion change with a quota cannot be written in bulk, because the quota check must count the minions added before
+ * it.
+ */
 const isPlainMinionChange = (change: PackedMutation): change is MinionChange =>
   change.kind === 'minion.ruled' || (change.kind === 'minion.put' && change.maxOfMaster === undefined);
 
@@ -36,7 +39,7 @@ const isPlainMinionChange = (change: PackedMutation): change is MinionChange =>
 export type Staged = {
   /** Returns the number of staged changes, or undefined if the import does not exist. */
   count(): Await<number | undefined>;
-  /** Returns one of these keys that encrypts a staged value, if any does. */
+  /** Returns any of these keys that encrypts a staged value, or undefined if none does. */
   findKid(kids: readonly string[]): Await<string | undefined>;
   /** Yields all changes except pillar creations and updates, in order. */
   readOthers(): AsyncIterable<readonly PackedMutation[]> | Iterable<readonly PackedMutation[]>;
@@ -47,7 +50,6 @@ export type Staged = {
    * @throws ColonnadeError if a pillar is no longer as expected
    */
   movePillars(tx: Tx): Promise<void>;
-  /** Deletes the import. */
   forget(): Await<void>;
 };
 

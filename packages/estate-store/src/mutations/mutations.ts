@@ -20,7 +20,7 @@ export type Mutation =
   | ProtectionMutation;
 export type PackedMutation = Packed<Mutation>;
 
-/** `watch` shows the guard each mutation before it is applied. */
+/** `watch` lets the guard inspect each mutation before it is applied. */
 export type WatchedTx = Tx & { watch?(mutation: PackedMutation): Promise<void> };
 
 const HANDLERS: Handlers<Mutation> = {

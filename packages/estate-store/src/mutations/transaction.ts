@@ -5,7 +5,6 @@ import type { Basis } from '../rules/claims.ts';
 import type { Clearance } from '../rules/protection.ts';
 import type { Packed, Tx } from './tx.ts';
 
-/** The fields shared by batches and imports. */
 export type WriteHead = {
   /** The user's sub or the service's name, stored as `createdBy` and `updatedBy`. */
   by: string;
@@ -14,7 +13,10 @@ export type WriteHead = {
   /** The user's reason for the change. */
   reason?: string | undefined;
   clearance?: Clearance | undefined;
-  /** A write without a basis makes no claims, and cannot be refused because of another's. */
+  /**
+   * What the write was checked against. A write without a basis makes no claims, and other writes' claims cannot block
+   * it.
+   */
   basis?: Basis | undefined;
 };
 
@@ -26,6 +28,6 @@ export type Transaction = {
   readClock(): Await<Clock>;
   readClosedKids(): Await<readonly string[]>;
   readProtections(): Await<readonly ProtectionRecord[]>;
-  /** Makes a tick: checks the basis, runs the function, and stores the changed keys, the claims and the events. */
+  /** Writes one tick: checks the basis, calls `run`, and stores the changed keys, the claims and the events. */
   makeTick(head: BatchHead, run: (tx: Tx) => Promise<void>): Promise<Clock>;
 };

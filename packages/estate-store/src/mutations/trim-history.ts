@@ -3,8 +3,8 @@ import type { Rows } from '../records/rows.ts';
 import { checkRetention, cutOf, TRIM_PILLARS, TRIM_VERSIONS } from '../rules/retention.ts';
 
 /**
- * Trims one batch of history. This needs no transaction, because it removes only old versions, which only a purge ever
- * modifies. The history floor is raised before a deleted pillar's versions are removed.
+ * Trims one batch of history. This needs no transaction, because it removes only old versions, and nothing but a purge
+ * modifies those. The history floor is raised before a deleted pillar's versions are removed.
  * @returns the number of versions removed, and the pid to continue after (undefined when done)
  */
 export async function trimHistory(

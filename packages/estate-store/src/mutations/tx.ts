@@ -5,8 +5,8 @@ import type { Await, Rows } from '../records/rows.ts';
 import type { ChangeKey } from '../records/traces.ts';
 
 /**
- * The tick that a record must have. `absent` means that it must not exist, and undefined that it must exist at any
- * tick.
+ * The tick that a record is expected to have. `absent` means that the record must not exist. Undefined means that it
+ * must exist, at any tick.
  */
 export type Expect = number | 'absent' | undefined;
 
@@ -14,11 +14,10 @@ export type Expect = number | 'absent' | undefined;
 export type Tx = {
   rows: Rows;
   pillars: Pillars;
-  /** The tick of this batch. */
   tick: number;
   by: string;
   atMs: number;
-  /** Records a change key, so that readers drop exactly what they cached under it. */
+  /** Records a change key, which tells readers which cache entries to drop. */
   change(key: ChangeKey): void;
 };
 

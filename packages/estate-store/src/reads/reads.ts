@@ -82,7 +82,8 @@ export function createReads(
 
 /** Another program's pillars have no pid until they are adopted, and are not listed. */
 function listPillars(rows: Rows, { tgtTypes, master, ...rest }: PillarFilter, page: PageRequest) {
-  // Nearly all pillars belong to minions. A condition on the target makes MongoDB use the index that skips them.
+  // Nearly all pillars belong to minions. Adding a condition on the target makes MongoDB use an index that can skip
+  // those pillars.
   const tgtId = rest.tgtId ?? (tgtTypes.includes('minion') ? undefined : { from: '' });
   const where = { ...rest, tgtId, ofMaster: master, tgtType: tgtTypes };
   return readPage(rows, 'pillars', where, { ...page, after: page.after ?? '' });

@@ -11,7 +11,7 @@ export type RecordsWithHistory = {
 /** A past or current state of a record. */
 export type State<R> = {
   record: R;
-  /** Undefined for the current state. */
+  /** When and by whom this state was ended. Undefined for the current state. */
   end: { tick: number; by: string; atMs: number; isDeleted: boolean } | undefined;
 };
 

@@ -32,7 +32,7 @@ export type VersionMark = Pick<
 >;
 
 /**
- * The latest deletion whose pillar has been dropped from the history. A scope's contents before this point are not
- * fully known.
+ * The tick and time of the most recent deletion that has been trimmed from the history. A scope's contents before this
+ * point are not fully known.
  */
 export type HistoryFloor = { tick: number; atMs: number };

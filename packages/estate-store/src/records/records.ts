@@ -41,7 +41,10 @@ export type MasterRecord = {
 export type MinionRecord = {
   master: string;
   id: string;
-  /** Direct memberships, where later ones win. Memberships by rule (also listed in `byRule`) come before named ones. */
+  /**
+   * Direct memberships in merge order, so later ones win. Rule-based memberships (also listed in `byRule`) come before
+   * explicit ones.
+   */
   collections: readonly string[];
   byRule?: readonly string[];
   registeredBy: string;
@@ -65,7 +68,7 @@ export type ApiTokenRecord = {
   lastUsedAtMs: number | undefined;
   /** The person or job that signed in through an issuer. Absent if the token did not come from such a sign-in. */
   identity?: SignInIdentity;
-  /** The signed-in person who created this token, or the first token in the chain that led to it. */
+  /** The signed-in person who created this token, either directly or through a chain of tokens. */
   madeBy?: SignInIdentity;
   /** The API token that was exchanged for this sign-in. */
   parentId?: string;
@@ -76,7 +79,6 @@ export type ApiTokenRecord = {
 
 export type TemplateRecord = {
   id: string;
-  /** The display name. */
   name: string;
   /** A JSON Schema. The store does not validate it. */
   schema: Value;
@@ -91,7 +93,7 @@ export type TemplateRecord = {
 export const TASK_STATES = ['created', 'running', 'succeeded', 'failed', 'cancelled'] as const;
 export type TaskState = (typeof TASK_STATES)[number];
 
-/** The targets of a task: minions by name, and the members of these collections and of their descendants. */
+/** The targets of a task: individual minions, plus the members of these collections and their descendants. */
 export type TaskTargets = {
   minions: readonly { master: string; id: string }[];
   collections: readonly string[];
@@ -133,11 +135,10 @@ export type InventoryRecord = {
 };
 
 export type ServiceRecord = {
-  /** The service's name. */
   id: string;
   /** The event types that the service may publish. The store does not interpret them. */
   types: Value;
-  /** The IDs of the currently valid enrolments. */
+  /** The IDs of the currently valid enrollments. */
   enrolmentIds: readonly string[];
   /** The events that the service receives, serialized by pillar-api. */
   subscription?: string;
@@ -155,7 +156,7 @@ export type RepositoryRecord = {
   ownsSince: number;
   /** The last applied commit. `comparedTick` and `appliedTick` are set along with it. */
   appliedCommit?: string;
-  /** The estate's tick when that commit was compared with it. */
+  /** The tick of the estate that the commit was compared with. */
   comparedTick?: number;
   appliedTick?: number;
   tick: number;
@@ -173,7 +174,7 @@ export type ProtectionRecord = {
   /** Users who may make routine changes without approval. */
   trusted: readonly string[];
   onCall: readonly string[];
-  /** API tokens that count under their own names, even though they were created after the protection. */
+  /** API tokens that count as separate users, even though they were created after the protection. */
   tokens: readonly string[];
   createdTick: number;
   tick: number;
@@ -241,7 +242,7 @@ export type RowOf = Records & {
   outbox: OutboxRow;
   answers: SavedResponse;
   leases: Lease;
-  /** A copy keeps only a lease's fence, which must never decrease. */
+  /** A view of the leases that is used for copying. Only the fence is copied, because it must never decrease. */
   fences: Pick<Lease, 'name' | 'fence'>;
 };
 export type Table = keyof RowOf;
@@ -439,7 +440,6 @@ export function snakeCase(name: string): string {
   return name.replace(/[A-Z]/gu, (letter) => `_${letter.toLowerCase()}`);
 }
 
-/** Builds an object with one entry for each key. */
 export function ofEach<K extends string, V>(
   keys: readonly K[],
   make: (key: K) => V,

@@ -74,7 +74,8 @@ export type Rows = {
   /** Does not advance the clock, because nothing that readers cache changes. The recorded time never moves backward. */
   noteTokenUse(id: string, atMs: number): Await<void>;
   /**
-   * Reads the next `among` pillars after a pid, and returns at most `limit` that match. `last` is the last one read.
+   * Scans the next `among` pillars after the given pid, and returns at most `limit` matches. `last` is the last pillar
+   * scanned.
    */
   search(
     where: Where,

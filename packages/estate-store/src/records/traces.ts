@@ -43,7 +43,7 @@ export type Lease = { name: string; holder: string; fence: number; expiresAtMs: 
 export type FormerRow = {
   /** `formerPrefix` followed by `tickKey`, so that a record's rows sort together, oldest first. */
   id: string;
-  /** The record as JSON. It was valid from its own tick onward. */
+  /** The previous record as JSON. Its own tick says when it took effect. */
   was: string;
   isDeleted: boolean;
   endedBy: string;

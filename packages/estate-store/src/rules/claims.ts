@@ -3,19 +3,23 @@ import type { Await } from '../records/rows.ts';
 import type { Clock } from '../records/traces.ts';
 import type { ReadClock } from './clock.ts';
 
-// A change is checked before its transaction, so two changes could each pass and together break a reference or a schema.
-// Commits are serialized, though. Each one stores claims that describe what it did, and is refused if a commit since
-// its check holds a claim that the check depended on. Claims are opaque to the store, except for the two forms below.
+// A change is validated before its transaction starts, so two changes could each pass validation and together break a
+// reference or a schema. To prevent this, each commit stores claims that describe what it did. Commits are serialized,
+// and a change is refused if it depends on a claim that was committed after its validation began. Claims are opaque to
+// the store, except for the two forms below.
 
 /** Conflicts with every dependency. */
 export const CLAIM_ALL = '*';
-/** Starts the claim of a new reference or schema. These are rare, and a plain write depends on nothing else. */
+/**
+ * The prefix of a claim that adds a reference or a schema. Such claims are rare, and they are the only ones that a
+ * plain write depends on.
+ */
 export const LINK = 'link:';
 
 const MAX_CLAIMS = 1000;
 
 export type Basis = {
-  /** Must be no later than the first read of the change's check. */
+  /** The clock at or before the first read that was made to validate the change. */
   clock: Clock;
   /** Claims that would invalidate the check. */
   dependsOn: readonly string[];
@@ -23,7 +27,10 @@ export type Basis = {
   claims: readonly string[];
 };
 
-/** The ticks of the last commit with any claim and with a link, or 0. Both are kept in the clock's own row. */
+/**
+ * The tick of the last commit that had any claim, and of the last that had a `LINK` claim, or 0 if there was none. Both
+ * are stored in the clock's row.
+ */
 export type ClaimMarks = { claimedTick: number; linkedTick: number };
 
 /**
@@ -53,7 +60,7 @@ export function claimsOf(basis: Pick<Basis, 'claims'> | undefined): readonly str
   return claims.size > MAX_CLAIMS ? [CLAIM_ALL] : [...claims];
 }
 
-/** The marks after a commit with at least one claim. */
+/** Returns the updated marks for a commit that has at least one claim. */
 export function markClaims({ linkedTick }: ClaimMarks, claims: readonly string[], tick: number): ClaimMarks {
   return { claimedTick: tick, linkedTick: claims.some(isLink) ? tick : linkedTick };
 }

@@ -1,7 +1,7 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Clock } from '../records/traces.ts';
 
-/** The clock as a transaction sees it; changes at or before `changesFloor` are forgotten. */
+/** The clock as a transaction sees it. Changes at or before `changesFloor` are no longer stored. */
 export type ReadClock = Clock & { changesFloor: number };
 
 /**

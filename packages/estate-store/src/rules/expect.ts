@@ -1,7 +1,7 @@
 import { ColonnadeError, missing } from '@colonnade/contracts/basics';
 
 /**
- * Checks a record's tick against what the caller expects of it.
+ * Checks that a record has the expected tick.
  * @throws ColonnadeError already_exists | not_found | precondition_failed
  */
 export function checkExpect(

@@ -4,14 +4,14 @@ import type { MinionRecord } from '../records/records.ts';
 
 type Memberships = Pick<MinionRecord, 'collections' | 'byRule'>;
 
-/** Returns the named memberships in order, leaving out those by rule. */
+/** Returns the explicit memberships in order, without the rule-based ones. */
 export function namedCollections({ collections, byRule = [] }: Memberships): readonly string[] {
   return byRule.length === 0 ? collections : collections.filter((id) => !byRule.includes(id));
 }
 
 /**
- * Combines both kinds of membership. Memberships by rule come first, so that named ones win. A collection in both lists
- * counts as named.
+ * Combines both kinds of membership. Rule-based memberships come first, so that explicit ones win. A collection in both
+ * lists counts as explicit.
  */
 export function joinMemberships(named: readonly string[], byRule: readonly string[]): Memberships {
   const ruled = byRule.filter((id) => !named.includes(id));

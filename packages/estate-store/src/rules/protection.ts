@@ -12,15 +12,17 @@ import { minionCursor } from './page.ts';
 
 // Determines which protections a change affects. The store's guard and the file planner share this rule.
 
-/** Permission to pass a protection, valid as long as the protection still has this tick. */
+/**
+ * Permission for a write to get past a protection. It is valid only while the protection's record still has this tick.
+ */
 export type Pass = { id: string; tick: number; onlyRoutine?: boolean };
 
 /** How a write gets past protections. */
 export type Clearance = {
   passes?: readonly Pass[];
   /**
-   * The change is not a user's decision: a first registration, a membership by rule, or a generated value that is
-   * missing or due.
+   * Set if no user decided on the change: a minion's first registration, a rule-based membership, or generating a value
+   * that is missing or due for rotation.
    */
   isAutomatic?: boolean;
   /** A dry run. The write is always rolled back, and throws a `HeldError` unless it fails for another reason. */
@@ -52,7 +54,7 @@ export type Touched = {
   scopes: Iterable<string>;
   /** All collections. */
   collections: Both<readonly Collection[]>;
-  /** The changed minions. A side is undefined where the minion does not exist. */
+  /** The changed minions. `before` or `after` is undefined if the minion does not exist at that point. */
   minions: ReadonlyMap<string, Both<Memberships | undefined>>;
   /** The masters whose allowed environments or serving mode change. */
   masters?: readonly string[];
@@ -69,7 +71,7 @@ export type Fleet = {
   hasMinion(ask: MinionAsk): Await<boolean>;
 };
 
-/** A change is routine if it only affects tasks or memberships by rule, or deletes a minion. */
+/** A change is routine if it only affects tasks or rule-based memberships, or deletes a minion. */
 export type Hit = { protection: ProtectionRecord; isRoutine: boolean };
 
 /** The minions that one part of a change affects. */
@@ -195,7 +197,7 @@ function createSubtrees(collections: readonly Collection[]): (tops: Iterable<str
   const children = Map.groupBy(collections, ({ parentId }) => parentId);
   return (tops) => {
     const found = new Set(tops);
-    // A loop over a set also visits the items that it adds.
+    // Iterating over a Set also visits the items that are added during the loop.
     for (const id of found) for (const child of children.get(id) ?? []) found.add(child.id);
     return found;
   };

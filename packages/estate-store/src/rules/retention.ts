@@ -2,14 +2,16 @@ import { ColonnadeError } from '@colonnade/contracts/basics';
 import type { Retention } from '../port-history.ts';
 import type { VersionOp } from '../records/pillars.ts';
 
-/** The most pillars that one trim batch scans, and the most versions that it removes. Both keep transactions short. */
+/**
+ * The maximum number of pillars scanned and versions removed in one trim batch. Both limits keep transactions short.
+ */
 export const TRIM_PILLARS = 100;
 export const TRIM_VERSIONS = 200;
 
 /** The versions of one pillar that determine where its history is cut. */
 export type FoundVersions = {
   newest: { tick: number; op: VersionOp };
-  /** The tick of the newest version that exceeds the number to keep. */
+  /** The tick of the newest version that falls outside the `keep` limit. */
   beyondKeep: number | undefined;
   /**
    * The tick of the newest version written before the cutoff time. All older versions were replaced before that time.

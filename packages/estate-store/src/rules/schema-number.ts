@@ -1,8 +1,8 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 
 /**
- * Enabling reviews raises the schema number by this much. Releases without reviews open at most the next schema, so
- * they refuse such an estate.
+ * Enabling reviews raises the schema number by this much. Releases that predate reviews accept a schema at most one
+ * version ahead of their own, so they refuse to open such an estate.
  */
 export const REVIEW_STEP = 2;
 

@@ -1,6 +1,9 @@
 import { ColonnadeError } from '@colonnade/contracts/basics';
 
-/** A position in the list of encrypted values, which has pillars by pid and then versions by pid and tick. */
+/**
+ * A position in the list of encrypted values. The list has the pillars in pid order, followed by the versions in pid
+ * and tick order.
+ */
 export type SealedCursor = { table: 'pillars' | 'versions'; pid: string; tick: number };
 
 /** @throws ColonnadeError `bad_request` */

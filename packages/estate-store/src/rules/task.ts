@@ -16,7 +16,6 @@ const AFTER: Readonly<Record<TaskState, readonly TaskState[]>> = {
   cancelled: [],
 };
 
-/** Whether this state is final. */
 export function isEndState(state: TaskState): boolean {
   return AFTER[state].length === 0;
 }

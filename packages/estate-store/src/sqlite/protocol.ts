@@ -15,7 +15,6 @@ export type PackedResult =
   | { replayed: false; clock: Clock }
   | { replayed: true; clock: Clock; response: string; tick: number };
 
-/** The jobs that the writer thread accepts, and their results. */
 export type Jobs = {
   write: { ask: PackedBatch; answer: PackedResult };
   dropOutbox: { ask: { tick: number; index: number; lease: string; fence: number }; answer: undefined };

@@ -111,7 +111,7 @@ function createCache() {
   return {
     clear: () => kept.clear(),
     find<T>(db: Db, key: string, read: () => T): T {
-      // data_version changes whenever another connection commits, and this one never writes. It is read before the
+      // data_version changes whenever another connection commits, and this connection never writes. Read it before the
       // rows.
       const now = db.get<{ data_version: number }>('PRAGMA data_version')?.data_version;
       if (now === undefined || now !== version || kept.size >= KEPT) kept.clear();

@@ -113,7 +113,7 @@ export function testCrashes(create: h.CreateHarness): void {
       const exited = once(child, 'exit');
       let seen = 0;
       for await (const { lane, step, tick } of acksOf(child)) {
-        // The writer is far ahead by now, and checking its steps keeps getting slower.
+        // The writer is far ahead by now, and each check takes longer than the last.
         if (seen++ >= 300) child.kill('SIGKILL');
         else await checkFreshAndWhole(reader, lane, step, tick);
       }

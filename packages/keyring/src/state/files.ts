@@ -134,7 +134,6 @@ export async function removeStateFile(file: string): Promise<boolean> {
   return true;
 }
 
-/** Wraps a file system error in a ColonnadeError. */
 export function stateFault(thrown: unknown): ColonnadeError {
   if (thrown instanceof ColonnadeError) return thrown;
   return new ColonnadeError('unavailable', 'the state folder of crypto-kms cannot be read or written', {

@@ -24,13 +24,13 @@ export type Entries = Map<string, string>;
 
 /** The whole state of crypto-kms at one moment. */
 export type Snapshot = {
-  /** Carries over from one snapshot to the next, until `withNewKey` replaces it. */
+  /** The snapshot key. It stays the same from one snapshot to the next, until `withNewKey` replaces it. */
   key: KeyObject;
   /** Previous keys in base64, kept to decrypt the local copy of a host that has been offline. */
   formerKeys?: readonly string[];
   /**
-   * `key` was once encrypted with a root key that has since been replaced. That root key can still get `key` from an
-   * earlier snapshot, and so decrypt this one.
+   * Whether `key` was once encrypted with a root key that has since been replaced. Anyone with the old root key could
+   * recover `key` from an earlier snapshot and decrypt this one.
    */
   isKeyExposed?: boolean;
   sealedKey: SealedSnapshot['key'];
@@ -76,7 +76,6 @@ export function descends(later: Snapshot, earlier: Snapshot): boolean | undefine
   return distance >= LINEAGE_LENGTH ? undefined : later.lineage[distance] === earlier.lineage[0];
 }
 
-/** Encrypts the snapshot key with a root key. */
 export function sealStateKey(root: RootKey, key: KeyObject): Snapshot['sealedKey'] {
   return sealKey(root, KEY_CONTEXT, key.export());
 }

@@ -19,12 +19,18 @@ export type State = {
    * returned.
    */
   has(name: string): Promise<boolean>;
-  /** Waits until `has` shows this process's changes in every process. */
+  /** Waits until this process's changes are visible to `has` in every process. */
   settle(): Promise<void>;
-  /** When several processes try at once, one succeeds. @returns false when the entry exists */
+  /**
+   * Creates an entry. If several processes try at once, exactly one succeeds.
+   * @returns false if the entry exists
+   */
   create<S extends z.ZodType>(name: string, schema: S, content: z.output<S>): Promise<boolean>;
   replace<S extends z.ZodType>(name: string, schema: S, content: z.output<S>): Promise<void>;
-  /** When several processes try at once, one succeeds. @returns false when there is no such entry */
+  /**
+   * Removes an entry. If several processes try at once, exactly one succeeds.
+   * @returns false if there is no such entry
+   */
   remove(name: string): Promise<boolean>;
   /** Adds to a counter. Each unit is stored as one byte, so amounts must be small. */
   add(name: string, amount: number): Promise<void>;

@@ -22,7 +22,7 @@ export function neededKeys(keys: readonly LayeredKey[]): readonly LayeredKey[] {
   const unneeded = new Map(keys.filter(isHidden).map((key) => [key.name, key]));
   if (unneeded.size === 0) return keys;
   const needed = keys.filter((key) => unneeded.get(key.name) !== key);
-  // The loop also visits what it appends.
+  // The loop also visits the entries that are appended along the way.
   for (const { layers } of needed) {
     for (const name of layers.flatMap(({ value }) => [...(readOutline(value)?.refersTo ?? [])])) {
       const key = unneeded.get(name);

@@ -6,7 +6,7 @@ import { generatedCases } from '../../../../test/support/generated-cases.ts';
 import { fc } from '../../../../test/support/property.ts';
 import { deliver, FIELD_IDS, type Layer, type Names } from '../../test/outlines.ts';
 
-/** A reference resolver that follows the manual's rules literally, with no size limits, caching or shared code. */
+/** An independent resolver that follows the manual's rules literally, with no size limits, caching or shared code. */
 
 type Mapping = Record<string, Value>;
 class Refused extends Error {}
@@ -142,7 +142,8 @@ test('agrees with a reference resolver on overrides, deep merges, cycles and hid
       );
       seen[expected === 'refused' ? 'refused' : 'resolved'] += 1;
 
-      // Without plaintext, the resolver reveals no secrets, and only a whole secret can hide an error from it.
+      // Without plaintext, the resolver must reveal no secrets. It must also find the same errors, unless a whole
+      // secret hides them.
       const blind = outcome(() => deliver(names, 'blind'), isInvalid);
       assert.doesNotMatch(blind, /secret 0/u);
       if (expected !== 'refused' || !canonicalText(names as never).includes('"whole":'))

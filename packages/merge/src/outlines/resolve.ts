@@ -37,7 +37,7 @@ import { type Measure, measure, measureContainer } from './measure.ts';
 import { applyRemovals } from './removals.ts';
 import { isStandIn, placeholderForGenerated, standInFor } from './stand-ins.ts';
 
-/** The reserved name through which references reach the facts. */
+/** The reserved pillar name that references use to access a minion's facts. */
 const FACTS_NAME = 'colonnade';
 
 /** The values of `colonnade:minion`, `colonnade:host` and `colonnade:master`. */
@@ -61,7 +61,6 @@ export type ResolveOptions = {
   mostFaults?: number;
 };
 
-/** The resolved value of one name. */
 export type Resolution = {
   /** Markers that could not be resolved are null. */
   value: Value;
@@ -130,8 +129,8 @@ const CONTROLS_SALT = 'it contains a grain, and minions must not be able to choo
 const NEEDS_RESOLVE = new Unresolvable('');
 const NOTHING = literal(null);
 /**
- * Caps the strings that are built before their total size is known. Each step of the longest chain may use the full
- * limit.
+ * Limits the total size of the strings that are built before the final size is known. It allows the full
+ * `referenceBytes` for each step of the longest chain.
  */
 const MOST_BUILT_BYTES = LIMITS.referenceChain * LIMITS.referenceBytes;
 
@@ -193,9 +192,9 @@ export function createResolver(
   }
 
   /**
-   * Returns the stand-in that references get for a name with a whole secret. We can't tell what the secret overrides,
-   * so the stand-in covers all layers. It is cached early because the name's own markers may refer back to the name;
-   * they get a stand-in for the unresolved value.
+   * Returns the stand-in for references to a name that has a whole secret. We can't tell what the secret overrides, so
+   * the stand-in covers all layers. A provisional stand-in for the unresolved value is cached first, because the name's
+   * own markers may refer back to it.
    */
   function standInForName(name: string, node: Value): ValueObject {
     const known = blindNames.get(name);

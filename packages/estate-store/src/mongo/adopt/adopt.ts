@@ -106,7 +106,7 @@ async function makeTargets(
 }
 
 /**
- * Removes the hashes of the adopted documents from `confirmed`.
+ * Adopts the confirmed documents in a chunk, and removes their hashes from `confirmed`.
  * @returns the number of documents that became pillars
  */
 async function adoptChunk(

@@ -88,7 +88,10 @@ export function judge(document: ForeignDocument, options: JudgeOptions): Judgeme
   return options.inPlace && hasReserved(document, record) ? { id, misfits: ['reserved'] } : { id, record };
 }
 
-/** A running estate may already have filled in these fields, so the values that we would write are not a conflict. */
+/**
+ * Whether the document already uses one of our field names. A running estate may have filled in these fields, so a
+ * value that matches what we would write is not a conflict.
+ */
 function hasReserved(document: ForeignDocument, record: PillarRecord): boolean {
   const { kid, of_master: master, value_json: text } = document;
   const { tgtType, tgtId, pillarenv, value, isSecret } = record;

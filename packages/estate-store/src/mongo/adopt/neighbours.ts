@@ -9,7 +9,7 @@ import { readClosedKids } from '../key-use.ts';
 import { shortHash } from './fields.ts';
 import type { Misfit } from './judge.ts';
 
-/** The targets of pillars that the estate does not have yet. */
+/** The targets that the adopted pillars need and the estate does not have yet. */
 export type MissingTargets = {
   masters: Set<string>;
   /** Each entry is `master/id`. */

@@ -25,7 +25,7 @@ export type AdoptionPlan = {
     ofSaltBox: number;
     /** How often each reason was found. */
     reasons: Partial<Record<Misfit, number>>;
-    /** Only the first few. The others show up once these are fixed. */
+    /** Only the first few rejected documents. The others show up once these are fixed. */
     first: readonly { id: string; misfits: readonly Misfit[] }[];
   };
   /** The targets that will be created: minions as `master/id`, and collections with their owners. */
@@ -35,12 +35,13 @@ export type AdoptionPlan = {
     collections: readonly { id: string; owner: string }[];
   };
   /**
-   * The number of accepted secrets per encryption key. crypto-kms needs every key, or their scopes cannot be merged.
+   * The number of accepted secrets per encryption key. crypto-kms must have all of these keys, or the scopes that
+   * contain the secrets cannot be merged.
    */
   kids: Readonly<Record<string, number>>;
   /**
-   * The number of root pillars whose `tgt_id` is not `root`. They keep it because it is part of the AAD of their
-   * secrets.
+   * The number of root pillars whose `tgt_id` is not `root`. Their `tgt_id` is preserved because it is part of the AAD
+   * of encrypted values.
    */
   otherRoots: number;
   /** A digest of everything that the plan read. `adopt` takes it as the confirmation of this plan. */
